@@ -8,7 +8,7 @@ using HaAgent.Simulation.Etcd;
 
 namespace HaAgent.Simulation.Tests;
 
-/// <summary>The product's client over an etcd to which things happen.</summary>
+/// <summary>Runs the real etcd client against faults of the simulated etcd.</summary>
 public sealed class A_fault_of_the_simulated_etcd
 {
     private static readonly EtcdTiming Timing = new(
@@ -50,7 +50,7 @@ public sealed class A_fault_of_the_simulated_etcd
             );
         });
 
-    /// <summary>Each costs a keepalive and a read, and that read shows all keys.</summary>
+    /// <summary>Each renewal costs one keepalive and one read, which also returns all keys.</summary>
     [Fact]
     public void Is_asked_by_a_quiet_leader_for_nothing_but_its_renewals() =>
         WithAgent(async dcs =>

@@ -77,7 +77,7 @@ public sealed class A_lease_in_the_simulated_etcd
         });
     }
 
-    /// <summary>The confirmation that only the term in its header gives away.</summary>
+    /// <summary>Only the Raft term in the response header shows that such a confirmation is stale.</summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -86,7 +86,7 @@ public sealed class A_lease_in_the_simulated_etcd
         var confirmed = 0;
         for (var seed = 1UL; seed <= 30; seed++)
         {
-            // Fixed versions ask the others first when they find that they were held up; cut off, they know of nothing.
+            // Fixed versions verify their leadership after a stall, but cannot notice a partition.
             var run = new EtcdRun(3, seed) { Etcd = { Version = isFrozen ? "3.5.12" : "3.5.13" } };
             var old = run.Etcd.RaftLeader!;
             run.Run(async () =>
@@ -126,7 +126,9 @@ public sealed class A_lease_in_the_simulated_etcd
         return run.Wait(TimeSpan.FromSeconds(5));
     }
 
-    /// <summary>When it goes on, it may look at its leases before it hears of its successor, or after.</summary>
+    /// <summary>
+    /// When the former leader resumes, it may check its leases before or after it learns of its successor.
+    /// </summary>
     [Theory]
     [InlineData("3.5.12", true)]
     [InlineData("3.5.13", false)]

@@ -5,7 +5,7 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Tests;
 
-/// <summary>What each member knows and says while the cluster is in trouble.</summary>
+/// <summary>Tests replication and elections in the simulated etcd under faults.</summary>
 public sealed class The_log_of_the_simulated_etcd
 {
     [Fact]
@@ -95,7 +95,7 @@ public sealed class The_log_of_the_simulated_etcd
         });
     }
 
-    /// <summary>What a leader had taken and could not decide is decided by the next one, either way.</summary>
+    /// <summary>The next leader either commits or discards a proposal that its predecessor could not commit.</summary>
     [Fact]
     public void May_keep_or_lose_what_was_proposed_to_a_leader_that_was_cut_off()
     {
@@ -128,19 +128,19 @@ public sealed class The_log_of_the_simulated_etcd
         Assert.NotEqual(first, Play(6));
     }
 
-    /// <summary>The model itself: whatever happens to it, what it has answered stays, and reads never go back.</summary>
+    /// <summary>Under any faults, acknowledged writes survive and reads never return an older revision.</summary>
     [Fact]
     public void Never_loses_what_it_has_answered()
     {
         var seeds = Math.Clamp(Extent.Histories / 50, 4, 20);
-        var answered = Enumerable.Range(1, seeds).Sum(seed => Play((ulong)seed).Answered);
-        Assert.True(answered > 100 * seeds, $"only {answered} writes were answered");
+        var answered = Enumerable.Range(1, seeds).Sum(seed => Play((ulong)seed).Acknowledged);
+        Assert.True(answered > 100 * seeds, $"only {answered} writes were acknowledged");
     }
 
-    private static (ulong Hash, int Answered) Play(ulong seed)
+    private static (ulong Hash, int Acknowledged) Play(ulong seed)
     {
         var run = new EtcdRun(seed % 2 == 0 ? 3 : 5, seed);
-        var chance = run.World.Stream("trouble");
+        var chance = run.World.Stream("faults");
         var written = new List<string>();
         MakeTrouble(run, chance, TimeSpan.FromSeconds(60));
         run.Run(async () =>

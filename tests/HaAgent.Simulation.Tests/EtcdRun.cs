@@ -10,10 +10,10 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Simulation.Tests;
 
-/// <summary>A simulated etcd on hosts of its own, and the product's client on another: one pump, virtual time.</summary>
+/// <summary>A simulated etcd cluster and a client host that runs the real etcd client in virtual time.</summary>
 internal sealed class EtcdRun
 {
-    /// <summary>No test needs more of virtual time.</summary>
+    /// <summary>The limit on the virtual time of a test body.</summary>
     private static readonly TimeSpan Longest = TimeSpan.FromMinutes(10);
 
     private readonly Dictionary<SimProcess, SimContext> _pumps = [];
@@ -37,10 +37,10 @@ internal sealed class EtcdRun
 
     public static CancellationToken Stop => TestContext.Current.CancellationToken;
 
-    /// <summary>Enough for whatever is to be answered.</summary>
+    /// <summary>A deadline that is long enough for any request to complete.</summary>
     public Instant Soon => Instant.Now(Clock) + TimeSpan.FromSeconds(10);
 
-    /// <summary>Runs a body as the client process, until it has ended.</summary>
+    /// <summary>Runs the body in the client process until it completes.</summary>
     public void Run(Func<Task> body) => Run(Client, body);
 
     public void Run(SimProcess process, Func<Task> body)
@@ -66,7 +66,7 @@ internal sealed class EtcdRun
         running.GetAwaiter().GetResult();
     }
 
-    /// <summary>Lets virtual time pass.</summary>
+    /// <summary>Advances virtual time.</summary>
     public void Pass(TimeSpan span)
     {
         var before = SynchronizationContext.Current;
@@ -115,7 +115,7 @@ internal sealed class EtcdRun
         return EtcdDcs.Start(options, connection, clock, NullLogger.Instance);
     }
 
-    /// <summary>One request past the product's client.</summary>
+    /// <summary>Sends one gRPC request directly to a member, bypassing the real client.</summary>
     public Task<GrpcReply<TResponse>> Call<TRequest, TResponse>(
         GrpcMethod<TRequest, TResponse> method,
         TRequest request,
@@ -142,7 +142,7 @@ internal sealed class EtcdRun
     public Task<GrpcReply<LeaseKeepAliveResponse>> Renew(long lease, int member, double seconds = 3) =>
         Call(EtcdMethods.LeaseKeepAlive, new() { ID = lease }, member, seconds);
 
-    /// <summary>A new lease of so many seconds.</summary>
+    /// <summary>Grants a lease with a TTL in seconds, and returns its id.</summary>
     public async Task<long> Grant(long ttl, int member = 0)
     {
         var reply = await Call(EtcdMethods.LeaseGrant, new() { TTL = ttl }, member);

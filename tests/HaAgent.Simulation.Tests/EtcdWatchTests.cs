@@ -38,7 +38,7 @@ public sealed class A_watch_of_the_simulated_etcd
         });
     }
 
-    /// <summary>So a client that knew a store before it was wiped hears nothing from the new one.</summary>
+    /// <summary>As a result, a client that resumes its watch after a wipe receives no events.</summary>
     [Fact]
     public void Shows_nothing_before_the_revision_from_which_it_begins()
     {
@@ -76,7 +76,7 @@ public sealed class A_watch_of_the_simulated_etcd
         });
     }
 
-    /// <summary>A revision may come in parts only as fragments, of which the last is none.</summary>
+    /// <summary>If a revision is split across responses, all but the last are marked as fragments.</summary>
     [Fact]
     public void Never_shows_half_a_transaction_as_a_whole_one()
     {

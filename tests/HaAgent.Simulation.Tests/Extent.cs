@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace HaAgent.Simulation.Tests;
 
-/// <summary>How much is simulated. The defaults are those of the quick tier.</summary>
+/// <summary>How many simulations the tests run. The defaults are those of the quick test tier.</summary>
 internal static class Extent
 {
     public static int Histories { get; } = Of("HAAGENT_SIM_HISTORIES", 100);

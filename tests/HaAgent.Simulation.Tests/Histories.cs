@@ -4,10 +4,12 @@ namespace HaAgent.Simulation.Tests;
 
 public class Histories
 {
-    /// <summary>In fewer, what is demanded once or twice is missing by chance.</summary>
+    /// <summary>With fewer histories, a rare event can be missing by chance.</summary>
     private const int EnoughToJudgeCoverage = 300;
 
-    /// <summary>With fixed seeds: what is green here is green everywhere. More, and others, by <c>./build.sh sim</c>.</summary>
+    /// <summary>
+    /// The seeds are fixed, so the result is the same on every machine. <c>./build.sh sim</c> runs more.
+    /// </summary>
     [Fact]
     public void Of_whole_clusters_violate_nothing_and_cover_what_they_are_to_cover()
     {
@@ -23,7 +25,7 @@ public class Histories
         var covered = Extent.Histories < EnoughToJudgeCoverage || CoverageRules.Check(campaign, report);
         TestContext.Current.SendDiagnosticMessage(report.ToString());
         Assert.True(campaign.Failed.Count == 0 && covered, report.ToString());
-        Assert.Distinct(campaign.Hashes.Values); // each seed is another history
+        Assert.Distinct(campaign.Hashes.Values); // Each seed must produce a different history.
     }
 
     public static TheoryData<ulong> RepeatedSeeds => [.. new ulong[] { 8, 7 }.Take(Extent.Seeds)];

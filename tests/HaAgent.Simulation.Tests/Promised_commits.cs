@@ -3,7 +3,7 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Tests;
 
-/// <summary>The checker of S4, against histories made by hand.</summary>
+/// <summary>Tests the checker for invariant S4 with hand-written event sequences.</summary>
 public class Promised_commits
 {
     private readonly Violations _violations = new(new SimWorld(1));
@@ -50,11 +50,11 @@ public class Promised_commits
     }
 
     [Theory]
-    [InlineData(1, "n2 n3", true)] // any one of two confirms: both must be seen
+    [InlineData(1, "n2 n3", true)] // Either standby can confirm, so both must be polled.
     [InlineData(1, "n2", false)]
-    [InlineData(2, "n2", true)] // both confirm: one is enough
+    [InlineData(2, "n2", true)] // Both standbys confirm, so polling one is enough.
     [InlineData(2, "", false)]
-    [InlineData(0, "", true)] // nothing was promised
+    [InlineData(0, "", true)] // Replication is asynchronous.
     public void Are_safe_only_when_who_was_seen_overlaps_with_all_who_could_have_confirmed(
         int confirmations,
         string seen,
@@ -69,11 +69,13 @@ public class Promised_commits
         Assert.Equal(isSafe, _violations.Found.Count == 0);
     }
 
-    /// <summary>ANY 2 of four voters: three seen overlap with every pair, two do not.</summary>
+    /// <summary>
+    /// With <c>ANY 2</c> of four voters, three polled voters overlap with every pair, but two do not.
+    /// </summary>
     [Theory]
     [InlineData("a b c", true)]
     [InlineData("a b", false)]
-    [InlineData("a b x", false)] // x never confirmed anything: it does not count
+    [InlineData("a b x", false)] // x is not a voter and does not count.
     public void Of_a_quorum_need_more_than_the_rest_of_the_voters(string seen, bool isSafe)
     {
         _checker.Promoted(

@@ -3,7 +3,9 @@ using HaAgent.Dcs.Tests;
 
 namespace HaAgent.Simulation.Tests;
 
-/// <summary>The product's client must find in the simulated etcd what it finds in the real one.</summary>
+/// <summary>
+/// Runs the DCS contract tests against the simulated etcd, to show that it behaves like the real one.
+/// </summary>
 public abstract class Simulated_etcd(int members) : DcsContract
 {
     private readonly EtcdRun _run = new(members);

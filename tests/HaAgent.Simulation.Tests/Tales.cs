@@ -4,11 +4,11 @@ using HaAgent.Simulation.Transcripts;
 
 namespace HaAgent.Simulation.Tests;
 
-/// <summary>Folders of transcripts, and how they are played.</summary>
+/// <summary>Lists and runs the scenario files in a subdirectory of <c>Scenarios</c>.</summary>
 internal static class Tales
 {
     private static readonly ConcurrentDictionary<
-        (string Folder, string Transcript),
+        (string Directory, string Scenario),
         Lazy<IReadOnlyCollection<Deed>>
     > FirstPlays = new();
 
@@ -20,7 +20,9 @@ internal static class Tales
                 .Order(StringComparer.Ordinal),
         ];
 
-    /// <summary>Under several seeds: the same tale with other delays, other positions, another etcd leader.</summary>
+    /// <summary>
+    /// Runs a scenario with several seeds, which vary the delays, the WAL positions and the Raft leader.
+    /// </summary>
     public static void Play(string folder, string transcript, int seeds)
     {
         _ = FirstPlay(folder, transcript);
@@ -30,29 +32,31 @@ internal static class Tales
         }
     }
 
-    /// <summary>What is decided in the tales of a folder, each under its first seed.</summary>
+    /// <summary>Returns the decisions made in all scenarios of a directory with seed 1.</summary>
     public static IEnumerable<Deed> DecidedIn(string folder) =>
         In(folder).SelectMany(tale => FirstPlay(folder, tale.Data));
 
-    /// <summary>Played once, whoever asks first: the test of the tale, or the one that collects the decisions of all.</summary>
+    /// <summary>Caches the run with seed 1, which both the scenario's test and the coverage test need.</summary>
     private static IReadOnlyCollection<Deed> FirstPlay(string folder, string transcript) =>
         FirstPlays.GetOrAdd((folder, transcript), _ => new(() => PlayOnce(folder, transcript, seed: 1UL))).Value;
 
-    /// <returns>What was decided.</returns>
+    /// <returns>The decisions that the agents made.</returns>
     private static IReadOnlyCollection<Deed> PlayOnce(string folder, string transcript, ulong seed)
     {
         var player = PlayerOf(folder, transcript, seed);
         if (Failure(player) is { } failure)
         {
-            Assert.Fail(
-                $"{transcript}, seed {seed}: {failure}\n{string.Join('\n', Journal(folder, transcript, seed).TakeLast(60))}"
-            );
+            var lastLines = string.Join('\n', Journal(folder, transcript, seed).TakeLast(60));
+            Assert.Fail($"{transcript}, seed {seed}: {failure}\n{lastLines}");
         }
 
         return [.. player.Decided];
     }
 
-    /// <summary>The lines cost more time than the tale. So it is played again for them, and the seed makes it the same.</summary>
+    /// <summary>
+    /// Runs a scenario again with logging. Normal runs omit the log, because formatting it takes longer than the
+    /// simulation.
+    /// </summary>
     public static IReadOnlyList<string> Journal(string folder, string transcript, ulong seed)
     {
         var lines = new List<string>();
@@ -64,7 +68,7 @@ internal static class Tales
     private static Player PlayerOf(string folder, string transcript, ulong seed) =>
         new(Transcript.Parse(File.ReadAllText(Path.Combine(PathOf(folder), $"{transcript}.txt"))), seed);
 
-    /// <returns>Null: the tale has ended well.</returns>
+    /// <returns>The failure message, or null if the scenario passed.</returns>
     private static string? Failure(Player player)
     {
         try
@@ -78,5 +82,5 @@ internal static class Tales
         }
     }
 
-    private static string PathOf(string folder) => Path.Combine(AppContext.BaseDirectory, folder);
+    private static string PathOf(string folder) => Path.Combine(AppContext.BaseDirectory, "Scenarios", folder);
 }

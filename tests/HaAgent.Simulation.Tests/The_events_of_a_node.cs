@@ -10,7 +10,7 @@ public class The_events_of_a_node
 {
     private static readonly int Histories = Math.Clamp(Extent.Histories / 5, 2, 200);
 
-    /// <summary>So whoever has the events can tell why a node believed what it did.</summary>
+    /// <summary>The events alone must be enough to reconstruct a node's state when debugging.</summary>
     [Fact]
     public void Lead_to_the_same_state_when_they_are_applied_again()
     {

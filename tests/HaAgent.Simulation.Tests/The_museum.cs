@@ -1,9 +1,11 @@
+using HaAgent.Core.Leadership;
+
 namespace HaAgent.Simulation.Tests;
 
-/// <summary>Failures that HA tools are known for, each told as an operator would, and played on the simulator.</summary>
+/// <summary>Runs the regression scenarios, which reproduce known failures of high-availability tools.</summary>
 public class The_museum
 {
-    private const string Folder = "Museum";
+    private const string Folder = "Regressions";
 
     public static TheoryData<string> Transcripts => Tales.In(Folder);
 
@@ -14,7 +16,7 @@ public class The_museum
     public void Tells_the_events_of_a_node_beside_its_decisions()
     {
         var lines = Tales.Journal(Folder, "01-agent-stalled", seed: 1);
-        Assert.Contains(lines, line => line.Contains("~ LeaseAnswered: ", StringComparison.Ordinal));
+        Assert.Contains(lines, line => line.Contains($"~ {nameof(LeaseAnswered)}: ", StringComparison.Ordinal));
         Assert.Contains(lines, line => line.Contains("(rule ", StringComparison.Ordinal));
     }
 

@@ -3,17 +3,17 @@ using HaAgent.Simulation.Running;
 
 namespace HaAgent.Simulation.Tests;
 
-/// <summary>What random histories hardly ever have an agent decide: it is decided in a tale that demands it by its reason.</summary>
+/// <summary>Runs the scenarios that cover the decisions that random histories rarely reach.</summary>
 public class The_rare_decisions
 {
-    private const string Folder = "Rows";
+    private const string Folder = "Rules";
 
     public static TheoryData<string> Transcripts => Tales.In(Folder);
 
     [Fact]
     public void Leave_out_none_that_histories_need_not_reach()
     {
-        var made = Tales.DecidedIn(Folder).Union(Tales.DecidedIn("Museum")).ToHashSet();
+        var made = Tales.DecidedIn(Folder).Union(Tales.DecidedIn("Regressions")).ToHashSet();
         Assert.Empty(Deeds.ByTranscriptOnly.Except(made));
         Assert.Empty(made.Except(Deeds.All));
     }

@@ -4,19 +4,23 @@ using HaAgent.Simulation.Transcripts;
 
 namespace HaAgent.Simulation;
 
-/// <summary>The command line of the simulator; <c>./build.sh sim</c> calls it.</summary>
+/// <summary>The command line of the simulator, which <c>./build.sh sim</c> runs.</summary>
 internal static class Program
 {
     private const string Usage = """
-        sim COUNT [--from SEED] [--threads N] [--first] [--laws L,...] [--no-coverage] [--trace FILE]
-                                                                          run COUNT histories; --first: stop at the first violation;
-                                                                          --laws: only those of these laws count;
-                                                                          --trace: write a digest of the decisions, to compare two builds
-        sim --seed SEED [--quiet]                                         replay one history and show its journal
-        sim --transcript FILE [SEED]                                      play a transcript and show its journal
+        sim COUNT [--from SEED] [--threads N] [--first] [--invariants ID,...] [--no-coverage] [--trace FILE]
+            Run COUNT random histories.
+            --first        stop at the first violation
+            --invariants   fail only on violations of these invariants
+            --no-coverage  do not check the coverage requirements
+            --trace        write a digest of the decisions, to compare two builds
+        sim --seed SEED [--quiet]
+            Replay one history and print its log.
+        sim --scenario FILE [SEED]
+            Run a scenario and print its log.
         """;
 
-    /// <summary>For a run that does not come to its end.</summary>
+    /// <summary>The history being replayed. A timer prints its progress, which helps to diagnose a hang.</summary>
     private static History? _shown;
 
     private static int Main(string[] args)
@@ -26,7 +30,7 @@ internal static class Program
             return Replay(seed, quiet: args.Contains("--quiet"));
         }
 
-        if (args is ["--transcript", var file, ..])
+        if (args is ["--scenario", var file, ..])
         {
             return Tell(
                 file,
@@ -40,13 +44,18 @@ internal static class Program
             return 2;
         }
 
+        return RunHistories(args, count);
+    }
+
+    private static int RunHistories(string[] args, long count)
+    {
         var campaign = new Campaign();
         campaign.Run(
             Value(args, "--from") ?? 1,
             count,
             (int)(Value(args, "--threads") ?? (ulong)Environment.ProcessorCount),
             args.Contains("--first"),
-            Text(args, "--laws")?.Split(',')
+            Text(args, "--invariants")?.Split(',')
         );
         if (Text(args, "--trace") is { } traceFile)
         {
@@ -61,9 +70,8 @@ internal static class Program
 
         if (campaign.Failed.Count > 3)
         {
-            Console.WriteLine(
-                $"and {campaign.Failed.Count - 3} more: seeds {string.Join(" ", campaign.Failed.Skip(3).Take(50).Select(failed => failed.Seed))}"
-            );
+            var seeds = campaign.Failed.Skip(3).Take(50).Select(failed => failed.Seed);
+            Console.WriteLine($"and {campaign.Failed.Count - 3} more: seeds {string.Join(" ", seeds)}");
         }
 
         var covered = args.Contains("--no-coverage") || CoverageRules.Check(campaign, Console.Out);
@@ -91,9 +99,9 @@ internal static class Program
                 Console.Error.WriteLine(
                     _shown is { } shown ? $"at {shown.World.Time.Now}, {shown.World.Time.Happened} events" : ""
                 ),
-            null,
-            5000,
-            5000
+            state: null,
+            dueTime: TimeSpan.FromSeconds(5),
+            period: TimeSpan.FromSeconds(5)
         );
         var (outcome, history) = Outcome.Of(seed, prepared =>
         {
@@ -108,7 +116,7 @@ internal static class Program
         }
 
         Console.WriteLine(
-            string.Create(CultureInfo.InvariantCulture, $"journal {outcome.Hash:x16}, {outcome.Events} events")
+            string.Create(CultureInfo.InvariantCulture, $"log hash {outcome.Hash:x16}, {outcome.Events} events")
         );
         return outcome.Violations.Count == 0 ? 0 : 1;
     }

@@ -11,7 +11,7 @@ public class A_base_backup
         var clone = Clone(cluster);
         cluster.Run(0.5);
         cluster.A.KillEverything();
-        Assert.False(cluster.Await(clone).Done); // both tries
+        Assert.False(cluster.Await(clone).Done); // Both attempts fail.
         Assert.Equal(2, cluster.World.Coverage["base backup failed"]);
         Assert.IsType<DataDirectory.Empty>(cluster.Port(cluster.B).Latest.Directory);
         Assert.False(cluster.B.Directory.IsMarked);
@@ -55,7 +55,8 @@ public class A_base_backup
         Assert.NotNull(cluster.B.Tool);
         var next = cluster.Port(cluster.B);
         Assert.Null(cluster.B.Tool);
-        Assert.IsType<DataDirectory.Empty>(next.Latest.Directory); // marked as ours
+        // The marker file identifies the partial data as the agent's own.
+        Assert.IsType<DataDirectory.Empty>(next.Latest.Directory);
         Assert.True(cluster.Await(next.CloneAsync(new(Cluster.Of(cluster.A)), Cluster.Never)).Done);
     }
 

@@ -11,7 +11,7 @@ public class A_primary_in_trouble
         var cluster = Cluster.Founded();
         cluster.A.Kill();
         Assert.True(cluster.A.AnyProcess && !cluster.A.HasPostmaster);
-        Assert.NotNull(cluster.A.Start()); // shared memory is in use
+        Assert.NotNull(cluster.A.Start()); // The shared memory is still in use.
         cluster.Until(() => !cluster.A.AnyProcess, 0.05);
         Assert.False(cluster.A.IsWritable);
     }
@@ -25,7 +25,7 @@ public class A_primary_in_trouble
         cluster.A.Faults.SlowNextRecovery(TimeSpan.FromSeconds(10));
         var port = cluster.Port(cluster.A);
         var started = port.StartAsync(
-            new(true, null),
+            new(AsPrimary: true, Follow: null),
             Core.Model.Instant.Never,
             TimeSpan.FromSeconds(2),
             Cluster.Never
@@ -92,12 +92,12 @@ public class A_primary_in_trouble
     public void Panics_on_a_full_disk_and_comes_back_only_with_room()
     {
         var cluster = Cluster.Founded();
-        cluster.A.DiskFull(true);
+        cluster.A.DiskFull(on: true);
         Assert.Null(cluster.Write(cluster.A, 10));
-        Assert.False(cluster.A.AnyProcess); // it could not recover either
+        Assert.False(cluster.A.AnyProcess); // Crash recovery failed too.
         Assert.Equal(1, cluster.World.Coverage["panic"]);
         Assert.Equal(StartOutcome.Failed, cluster.Start(cluster.A, asPrimary: true).Outcome);
-        cluster.A.DiskFull(false);
+        cluster.A.DiskFull(on: false);
         Assert.Equal(StartOutcome.Running, cluster.Start(cluster.A, asPrimary: true).Outcome);
     }
 

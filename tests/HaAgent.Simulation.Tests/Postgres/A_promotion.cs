@@ -31,7 +31,7 @@ public class A_promotion
         port.BeforeEffect = null;
         cluster.Agent(cluster.B).Thaw();
         Assert.False(cluster.Await(promotion).Done);
-        Assert.Equal(1, issued); // the file was there for a moment, and might have been seen
+        Assert.Equal(1, issued); // The file existed briefly, so the server could have seen it.
         cluster.Run(70);
         Assert.False(cluster.B.IsWritable);
     }
@@ -132,7 +132,12 @@ public class A_promotion
         cluster.World.Network.CutBoth("a", "b");
         var start = cluster
             .Port(cluster.B)
-            .StartAsync(new(false, Cluster.Of(cluster.A)), Instant.Never, TimeSpan.FromSeconds(5), Cluster.Never);
+            .StartAsync(
+                new(AsPrimary: false, Cluster.Of(cluster.A)),
+                Instant.Never,
+                TimeSpan.FromSeconds(5),
+                Cluster.Never
+            );
         Assert.Equal(StartOutcome.StillStarting, cluster.Await(start).Outcome);
         cluster.B.OperatorPromote();
         cluster.Until(() => !cluster.B.AnyProcess, 5);

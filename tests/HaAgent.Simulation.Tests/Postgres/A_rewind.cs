@@ -114,7 +114,7 @@ public class A_rewind
         Assert.True(rewind.IsCanceled && cluster.A.Tool is null);
     }
 
-    /// <summary>a wrote what nobody else has, b was promoted, a is down.</summary>
+    /// <summary>Creates a cluster in which A has unreplicated WAL and is down, and B has been promoted.</summary>
     private static Cluster Diverged(
         bool clean,
         out Ack lost,

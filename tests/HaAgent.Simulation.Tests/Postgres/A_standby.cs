@@ -41,7 +41,13 @@ public class A_standby
     public void Of_another_system_or_without_its_slot_is_refused()
     {
         var cluster = Cluster.Founded();
-        Assert.True(cluster.Await(cluster.Port(cluster.B).ApplyAsync(new(false, null, false), Cluster.Never)).Done);
+        Assert.True(
+            cluster
+                .Await(
+                    cluster.Port(cluster.B).ApplyAsync(new(IsPrimary: false, Follow: null, Force: false), Cluster.Never)
+                )
+                .Done
+        );
         cluster.Run(1);
         Assert.True(
             cluster.Await(cluster.Port(cluster.A).ChangeSlotsAsync([new SlotChange.Drop("b")], Cluster.Never)).Done
@@ -151,8 +157,6 @@ public class A_standby
     public void Loses_with_the_power_what_was_written_and_not_flushed_but_not_with_its_processes()
     {
         var cluster = Cluster.Founded();
-        var written = 0;
-        var kept = 0;
         for (var i = 0; i < 400; i++)
         {
             cluster.World.Time.After(TimeSpan.FromMilliseconds(i), () => cluster.A.TryWrite("client", _ => { }));
@@ -161,22 +165,21 @@ public class A_standby
         cluster.Until(() => cluster.B.Directory.Written > cluster.B.Directory.Flushed, 1);
         var before = cluster.B.Directory.Written;
         cluster.B.KillEverything();
-        written += cluster.B.Directory.Flushed == before ? 1 : 0;
+        Assert.Equal(before, cluster.B.Directory.Flushed);
         cluster.Until(() => cluster.C.Directory.Written > cluster.C.Directory.Flushed, 1);
         before = cluster.C.Directory.Written;
         cluster.C.PowerLoss();
-        kept += cluster.C.Directory.Written < before ? 1 : 0;
-        Assert.Equal((1, 1), (written, kept));
+        Assert.True(cluster.C.Directory.Written < before);
     }
 
     [Fact]
     public void Panics_when_it_cannot_write_what_it_receives()
     {
         var cluster = Cluster.Founded();
-        cluster.B.DiskFull(true);
+        cluster.B.DiskFull(on: true);
         cluster.Write(cluster.A);
         cluster.Until(() => cluster.World.Coverage.ContainsKey("panic"), 1);
-        cluster.B.DiskFull(false);
+        cluster.B.DiskFull(on: false);
         cluster.Until(() => cluster.B.Run is { Receiver.IsStreaming: true, Accepts: true }, 10);
     }
 
@@ -191,7 +194,7 @@ public class A_standby
         cluster.Write(cluster.A);
         cluster.Run(1);
         Assert.False(cluster.A.Contains(ack) || cluster.C.Contains(ack));
-        Assert.Equal(1, cluster.World.Coverage["a timeline went on in two places"]);
+        Assert.Equal(1, cluster.World.Coverage["timeline continued on two servers"]);
     }
 
     [Fact]
@@ -203,7 +206,7 @@ public class A_standby
         Assert.False(before.Active);
         var end = cluster.Write(cluster.A)!.Lsn;
         var port = cluster.Port(cluster.A);
-        Assert.False(Change(new SlotChange.Advance("c", end)).Done); // in use
+        Assert.False(Change(new SlotChange.Advance("c", end)).Done); // The slot is active.
         Assert.False(Change(new SlotChange.Advance("x", end)).Done);
         Assert.False(Change(new SlotChange.Advance("b", new(1))).Done);
         Assert.True(Change(new SlotChange.Advance("b", end)).Done);
@@ -265,7 +268,9 @@ public class A_standby
         }
 
         var applied = cluster.Await(
-            cluster.Port(standby).ApplyAsync(new(false, Cluster.Of(upstream), false), Cluster.Never)
+            cluster
+                .Port(standby)
+                .ApplyAsync(new(IsPrimary: false, Follow: Cluster.Of(upstream), Force: false), Cluster.Never)
         );
         Assert.True(applied.Done && applied.Reloaded);
     }

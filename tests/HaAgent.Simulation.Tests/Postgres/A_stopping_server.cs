@@ -36,7 +36,7 @@ public class A_stopping_server
             )
         );
         cluster.Run(5);
-        Assert.True(cluster.A.AnyProcess); // its walsender waits
+        Assert.True(cluster.A.AnyProcess); // The walsender is still waiting.
         cluster.B.Resume();
         cluster.Until(() => !cluster.A.AnyProcess, 2);
         Assert.True(cluster.B.Directory.Written >= cluster.A.Directory.Checkpoint!.End);

@@ -5,7 +5,7 @@ using HaAgent.Simulation.Postgres;
 
 namespace HaAgent.Simulation.Tests.Postgres;
 
-/// <summary>Three servers to which chance does what operators, agents and fate may do, in any order.</summary>
+/// <summary>Applies random agent actions and faults to three simulated servers.</summary>
 public class Any_history
 {
     private const int Seeds = 60;
@@ -38,7 +38,7 @@ public class Any_history
         cluster.History.Acked += ack => last[ack.Server] = ack;
         cluster.History.RewindBegun += (target, _) => last.Remove(target);
         cluster.History.Discarded += (server, _) => last.Remove(server);
-        cluster.History.Cloned += (copy, _) => last.Remove(copy); // in the place of what is not mounted
+        cluster.History.Cloned += (copy, _) => last.Remove(copy); // The clone may replace an unmounted directory.
         for (var i = 0; i < 120; i++)
         {
             var at = chance.OneOf(servers);
@@ -51,7 +51,7 @@ public class Any_history
             Do(cluster, agent, at, chance.OneOf(servers), chance);
             if (at.Directory != wasThere)
             {
-                last.Remove(at); // another one is mounted in its place
+                last.Remove(at); // Another directory is mounted now.
             }
 
             cluster.Run(chance.Fraction() * 4);
@@ -72,7 +72,7 @@ public class Any_history
 
     private static bool IsPartOfItsUpstream(SimServer standby) =>
         standby.Run is not { Receiver.IsStreaming: true }
-        || standby.Directory.UpstreamUrl is not { } url // written for the next start, beside orphans
+        || standby.Directory.UpstreamUrl is not { } url // The setting may already be for the next start.
         || standby.History.Find(url) is not { Run: not null } upstream
         || upstream.Run.Senders.Streams.All(stream => stream.Name != standby.Name)
         || upstream.Directory.Branch!.Includes(
@@ -84,55 +84,78 @@ public class Any_history
     private static void Do(Cluster cluster, Operated agent, SimServer server, SimServer other, Chance chance)
     {
         var port = agent.Port;
-        switch (chance.Below(24))
+        var choice = chance.Below(24);
+        switch (choice)
         {
             case < 6:
                 server.TryWrite("client", _ => { });
                 break;
             case 6:
-                agent.Begin(p => p.StartAsync(new(true, null), Instant.Never, TimeSpan.FromSeconds(10), Cluster.Never));
+                agent.Begin(p =>
+                    p.StartAsync(
+                        new(AsPrimary: true, Follow: null),
+                        Instant.Never,
+                        TimeSpan.FromSeconds(10),
+                        Cluster.Never
+                    )
+                );
                 break;
             case 7 or 8 or 9:
                 agent.Begin(p =>
-                    p.StartAsync(new(false, Cluster.Of(other)), Instant.Never, TimeSpan.FromSeconds(10), Cluster.Never)
+                    p.StartAsync(
+                        new(AsPrimary: false, Cluster.Of(other)),
+                        Instant.Never,
+                        TimeSpan.FromSeconds(10),
+                        Cluster.Never
+                    )
                 );
                 break;
             case 10:
                 port.Signal(chance.OneOf([StopMode.Smart, StopMode.Fast, StopMode.Immediate]));
                 break;
             case 11:
-                chance.OneOf<Action>([server.Kill, server.KillEverything, server.PowerLoss, server.CrashBackend])();
-                break;
-            case 12:
                 agent.Begin(p => p.PromoteAsync(default, Instant.Never, Cluster.Never));
                 break;
-            case 13:
-                server.Hang(chance.OneOf([HangKind.Disk, HangKind.Everything, HangKind.PostmasterOnly]));
-                break;
-            case 14 or 15:
-                server.Resume();
-                cluster.Agent(server).Thaw();
-                break;
-            case 16:
+            case 12:
                 agent.Begin(p => p.RewindAsync(Cluster.Of(other), Cluster.Never));
                 break;
-            case 17:
+            case 13:
                 agent.Begin(p => CopyAsync(p, other));
                 break;
-            case 18:
-                cluster.World.Network.Cut(server.Name, other.Name);
-                break;
-            case 19:
-                cluster.World.Network.HealAll();
-                break;
-            case 20:
-                server.DiskFull(chance.Happens(0.3));
-                break;
-            case 21:
+            case 14:
                 _ = port.ChangeSlotsAsync(
                     [.. "abc".Select(name => new SlotChange.CreatePhysical($"{name}"))],
                     Cluster.Never
                 );
+                break;
+            default:
+                InjectOrHealFault(choice, cluster, server, other, chance);
+                break;
+        }
+    }
+
+    private static void InjectOrHealFault(int choice, Cluster cluster, SimServer server, SimServer other, Chance chance)
+    {
+        switch (choice)
+        {
+            case 15:
+                chance.OneOf<Action>([server.Kill, server.KillEverything, server.PowerLoss, server.CrashBackend])();
+                break;
+            case 16:
+                server.Hang(chance.OneOf([HangKind.Disk, HangKind.Everything, HangKind.PostmasterOnly]));
+                break;
+            case 17 or 18:
+                server.Resume();
+                cluster.Agent(server).Thaw();
+                break;
+            case 19:
+                cluster.World.Network.Cut(server.Name, other.Name);
+                break;
+            case 20:
+                cluster.World.Network.HealAll();
+                break;
+            case 21:
+                server.DiskFull(chance.Happens(0.3));
                 break;
             case 22:
                 chance.OneOf<Action>([
@@ -154,18 +177,15 @@ public class Any_history
 
     private static async Task CopyAsync(SimPostgres port, SimServer source)
     {
-        if (
-            (
-                await port.DiscardDataDirectoryAsync(DiscardReason.DivergedTimelines, Cluster.Never)
-                    .ConfigureAwait(false)
-            ).Done
-        )
+        var discarded = await port.DiscardDataDirectoryAsync(DiscardReason.DivergedTimelines, Cluster.Never)
+            .ConfigureAwait(false);
+        if (discarded.Done)
         {
             await port.CloneAsync(new(Cluster.Of(source)), Cluster.Never).ConfigureAwait(false);
         }
     }
 
-    /// <summary>An agent that does one job at a time.</summary>
+    /// <summary>An agent that runs one job at a time.</summary>
     private sealed class Operated(SimProcess process, SimPostgres port)
     {
         private Task _job = Task.CompletedTask;

@@ -5,7 +5,9 @@ using HaAgent.Simulation.Postgres;
 
 namespace HaAgent.Simulation.Tests.Postgres;
 
-/// <summary>Servers of one run and an agent process beside each, which does what a test tells it.</summary>
+/// <summary>
+/// Three simulated servers, each with an agent process. There is no HA loop; the test calls the adapters directly.
+/// </summary>
 internal sealed class Cluster
 {
     private const int Limit = 3_000_000;
@@ -31,7 +33,9 @@ internal sealed class Cluster
         get => field ??= new(World, "client");
     }
 
-    /// <summary>A founded cluster: a is primary, b and c stream from it with slots of their own.</summary>
+    /// <summary>
+    /// Creates a cluster in which A is the primary, and B and C stream from it through their own slots.
+    /// </summary>
     public static Cluster Founded(ulong seed = 1, Action<Cluster>? first = null)
     {
         var cluster = new Cluster(seed);
@@ -51,7 +55,7 @@ internal sealed class Cluster
         Assert.True(Await(port.FinishInitializeAsync(Never)).Done);
     }
 
-    /// <summary>A copy of a that streams from it.</summary>
+    /// <summary>Clones a standby from A and waits until it streams.</summary>
     public void Join(SimServer standby)
     {
         Assert.True(Await(Port(A).ChangeSlotsAsync([new SlotChange.CreatePhysical(standby.Name)], Never)).Done);
@@ -64,7 +68,7 @@ internal sealed class Cluster
 
     public static Upstream Of(SimServer server) => new(new(server.Name), server.ConnUrl);
 
-    /// <summary>A new port of the server's agent: what it knows, it has just seen.</summary>
+    /// <summary>Creates a new adapter for the server's agent. It starts with a fresh reading.</summary>
     public SimPostgres Port(SimServer server) => new(server, Agent(server), new SimClock(Agent(server)));
 
     public SimProcess Agent(SimServer server)
@@ -103,7 +107,10 @@ internal sealed class Cluster
 
     public void Run(double seconds) => Until(() => false, seconds, mustHold: false);
 
-    /// <summary>Runs until a condition holds, which it must within so many seconds of the run.</summary>
+    /// <summary>
+    /// Advances virtual time until the condition holds. The test fails on a timeout if <paramref name="mustHold"/> is
+    /// true.
+    /// </summary>
     public void Until(Func<bool> holds, double seconds, bool mustHold = true)
     {
         var before = SynchronizationContext.Current;
@@ -124,17 +131,17 @@ internal sealed class Cluster
             SynchronizationContext.SetSynchronizationContext(before);
         }
 
-        Assert.True(!mustHold || holds(), $"not within {seconds} s\n{World.Journal.Text}");
+        Assert.True(!mustHold || holds(), $"the condition is still false after {seconds} s\n{World.Journal.Text}");
     }
 
-    /// <summary>By its agent, until it takes writes.</summary>
+    /// <summary>Promotes a standby through its agent and waits until it accepts writes.</summary>
     public void Promote(SimServer standby)
     {
         Assert.Equal("", Await(Port(standby).PromoteAsync(default, Instant.Never, Never)).Detail);
         Until(() => standby.IsWritable, 60);
     }
 
-    /// <summary>Acknowledged, or null when it was not within so many seconds.</summary>
+    /// <summary>Writes to a server and returns the acknowledgement, or null on a timeout.</summary>
     public Ack? Write(SimServer server, double seconds = 1)
     {
         Ack? ack = null;

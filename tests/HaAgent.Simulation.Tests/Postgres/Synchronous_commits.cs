@@ -53,7 +53,7 @@ public class Synchronous_commits
         cluster.A.TryWrite("client", answer => ack = answer);
         cluster.Run(30);
         Assert.Null(ack);
-        cluster.Until(() => ack is not null, 60); // its walsender gives b up
+        cluster.Until(() => ack is not null, 60); // The walsender for b times out.
     }
 
     [Fact]
@@ -78,7 +78,7 @@ public class Synchronous_commits
         cluster.Run(5);
         Assert.Null(ack);
         cluster.A.SetCommitNames("");
-        cluster.Until(() => ack is not null, 40); // a checkpoint may have to end first
+        cluster.Until(() => ack is not null, 40); // A checkpoint may have to complete first.
     }
 
     [Fact]
@@ -128,7 +128,7 @@ public class Synchronous_commits
     {
         var cluster = Cluster.Founded();
         cluster.A.SetCommitNames(names);
-        cluster.Run(0.1); // until each process knows
+        cluster.Run(0.1); // Let every process reload the configuration.
         return cluster;
     }
 }

@@ -45,7 +45,7 @@ public class The_port_of_an_agent
         var reading = port.ProbeAsync(cluster.Now(cluster.A) + TimeSpan.FromSeconds(5), Cluster.Never);
         Assert.IsType<SqlReading.Unknown>(cluster.Await(reading).Sql);
         Assert.InRange(cluster.World.Time.Now - asked, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1.1));
-        cluster.Until(() => port.Latest.Sql is SqlReading.Unknown { Detail: "no answer within 3.0 s" }, 3);
+        cluster.Until(() => port.Latest.Sql is SqlReading.Unknown { Detail: "no response within 3.0 s" }, 3);
         Assert.True(port.Latest.IsRunning);
         cluster.A.Resume();
         port.ProbeSoon();
@@ -67,7 +67,7 @@ public class The_port_of_an_agent
         cluster.Run(1);
         Assert.True(((SqlReading.Answered)port.Latest.Sql).AskedAt > first);
         var slots = port.ChangeSlotsAsync([new SlotChange.CreatePhysical("x")], Cluster.Never);
-        Assert.False(cluster.Await(slots).Done); // that takes a new one
+        Assert.False(cluster.Await(slots).Done); // This needs a new connection.
     }
 
     [Fact]
@@ -91,7 +91,7 @@ public class The_port_of_an_agent
             )
         );
         cluster.A.Resume();
-        cluster.Run(3); // the probe that hung gives up first
+        cluster.Run(3); // The blocked probe must time out first.
         port.ProbeSoon();
         cluster.Until(() => port.Latest.Directory is DataDirectory.Initialized, 1);
     }
@@ -120,13 +120,18 @@ public class The_port_of_an_agent
         cluster.Port(cluster.A).Signal(StopMode.Fast);
         cluster.Until(() => !cluster.A.AnyProcess, 10);
         var port = cluster.Port(cluster.A);
-        var start = port.StartAsync(new(true, null), Instant.Never, TimeSpan.FromMinutes(1), Cluster.Never);
+        var start = port.StartAsync(
+            new(AsPrimary: true, Follow: null),
+            Instant.Never,
+            TimeSpan.FromMinutes(1),
+            Cluster.Never
+        );
         cluster.Until(() => cluster.A.AnyProcess, 1);
         cluster.Agent(cluster.A).Kill();
         cluster.Until(() => cluster.A.IsWritable, 5);
         cluster.Run(5);
         Assert.False(start.IsCompleted);
-        Assert.True(cluster.Port(cluster.A).Latest.IsRunning); // the next one adopts it
+        Assert.True(cluster.Port(cluster.A).Latest.IsRunning); // The next agent adopts the server.
     }
 
     [Fact]
@@ -137,7 +142,12 @@ public class The_port_of_an_agent
         cluster.Until(() => !cluster.B.AnyProcess, 10);
         var start = cluster
             .Port(cluster.B)
-            .StartAsync(new(true, null), cluster.Now(cluster.B), TimeSpan.FromMinutes(1), Cluster.Never);
+            .StartAsync(
+                new(AsPrimary: true, Follow: null),
+                cluster.Now(cluster.B),
+                TimeSpan.FromMinutes(1),
+                Cluster.Never
+            );
         Assert.Equal(StartOutcome.TooLate, cluster.Await(start).Outcome);
         Assert.False(cluster.B.AnyProcess || cluster.B.Directory.HasStandbySignal);
     }
@@ -150,7 +160,7 @@ public class The_port_of_an_agent
         var port = cluster.Port(cluster.A);
         port.BeforeEffect = effect => cluster.Agent(cluster.A).Freeze();
         var start = port.StartAsync(
-            new(true, null),
+            new(AsPrimary: true, Follow: null),
             cluster.Now(cluster.A) + TimeSpan.FromSeconds(1),
             TimeSpan.FromMinutes(1),
             Cluster.Never
@@ -158,7 +168,8 @@ public class The_port_of_an_agent
         cluster.Run(10);
         Assert.False(cluster.A.AnyProcess);
         cluster.Agent(cluster.A).Thaw();
-        Assert.Equal(StartOutcome.Running, cluster.Await(start).Outcome); // the guard's to end
+        // The lease guard is responsible for stopping it.
+        Assert.Equal(StartOutcome.Running, cluster.Await(start).Outcome);
     }
 
     [Fact]
@@ -168,7 +179,12 @@ public class The_port_of_an_agent
         cluster.A.KillEverything();
         var port = cluster.Port(cluster.A);
         port.BeforeEffect = _ => port.Kill();
-        var start = port.StartAsync(new(true, null), Instant.Never, TimeSpan.FromMinutes(1), Cluster.Never);
+        var start = port.StartAsync(
+            new(AsPrimary: true, Follow: null),
+            Instant.Never,
+            TimeSpan.FromMinutes(1),
+            Cluster.Never
+        );
         Assert.Equal(StartOutcome.TooLate, cluster.Await(start).Outcome);
         Assert.False(cluster.A.AnyProcess);
     }
@@ -204,7 +220,7 @@ public class The_port_of_an_agent
         cluster.Run(1);
         port.ProbeSoon();
         cluster.Run(2);
-        Assert.Equal(1, news); // a walsender is gone
+        Assert.Equal(1, news); // A walsender has exited.
     }
 
     [Fact]
@@ -215,7 +231,9 @@ public class The_port_of_an_agent
         cluster.A.KillEverything();
         cluster.Promote(cluster.B);
         var port = cluster.Port(cluster.C);
-        cluster.Await(port.ApplyAsync(new(false, Cluster.Of(cluster.B), false), Cluster.Never));
+        cluster.Await(
+            port.ApplyAsync(new(IsPrimary: false, Follow: Cluster.Of(cluster.B), Force: false), Cluster.Never)
+        );
         cluster.Until(() => cluster.C.Directory.Branch == cluster.B.Directory.Branch, 10);
         cluster.Await(port.ProbeAsync(Soon(cluster.C, cluster), Cluster.Never));
         cluster.B.KillEverything();
@@ -223,7 +241,8 @@ public class The_port_of_an_agent
         var remembered = (SqlReading.Answered)
             cluster.Await(port.ProbeAsync(Soon(cluster.C, cluster), Cluster.Never)).Sql;
         Assert.Equal((2u, (string?)null), (remembered.Timeline.Value, remembered.ReplicationState));
-        Assert.Equal(2u, cluster.Ask(cluster.C).Timeline.Value); // another agent has not seen it, and asks what is replayed
+        // A new adapter falls back to the replay timeline.
+        Assert.Equal(2u, cluster.Ask(cluster.C).Timeline.Value);
     }
 
     [Fact]
@@ -241,7 +260,7 @@ public class The_port_of_an_agent
         {
             using var stop = new CancellationTokenSource();
             var wait = port.WaitForExitAsync(Instant.Never, stop.Token);
-            stop.Cancel(); // in the pump, as the product does
+            stop.Cancel(); // Cancel on the event loop, as the agent does.
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => wait);
             port.Signal(StopMode.Fast);
             Assert.True(await port.WaitForNoClientBackendsAsync(Instant.Never, Cluster.Never));

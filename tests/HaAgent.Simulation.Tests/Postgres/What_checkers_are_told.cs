@@ -11,7 +11,7 @@ public class What_checkers_are_told
         var told = new List<string>();
         var cluster = Cluster.Founded(first: c =>
         {
-            c.History.BecameWritable += server => told.Add($"{server.Name} takes writes");
+            c.History.BecameWritable += server => told.Add($"{server.Name} accepts writes");
             c.History.StopRequested += (server, mode, by) => told.Add($"{server.Name} {mode} by {by}");
             c.History.Ended += (server, how) => told.Add($"{server.Name} {how}");
             c.History.PromoteIssued += (server, by) => told.Add($"{server.Name} promote by {by}");
@@ -30,11 +30,11 @@ public class What_checkers_are_told
         );
         Assert.Equal(
             [
-                "a takes writes",
+                "a accepts writes",
                 "a Fast by agent",
                 "a shut down",
                 "b promote by operator",
-                "b takes writes",
+                "b accepts writes",
                 "b Immediate by guard",
                 "b immediate stop",
                 "c killed",

@@ -2,16 +2,17 @@ using HaAgent.Core.Node;
 
 namespace HaAgent.Simulation.Agents;
 
-/// <summary>What an agent decided, and why.</summary>
-/// <param name="Does">The kind of decision; of a started job, the kind of job.</param>
+/// <summary>The type of a decision together with its reason. Coverage statistics and scenarios use this pair.</summary>
+/// <param name="Does">The type of the decision or, if the decision starts a job, the type of the job.</param>
+/// <param name="Why">The reason for the decision.</param>
 internal readonly record struct Deed(Type Does, ReasonId Why)
 {
-    /// <summary>What one is counted under begins with it.</summary>
+    /// <summary>The prefix of the coverage counters for decisions.</summary>
     public const string Counted = "decided ";
 
     public static Deed Of(Decision decision) =>
         new(decision is Decision.StartJob start ? start.Job.GetType() : decision.GetType(), decision.Reason.Id);
 
-    /// <summary>As tales and reports name it, e.g. <c>Stop for RewindNeeded</c>.</summary>
+    /// <summary>Returns the form that scenarios and reports use, for example <c>Stop for RewindNeeded</c>.</summary>
     public override string ToString() => $"{Does.Name} for {Why}";
 }

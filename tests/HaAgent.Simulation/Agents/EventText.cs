@@ -8,7 +8,7 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Simulation.Agents;
 
-/// <summary>An event of a node in one line of the journal: its name, and what it brought.</summary>
+/// <summary>Formats a node event as one log line: the name of the event and the values of its properties.</summary>
 internal static class EventText
 {
     private const int Longest = 120;
@@ -20,16 +20,25 @@ internal static class EventText
             .GetProperties(BindingFlags.Public | BindingFlags.Instance)
             .Select(property => property.GetValue(happened))
             .Where(value => value is not (null or NodeView or HaSettings or Timing or Instant))
-            .Select(value =>
-                value switch
-                {
-                    JobSpec job => job.Label,
-                    ImmutableSortedDictionary<string, Instant> since => string.Join(' ', since.Keys),
-                    LeaseAnswer answer => $"{answer.Outcome} {answer.Detail}".TrimEnd(),
-                    _ => $"{value}",
-                }
-            );
+            .Select(FormatValue);
         var text = string.Join(", ", parts);
-        return $"~ {happened.GetType().Name}{(text.Length > 0 ? $": {(text.Length > Longest ? text[..Longest] + "..." : text)}" : "")}";
+        if (text.Length > Longest)
+        {
+            text = text[..Longest] + "...";
+        }
+
+        var name = happened.GetType().Name;
+        return text.Length == 0 ? $"~ {name}" : $"~ {name}: {text}";
+    }
+
+    private static string FormatValue(object? value)
+    {
+        return value switch
+        {
+            JobSpec job => job.Label,
+            ImmutableSortedDictionary<string, Instant> since => string.Join(' ', since.Keys),
+            LeaseAnswer answer => $"{answer.Outcome} {answer.Detail}".TrimEnd(),
+            _ => $"{value}",
+        };
     }
 }

@@ -17,12 +17,12 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Simulation.Agents;
 
-/// <summary>What an agent is made of besides itself.</summary>
+/// <summary>The simulated resources and the callbacks that a node provides to each of its agent processes.</summary>
 internal sealed record AgentSurroundings
 {
     public required NodeIdentity Identity { get; init; }
 
-    /// <summary>The <c>etcd3</c> section.</summary>
+    /// <summary>The <c>etcd3</c> section of the configuration file.</summary>
     public required JsonObject Etcd { get; init; }
     public required Func<SimProcess, Uri, IGrpcChannel> ConnectToEtcd { get; init; }
     public required Func<SimProcess, TimeProvider, IPostgresServer> AttachToServer { get; init; }
@@ -30,13 +30,13 @@ internal sealed record AgentSurroundings
     public required SimPromises Promises { get; init; }
     public required SimRecordFile Record { get; init; }
 
-    /// <summary>See <see cref="WatchedDcs"/>.</summary>
+    /// <summary>Called when the DCS refuses a write. <see cref="WatchedDcs"/> describes the arguments.</summary>
     public required Action<string, bool, Errand> Refused { get; init; }
 
-    /// <summary>The operator's scripts were told something.</summary>
+    /// <summary>Called when the agent runs a callback script.</summary>
     public required Action<Callback> Told { get; init; }
 
-    /// <summary>The operator's <c>pre_promote</c> script has agreed.</summary>
+    /// <summary>Called when the <c>pre_promote</c> script exits with code 0.</summary>
     public required Action Agreed { get; init; }
     public required ScriptHabits Habits { get; init; }
     public required Func<string, SimAgent?> FindAgent { get; init; }
@@ -44,11 +44,11 @@ internal sealed record AgentSurroundings
     public required string BootstrapConfig { get; init; }
     public required Func<SimDirectory> Directory { get; init; }
 
-    /// <summary>The configuration file, as it is now.</summary>
+    /// <summary>Returns the current contents of the configuration file.</summary>
     public required Func<LocalSettings> Local { get; init; }
 }
 
-/// <summary>One agent process: the product's loop and pump, its core and its etcd client, over simulated parts.</summary>
+/// <summary>One agent process. It runs the real HA loop and the real etcd client on simulated resources.</summary>
 internal sealed class SimAgent
 {
     private readonly AgentSurroundings _around;
@@ -75,40 +75,40 @@ internal sealed class SimAgent
     public StatusBoard Board { get; } = new();
     public Mailbox Mailbox { get; }
 
-    /// <summary>The wall clock of its host, as it sees it.</summary>
+    /// <summary>The wall-clock time on the agent's host.</summary>
     public DateTimeOffset UtcNow => _clock.GetUtcNow();
 
-    /// <summary>Of the last turn's decision; null before the first.</summary>
+    /// <summary>The reason for the latest decision, or null before the first decision.</summary>
     public ReasonId? LastReason => Board.Latest?.Decision.Reason.Id;
 
-    /// <summary>When it last made a turn with an answer of the store before it.</summary>
+    /// <summary>The simulation time of the last iteration that had a successful DCS reading.</summary>
     public TimeSpan HeardTheStoreAt { get; private set; } = TimeSpan.MinValue / 2;
 
-    /// <summary>How the agent ended by itself; null while it runs.</summary>
+    /// <summary>The exit code, or null if the agent is running or was killed.</summary>
     public int? ExitCode { get; private set; }
 
-    /// <summary>An exception that ended it; null: none.</summary>
+    /// <summary>The exception that terminated the agent, if any.</summary>
     public Exception? Broken { get; private set; }
 
     public string? ForeignPost => _pump.ForeignPost;
 
-    /// <summary>Called between any two steps of the pump.</summary>
+    /// <summary>Called between any two steps of the event loop.</summary>
     public Action? BetweenSteps
     {
         get => _pump.BetweenSteps;
         set => _pump.BetweenSteps = value;
     }
 
-    /// <summary>Each turn's status, as it is published.</summary>
+    /// <summary>Raised with the status that each iteration of the HA loop publishes.</summary>
     public event Action<NodeStatus>? Turned;
 
-    /// <summary>Each event of the node, with what it knows then.</summary>
+    /// <summary>Raised for each node event, with the node state after the event.</summary>
     public event Action<NodeEvent, NodeState>? Happened;
 
-    /// <summary>Raised when the process ended by itself.</summary>
+    /// <summary>Raised when the agent exits without being killed.</summary>
     public event Action? Exited;
 
-    /// <summary>It ends as soon as it can, which may be long after.</summary>
+    /// <summary>True once the agent has received a shutdown request. The shutdown itself may take long.</summary>
     public bool IsToldToEnd { get; private set; }
 
     public void RequestShutdown() =>
@@ -118,7 +118,7 @@ internal sealed class SimAgent
             _loop?.RequestShutdown();
         });
 
-    /// <summary>GET /patroni, as the product's REST server answers it: with a position measured now.</summary>
+    /// <summary>Handles <c>GET /patroni</c>. Like the real REST server, it queries the current WAL position.</summary>
     public void GiveAnswer(Action<PeerAnswer> reply)
     {
         if (Board.Latest is not { } status || status.IsStale(Instant.Now(_clock)))
@@ -137,8 +137,9 @@ internal sealed class SimAgent
         );
     }
 
-    /// <summary>POST /failsafe, as the product's REST server answers it.</summary>
-    /// <param name="reply">For how long it leads nowhere, null for a refusal, and why.</param>
+    /// <summary>Handles <c>POST /failsafe</c> as the real REST server does.</summary>
+    /// <param name="asks">The leader that requests the failsafe promise.</param>
+    /// <param name="reply">Receives the duration of the promise (null for a refusal) and an error text.</param>
     public void GivePromise(NodeName asks, Action<TimeSpan?, string> reply)
     {
         if (
@@ -159,28 +160,35 @@ internal sealed class SimAgent
         reply(isAccepted ? ttl : null, isAccepted ? "" : "refused");
     }
 
-    private static PeerAnswer Answer(NodeStatus status, PostgresReading reading, Instant asked) =>
-        reading.IsRunning
-        && reading.Sql is SqlReading.Answered sql
-        && sql.AskedAt >= asked
-        && !(sql.InRecovery && status.WithholdsPosition)
-            ? new PeerAnswer.Answered(
-                sql.InRecovery,
-                sql.Position,
-                sql.Timeline,
-                status.Settings.Tags,
-                WatchdogFailed: false,
-                Wire.StateText(status.State),
-                Wire.RoleText(status.Role)
-            )
-            {
-                ReplayPaused = sql.ReplayPaused,
-                ReplaysOwnWal = sql.ReplaysOwnWal,
-                HasMoreToReplay = sql.HasMoreToReplay,
-                IsStreaming = sql.ReplicationState == "streaming",
-                ClusterTimeline = status.ClusterTimeline,
-            }
-            : new PeerAnswer.Unreachable(PeerSilence.NoPosition);
+    private static PeerAnswer Answer(NodeStatus status, PostgresReading reading, Instant asked)
+    {
+        if (!reading.IsRunning || reading.Sql is not SqlReading.Answered sql)
+        {
+            return new PeerAnswer.Unreachable(PeerSilence.NoPosition);
+        }
+
+        if (sql.AskedAt < asked || (sql.InRecovery && status.WithholdsPosition))
+        {
+            return new PeerAnswer.Unreachable(PeerSilence.NoPosition);
+        }
+
+        return new PeerAnswer.Answered(
+            sql.InRecovery,
+            sql.Position,
+            sql.Timeline,
+            status.Settings.Tags,
+            WatchdogFailed: false,
+            Wire.StateText(status.State),
+            Wire.RoleText(status.Role)
+        )
+        {
+            ReplayPaused = sql.ReplayPaused,
+            ReplaysOwnWal = sql.ReplaysOwnWal,
+            HasMoreToReplay = sql.HasMoreToReplay,
+            IsStreaming = sql.ReplicationState == "streaming",
+            ClusterTimeline = status.ClusterTimeline,
+        };
+    }
 
     private void OnPublished(NodeStatus status)
     {
@@ -188,7 +196,7 @@ internal sealed class SimAgent
         Turned?.Invoke(status);
     }
 
-    /// <summary>As the product's host does it.</summary>
+    /// <summary>Saves the dynamic configuration in the data directory, as the real agent does.</summary>
     private void Save(NodeStatus status, SimSettings settings)
     {
         if (status.State == PostgresState.Running)
@@ -196,7 +204,8 @@ internal sealed class SimAgent
             _around.Directory().DynamicConfig = settings.DynamicJson;
         }
 
-        _around.Directory().IsSynchronous = settings.Current.Sync.IsOn; // what writes the server's files knows it at once
+        // The code that writes postgresql.conf sees a change of the mode immediately.
+        _around.Directory().IsSynchronous = settings.Current.Sync.IsOn;
     }
 
     private void Run()
@@ -251,7 +260,7 @@ internal sealed class SimAgent
         _ = RunLoopAsync(_loop);
     }
 
-    /// <summary>What changed nothing is not worth a line.</summary>
+    /// <summary>Logs the event if it changed the node state, and forwards it to the subscribers.</summary>
     private void OnHappened(NodeEvent happened, NodeState after)
     {
         if (after != _known)
@@ -269,13 +278,13 @@ internal sealed class SimAgent
         {
             ExitCode = await loop.RunAsync();
         }
-        catch (Exception broken) // shown with the run, which it fails
+        catch (Exception broken) // The cluster reports the exception as a violation.
         {
             Broken = broken;
             ExitCode = -1;
         }
 
-        Process.Host.World.Journal.Write($"{Process.Host}", $"the agent ended with code {ExitCode}");
+        Process.Host.World.Journal.Write($"{Process.Host}", $"the agent exited with code {ExitCode}");
         Process.Kill();
         Exited?.Invoke();
     }

@@ -3,13 +3,13 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Simulation.Agents;
 
-/// <summary>The product's log lines, into the run's journal. Sentences are made only when somebody reads them.</summary>
+/// <summary>Sends the agent's log to the simulation log. A message is formatted only if it is needed.</summary>
 internal sealed class SimLoggers(Journal journal, string node) : ILoggerFactory
 {
     public ILogger CreateLogger(string categoryName) => new Lines(journal, node);
 
     public void AddProvider(ILoggerProvider provider) =>
-        throw new NotSupportedException("the journal is the only sink");
+        throw new NotSupportedException("The simulation log is the only log provider.");
 
     public void Dispose() { }
 

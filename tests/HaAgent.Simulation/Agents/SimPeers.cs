@@ -5,8 +5,8 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Agents;
 
-/// <summary>The other members' REST APIs, as one agent reaches them over the simulated network.</summary>
-/// <param name="find">The agent that listens on a host now; null: none does.</param>
+/// <summary>The REST APIs of the other members, as one agent reaches them over the simulated network.</summary>
+/// <param name="find">Returns the agent that runs on a host, or null if none is running.</param>
 internal sealed class SimPeers(
     SimProcess caller,
     TimeProvider clock,
@@ -31,7 +31,7 @@ internal sealed class SimPeers(
 
     public void WarmUp(ImmutableArray<PeerAddress> peers)
     {
-        // A connection that is open already saves the simulated network nothing.
+        // The simulated network has no connection setup cost, so there is nothing to prepare.
     }
 
     private Task<ConsentReading> AskConsent(PeerAddress peer, TimeSpan timeout)
@@ -41,7 +41,7 @@ internal sealed class SimPeers(
         void Answer(TimeSpan? promisedFor, string detail) =>
             caller.Deliver(() => answer.TrySetResult(new(peer.Name, promisedFor, detail)));
 
-        caller.After(caller.Host.ToRun(timeout), () => Answer(null, "no answer in time"));
+        caller.After(caller.Host.ToRun(timeout), () => Answer(null, "request timed out"));
         Network.Send(caller.Host.Name, target, () =>
         {
             if (find(target) is { Process.Host.HasOldCertificate: false } agent)

@@ -4,17 +4,17 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Agents;
 
-/// <summary>The file with a host's promise not to lead. It outlives the agent, and the machine's boot.</summary>
+/// <summary>The file that holds a node's failsafe promise. It survives agent restarts and reboots.</summary>
 internal sealed class SimPromises(SimHost host)
 {
-    /// <summary>On disk; null: none.</summary>
+    /// <summary>The promise on disk, or null if there is none.</summary>
     public Promise? Saved { get; private set; }
 
-    /// <summary>When it ends, by the run's clock; in the past without one.</summary>
+    /// <summary>The simulation time until the promise expires. Negative if there is no promise.</summary>
     public TimeSpan HoldsFor =>
         Saved is { } promise ? host.ToRun(promise.Until - new Instant(host.Boottime)) : TimeSpan.MinValue / 2;
 
-    /// <summary>As one agent works with it. What it was about to write when it was killed is not written.</summary>
+    /// <summary>Opens the file for one agent. A save is lost if the agent is killed before it completes.</summary>
     public IPromiseFile Of(SimProcess agent, TimeProvider clock) => new Opened(this, agent, clock);
 
     private sealed class Opened(SimPromises file, SimProcess agent, TimeProvider clock) : IPromiseFile

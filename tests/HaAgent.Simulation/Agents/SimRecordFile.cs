@@ -5,15 +5,15 @@ using HaAgent.Simulation.Postgres;
 
 namespace HaAgent.Simulation.Agents;
 
-/// <summary>The node record, beside the data directory. It outlives the agent, a reboot and the directory.</summary>
+/// <summary>The node record file. It survives agent restarts, reboots and the loss of the data directory.</summary>
 internal sealed class SimRecordFile(ServerFaults disk)
 {
     private static readonly TimeSpan DiskPollInterval = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>What is on disk; null if there is no file.</summary>
+    /// <summary>The record on disk, or null if there is no file.</summary>
     public NodeRecord? Saved { get; set; }
 
-    /// <summary>The file as one agent uses it. A save is lost if the agent is killed before it completes.</summary>
+    /// <summary>Opens the file for one agent. A save is lost if the agent is killed before it completes.</summary>
     public INodeRecordFile Of(SimProcess agent, TimeProvider clock) => new Opened(this, disk, agent, clock);
 
     private sealed class Opened(SimRecordFile file, ServerFaults disk, SimProcess agent, TimeProvider clock)

@@ -5,19 +5,19 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Agents;
 
-/// <summary>What scripts of a cluster's operator do.</summary>
-/// <param name="Takes">How long one that is waited for takes; null: as it comes.</param>
+/// <summary>Controls the duration and the exit code of the operator's scripts in a cluster.</summary>
+/// <param name="Takes">The duration of each script that the agent waits for, or null for a random duration.</param>
 internal sealed record ScriptHabits(TimeSpan? Takes)
 {
     public const string PrePromote = "pre_promote";
 
-    /// <summary>Some of them end with another exit code than 0.</summary>
+    /// <summary>If true, one script run in five exits with a nonzero code.</summary>
     public bool MayRefuse { get; set; }
 
-    /// <summary>The next <c>pre_promote</c> script that is asked ends with another exit code than 0.</summary>
+    /// <summary>If true, the next <c>pre_promote</c> script exits with a nonzero code.</summary>
     public bool NextPromotionIsRefused { get; set; }
 
-    /// <summary>Asked once for each run of a script.</summary>
+    /// <summary>Returns true if a failure was injected for this script, and clears the injected failure.</summary>
     public bool Refuses(string name)
     {
         var refuses = name == PrePromote && NextPromotionIsRefused;
@@ -26,8 +26,10 @@ internal sealed record ScriptHabits(TimeSpan? Takes)
     }
 }
 
-/// <summary>The operator's scripts: they hear at once what they are told, and take their time where they are asked.</summary>
-/// <param name="agreed">A <c>pre_promote</c> script has ended with exit code 0.</param>
+/// <summary>
+/// The operator's scripts. Callbacks complete immediately; the scripts that the agent waits for take time.
+/// </summary>
+/// <param name="agreed">Called when a <c>pre_promote</c> script exits with code 0.</param>
 internal sealed class SimScripts(
     ScriptHabits habits,
     Chance chance,

@@ -4,7 +4,7 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Simulation.Agents;
 
-/// <summary>Settings as the product reads them: the stored document over the local one.</summary>
+/// <summary>Combines the dynamic configuration from the DCS with the local settings, as the real agent does.</summary>
 internal sealed class SimSettings : ISettingsSource
 {
     private readonly Func<LocalSettings> _file;
@@ -12,8 +12,8 @@ internal sealed class SimSettings : ISettingsSource
     private JsonObject _dynamic;
     private long _serial = 1;
 
-    /// <param name="bootstrap">What a founder writes to the store, JSON.</param>
-    /// <param name="saved">What lay beside the data when the agent started; null: nothing.</param>
+    /// <param name="bootstrap">The JSON that the bootstrapping node writes to <c>/config</c>.</param>
+    /// <param name="saved">The dynamic configuration saved in the data directory, or null if there is none.</param>
     /// <param name="file">Reads the configuration file.</param>
     public SimSettings(string bootstrap, string? saved, Func<LocalSettings> file)
     {

@@ -5,10 +5,10 @@ using HaAgent.Simulation.Etcd;
 
 namespace HaAgent.Simulation.Agents;
 
-/// <summary>The product's port to the store, with an eye on what it tells the agent of its writes.</summary>
-/// <param name="inner">The port; it is owned.</param>
-/// <param name="self">The member.</param>
-/// <param name="refused">The agent is told that this was not written: the key's name, whether it was to be deleted, the call.</param>
+/// <summary>Wraps the real DCS client and reports each write that it returns to the agent as refused.</summary>
+/// <param name="inner">The real client. This object disposes it.</param>
+/// <param name="self">The name of the local member.</param>
+/// <param name="refused">Receives the key name, whether the write was a delete, and the call that was refused.</param>
 internal sealed class WatchedDcs(IDcs inner, NodeName self, Action<string, bool, Errand> refused) : IDcs
 {
     public DcsReading Latest => inner.Latest;

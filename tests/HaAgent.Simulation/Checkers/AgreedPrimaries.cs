@@ -6,14 +6,13 @@ using HaAgent.Simulation.Cluster;
 
 namespace HaAgent.Simulation.Checkers;
 
-/// <summary>In failsafe mode a primary whose members all answer does not stop because of the store.</summary>
+/// <summary>Checks that in failsafe mode a DCS outage does not stop a primary that can reach all members.</summary>
 internal sealed class AgreedPrimaries(SimCluster cluster, Exceptions exceptions)
 {
     private readonly Dictionary<SimNode, TimeSpan> _troubledAt = [];
     private readonly Dictionary<SimNode, NodeState> _known = [];
     private string? _leader;
 
-    /// <summary>An agent has learnt something.</summary>
     public void Happened(SimAgent agent, NodeEvent happened, NodeState after)
     {
         if (cluster.Find(agent.Process.Host.Name) is { } node)
@@ -22,7 +21,7 @@ internal sealed class AgreedPrimaries(SimCluster cluster, Exceptions exceptions)
         }
     }
 
-    /// <summary>Before each round of writes.</summary>
+    /// <summary>Called before each round of client writes.</summary>
     public void Look()
     {
         var isDisturbed =
@@ -33,22 +32,13 @@ internal sealed class AgreedPrimaries(SimCluster cluster, Exceptions exceptions)
         _leader = cluster.Leader ?? _leader;
         foreach (var node in cluster.Nodes)
         {
-            if (
-                isDisturbed
-                || !CanAskAll(node)
-                || !_known.TryGetValue(node, out var state)
-                || state.Failsafe.Listed is null
-                || state.ShutdownRequested
-                || state.Operation is not null
-                || !node.Server.IsWritable
-            )
+            if (isDisturbed || !CanAskAll(node) || !IsSteadyFailsafePrimary(node))
             {
                 _troubledAt[node] = cluster.World.Time.Now;
             }
         }
     }
 
-    /// <summary>The agent ends its primary.</summary>
     public void Fenced(SimNode node, ReasonId why)
     {
         if (why is not (ReasonId.AuthorityNearlyRanOut or ReasonId.AuthorityRanOut))
@@ -64,10 +54,15 @@ internal sealed class AgreedPrimaries(SimCluster cluster, Exceptions exceptions)
         {
             cluster.Violations.Add(
                 "availability",
-                $"{node} was fenced ({why}) although every member could have agreed that it goes on"
+                $"{node} was fenced ({why}) although every member could have given a failsafe promise"
             );
         }
     }
+
+    private bool IsSteadyFailsafePrimary(SimNode node) =>
+        _known.TryGetValue(node, out var state)
+        && state is { Failsafe.Listed: not null, ShutdownRequested: false, Operation: null }
+        && node.Server.IsWritable;
 
     private static bool IsWell(SimNode node) =>
         node

@@ -7,7 +7,9 @@ using HaAgent.Simulation.Postgres;
 
 namespace HaAgent.Simulation.Checkers;
 
-/// <summary>Excuses S1 and S4 after a rollback or a revert, but only where no agent can know of it.</summary>
+/// <summary>
+/// Suspends invariants S1 and S4 after a DCS rollback or a disk revert, but only in the cases that no agent can detect.
+/// </summary>
 internal sealed class BlindSpots(
     SimCluster cluster,
     Exceptions exceptions,
@@ -15,17 +17,20 @@ internal sealed class BlindSpots(
     SynchronousCommits commits
 )
 {
-    /// <summary>Nodes whose record shows no more than the DCS that went back, or lacks the last <c>/sync</c>.</summary>
+    /// <summary>
+    /// The nodes whose record is no newer than the rolled-back DCS, or lacks the last <c>/sync</c> value.
+    /// </summary>
     private readonly HashSet<SimNode> _stale = [];
 
     /// <summary>
-    /// The end of the WAL that a node had before its whole disk was reverted, until it has caught up.
+    /// For each node whose whole disk was reverted: its data directory before the revert. The entry is removed when the
+    /// node has caught up.
     /// </summary>
     private readonly Dictionary<SimNode, SimDirectory> _beforeRevert = [];
 
     private bool _awaitsRepair;
 
-    /// <summary>Called before each round of writes.</summary>
+    /// <summary>Called before each round of client writes.</summary>
     public void Look()
     {
         if (
@@ -45,7 +50,7 @@ internal sealed class BlindSpots(
         }
     }
 
-    /// <summary>The DCS is about to go back to <paramref name="revision"/>.</summary>
+    /// <summary>Called just before the DCS is rolled back to <paramref name="revision"/>.</summary>
     public void RollingBack(long revision)
     {
         _awaitsRepair = true;
@@ -58,7 +63,7 @@ internal sealed class BlindSpots(
 
             if (_beforeRevert.Remove(node, out var before))
             {
-                ForgetLostCommits(node, before, "blind spot: a DCS rollback after a revert");
+                ForgetLostCommits(node, before, "undetectable: a DCS rollback after a revert");
             }
         }
     }
@@ -69,7 +74,7 @@ internal sealed class BlindSpots(
         if (_awaitsRepair)
         {
             _stale.Add(node);
-            ForgetLostCommits(node, before, "blind spot: a revert after a DCS rollback");
+            ForgetLostCommits(node, before, "undetectable: a revert after a DCS rollback");
         }
         else if (StatusShowsLoss(node))
         {
@@ -77,12 +82,12 @@ internal sealed class BlindSpots(
         }
         else
         {
-            // The invariant "gate" still demands that the node notices a member that answers with more.
-            ForgetLostCommits(node, before, "blind spot: a revert that /status does not show");
+            // The invariant "gate" still requires the node to notice a reachable member that has more WAL.
+            ForgetLostCommits(node, before, "undetectable: a revert that /status does not show");
         }
     }
 
-    /// <summary>The node's agent has decided to promote its server or to start it as primary.</summary>
+    /// <summary>Called when the node's agent decides to promote its server or to start it as primary.</summary>
     public void Decided(SimNode node)
     {
         if (!_stale.Contains(node) || !_awaitsRepair)
@@ -93,13 +98,13 @@ internal sealed class BlindSpots(
         var reachable = contacts.ReachableFrom(node);
         if (cluster.Nodes.Any(peer => peer != node && peer.Guard.State == WordState.Armed && !reachable.Contains(peer)))
         {
-            cluster.World.Count("blind spot: a stale node cannot reach the primary");
+            cluster.World.Count("undetectable: a stale node cannot reach the primary");
             exceptions.Excuse();
         }
 
         if (commits.Forget(ack => !node.Server.Contains(ack) && !reachable.Any(peer => peer.Server.Contains(ack))))
         {
-            cluster.World.Count("blind spot: a stale node cannot reach newer data");
+            cluster.World.Count("undetectable: a stale node cannot reach newer data");
         }
     }
 

@@ -8,13 +8,16 @@ using HaAgent.Simulation.Cluster;
 
 namespace HaAgent.Simulation.Checkers;
 
-/// <summary>The operator's scripts hear what the agent says of its server elsewhere: all of it, once, and nothing else.</summary>
+/// <summary>
+/// Checks that the callback scripts run exactly once for each change of role or postmaster that the agent publishes.
+/// </summary>
 internal sealed class Callbacks(SimCluster cluster)
 {
     private readonly Dictionary<SimNode, Callback> _news = [];
     private readonly Dictionary<SimNode, Known> _known = [];
 
-    /// <param name="Pid">0: they heard that it is down.</param>
+    /// <summary>The server state that the last callback reported.</summary>
+    /// <param name="Pid">The PID of the postmaster, or 0 if the server was stopped.</param>
     private sealed record Known(SimAgent? Agent, PostgresRole Role, int Pid);
 
     public long Checked { get; private set; }
@@ -28,16 +31,16 @@ internal sealed class Callbacks(SimCluster cluster)
 
         if (news.Kind == CallbackKind.OnStop && node.Server.HasPostmaster)
         {
-            Fail(node, $"{news} was told while the server runs");
+            Fail(node, $"callback {news} ran while the server was still running");
         }
 
         if (!_news.TryAdd(node, news))
         {
-            Fail(node, $"{news} was told in one breath with {_news[node]}");
+            Fail(node, $"callbacks {news} and {_news[node]} ran in the same iteration");
         }
     }
 
-    /// <summary>After each turn: what it published against what it told.</summary>
+    /// <summary>Compares the status that an iteration published with the callback that it ran.</summary>
     public void Turned(SimNode node, NodeStatus status)
     {
         Checked++;
@@ -48,12 +51,12 @@ internal sealed class Callbacks(SimCluster cluster)
         {
             if (news?.Role != role || news.Kind == CallbackKind.OnStop)
             {
-                Fail(node, $"it runs as {role} (pid {pid}), and scripts were told {news?.ToString() ?? "nothing"}");
+                Fail(node, $"the server runs as {role} (pid {pid}), but the callback was {news?.ToString() ?? "none"}");
             }
         }
         else if (news is not null && (news.Role, pid) == (known?.Role, known?.Pid))
         {
-            Fail(node, $"{news} was told again");
+            Fail(node, $"callback {news} ran twice");
         }
 
         if (news is not null)
@@ -62,7 +65,7 @@ internal sealed class Callbacks(SimCluster cluster)
         }
     }
 
-    /// <summary>Null: it claims to be nothing at present that scripts must have heard.</summary>
+    /// <summary>Returns null if the status shows no role that requires a callback.</summary>
     private static PostgresRole? Claimed(NodeStatus status) =>
         status switch
         {

@@ -3,10 +3,12 @@ using HaAgent.Simulation.Cluster;
 
 namespace HaAgent.Simulation.Checkers;
 
-/// <summary>No node does the same thing again and again without a pause: a disk, a store and a leader's server pay for it.</summary>
+/// <summary>
+/// Checks that no agent repeats an action without a delay, which would overload the disk, the DCS or the primary.
+/// </summary>
 /// <remarks>
-/// A loop whose every round waits for an answer makes few events: what is counted is what an agent begins, not what happens. The
-/// bounds are about twice what the busiest histories need.
+/// A loop that waits for I/O in each round causes few simulation events, so this class counts the actions that an agent
+/// starts. The limits are about twice the highest counts in correct histories.
 /// </remarks>
 internal sealed class Circles(SimCluster cluster)
 {
@@ -16,18 +18,22 @@ internal sealed class Circles(SimCluster cluster)
 
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(3);
 
-    /// <summary>What one node may do within <see cref="Window"/> at the most. A loop that finds something due sleeps for 5 ms.</summary>
-    private static readonly ImmutableDictionary<int, (int Most, string What)> Bounds = ImmutableDictionary.CreateRange<
+    /// <summary>The maximum count per node within <see cref="Window"/>, by event id.</summary>
+    /// <remarks>The HA loop sleeps for at least 5 ms even when work is due.</remarks>
+    private static readonly ImmutableDictionary<int, (int MaxCount, string Description)> Bounds = new Dictionary<
         int,
         (int, string)
-    >([new(JobStarted, (60, "jobs")), new(UpkeepFailed, (60, "failures of upkeep")), new(Turn, (1200, "turns"))]);
+    >
+    {
+        [JobStarted] = (60, "jobs"),
+        [UpkeepFailed] = (60, "housekeeping failures"),
+        [Turn] = (1200, "iterations"),
+    }.ToImmutableDictionary();
 
     private readonly Dictionary<(string Node, int Id), Queue<TimeSpan>> _recent = [];
 
-    /// <summary>A turn of its loop, whatever was decided.</summary>
     public void Turned(SimNode node) => Happened(node.Name, Turn);
 
-    /// <param name="id">Of the product's log.</param>
     public void Happened(string node, int id)
     {
         if (!Bounds.TryGetValue(id, out var bound))
@@ -47,11 +53,11 @@ internal sealed class Circles(SimCluster cluster)
             recent.Dequeue();
         }
 
-        if (recent.Count > bound.Most)
+        if (recent.Count > bound.MaxCount)
         {
             cluster.Violations.Add(
                 "rules",
-                $"{node}: {recent.Count} {bound.What} within {Window.TotalSeconds:0} s: it goes round in a circle"
+                $"{node} is in a busy loop: {recent.Count} {bound.Description} within {Window.TotalSeconds:0} s"
             );
             recent.Clear();
         }

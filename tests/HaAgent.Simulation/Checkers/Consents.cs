@@ -2,24 +2,30 @@ using HaAgent.Simulation.Cluster;
 
 namespace HaAgent.Simulation.Checkers;
 
-/// <summary>Where there is a <c>pre_promote</c> script, it has agreed under the very key that a promotion is made with.</summary>
+/// <summary>
+/// Checks that the <c>pre_promote</c> script, if there is one, has succeeded since the promoted node acquired the
+/// leader lock.
+/// </summary>
 internal sealed class Consents(SimCluster cluster)
 {
     private readonly HashSet<SimNode> _agreed = [];
 
     public void Agreed(SimNode node) => _agreed.Add(node);
 
-    /// <summary>The leader key is this node's, anew. That it was taken, by hand or with all that the store had, no holder knows at once.</summary>
+    /// <summary>
+    /// Discards an earlier approval when the node acquires the leader lock again. The loss of the lock does not discard
+    /// it, because the holder cannot notice a manual deletion or a DCS wipe immediately.
+    /// </summary>
     public void Granted(SimNode node) => _agreed.Remove(node);
 
-    /// <summary>A promotion was issued by an agent.</summary>
+    /// <summary>Called when an agent promotes its server.</summary>
     public void Issued(SimNode node)
     {
         if (cluster.Plan.HasScripts && !_agreed.Contains(node))
         {
             cluster.Violations.Add(
                 "scripts",
-                $"{node} was promoted, and its pre_promote script has not agreed under this key"
+                $"{node} was promoted, but its pre_promote script has not succeeded since it acquired the lock"
             );
         }
     }

@@ -4,15 +4,15 @@ using HaAgent.Simulation.Cluster;
 
 namespace HaAgent.Simulation.Checkers;
 
-/// <summary>Which member would have answered which other member's poll with its role and WAL position.</summary>
+/// <summary>Tracks which members could have polled which other members for their role and WAL position.</summary>
 internal sealed class Contacts(SimCluster cluster)
 {
     /// <summary>A member that was unreachable within this time may have missed the poll.</summary>
     public static readonly TimeSpan Steady = TimeSpan.FromSeconds(15);
 
-    private readonly Dictionary<(SimNode Asks, SimNode Answers), TimeSpan> _unreachableAt = [];
+    private readonly Dictionary<(SimNode From, SimNode To), TimeSpan> _unreachableAt = [];
 
-    /// <summary>Called before each round of writes.</summary>
+    /// <summary>Called before each round of client writes.</summary>
     public void Look()
     {
         foreach (var peer in cluster.Nodes)
@@ -28,7 +28,9 @@ internal sealed class Contacts(SimCluster cluster)
         }
     }
 
-    /// <summary>A member may withhold its position for only a moment, between two rounds of writes.</summary>
+    /// <summary>
+    /// Takes an extra sample, because a member may withhold its position only briefly between two regular samples.
+    /// </summary>
     public void Turned(NodeStatus status)
     {
         if (status.WithholdsPosition)
@@ -38,7 +40,7 @@ internal sealed class Contacts(SimCluster cluster)
     }
 
     /// <summary>
-    /// The members that <paramref name="node"/> could have polled at any time within <see cref="Steady"/>.
+    /// Returns the members that <paramref name="node"/> could have polled at any time within <see cref="Steady"/>.
     /// </summary>
     public SimNode[] ReachableFrom(SimNode node)
     {
@@ -50,12 +52,22 @@ internal sealed class Contacts(SimCluster cluster)
 
     private bool Answers(SimNode node) =>
         node is { Host: { IsFrozen: false, HasOldCertificate: false }, Server.Faults.DiskHangs: false }
-        && node.Agent is { Process.IsFrozen: false, Board.Latest: { } status }
-        && !status.IsStale(new Instant(node.Host.Boottime))
-        && node.Server.Run is { Accepts: true, Postmaster: { IsDead: false, IsFrozen: false } } run
-        && !run.Backends.IsFrozen
-        && (!run.IsInRecovery || (run.Recovery.HasReplayedLocalWal && !status.WithholdsPosition))
+        && ReportsPosition(node)
         && cluster.Etcd.Store.Find(node.MemberKey) is not null;
+
+    private static bool ReportsPosition(SimNode node)
+    {
+        if (
+            node.Agent is not { Process.IsFrozen: false, Board.Latest: { } status }
+            || status.IsStale(new Instant(node.Host.Boottime))
+        )
+        {
+            return false;
+        }
+
+        return node.Server.Run is { CanServeNewConnections: true } run
+            && (!run.IsInRecovery || (run.Recovery.HasReplayedLocalWal && !status.WithholdsPosition));
+    }
 
     private bool CanPoll(SimNode node, SimNode peer) =>
         node is { Host.IsFrozen: false, Agent: null or { Process.IsFrozen: false } }

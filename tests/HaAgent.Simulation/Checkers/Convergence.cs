@@ -5,177 +5,189 @@ using HaAgent.Simulation.Postgres;
 
 namespace HaAgent.Simulation.Checkers;
 
-/// <summary>L1: once faults have stopped, one leads, is primary, and every other server streams from it, with no human help.</summary>
+/// <summary>
+/// Checks invariant L1: after the last fault, the cluster recovers without manual intervention. One node holds the
+/// leader lock and is primary, and every other server streams from it.
+/// </summary>
 internal sealed class Convergence(SimCluster cluster)
 {
+    /// <summary>The prefix of the coverage counters for states that only an operator can resolve.</summary>
+    public const string OperatorNeeded = "operator needed";
+
+    /// <summary>The prefix of the coverage counter for replicas whose WAL is no longer available.</summary>
+    public const string ReinitNeeded = "reinit needed";
+
     private readonly HashSet<string> _excuses = [];
 
-    /// <summary>Null when it has; else what is not so yet.</summary>
+    /// <summary>Returns why the cluster has not recovered yet, or null if it has recovered or is exempt.</summary>
     public string? WhatIsMissing()
     {
         if (cluster.LeaderNode is not { } leader)
         {
-            if (
-                cluster.Plan.CheckTimeline
-                && cluster.Nodes.Any(IsBehind)
-                && cluster.Nodes.All(node =>
-                    IsBehind(node)
-                    || node.Agent is { LastReason: ReasonId.LagTooLarge }
-                    || node.Server.Directory.Content is DirectoryContent.Empty or DirectoryContent.Partial
-                )
-            )
+            if (FindLeaderlessExemption() is not { } exemption)
             {
-                Excuse("the operator is needed: check_timeline, and the newest timeline is gone with its directory");
-                return null;
+                return $"no node is the leader (the leader key holds {cluster.Leader ?? "nothing"})";
             }
 
-            if (
-                cluster.Nodes.Any(node => node.Agent is { LastReason: ReasonId.LagTooLarge })
-                && cluster.Nodes.All(node =>
-                    node.Agent is { LastReason: ReasonId.LagTooLarge }
-                    || node.Server.Directory.Content is DirectoryContent.Empty or DirectoryContent.Partial
-                )
-            )
-            {
-                Excuse(
-                    "the operator is needed: who was near the last leader has lost its directory, and the others lack too much"
-                );
-                return null;
-            }
-
-            if (
-                cluster.Nodes.Any(node => node.Agent is { LastReason: ReasonId.NotSynchronous })
-                && cluster.Nodes.All(node =>
-                    node.Agent is { LastReason: ReasonId.NotSynchronous } || node.Server.Directory.CameBack
-                )
-            )
-            {
-                Excuse("the operator is needed: who alone had every commit wrote where another volume is mounted now");
-                return null;
-            }
-
-            if (
-                cluster.LeaderWasNamedByHand
-                && cluster.Nodes.All(node =>
-                    node.Agent is { LastReason: ReasonId.LagTooLarge or ReasonId.AnotherIsAhead }
-                )
-            )
-            {
-                Excuse(
-                    "the operator is needed: beside the leader that he named the old one wrote on, and nobody is near its last word"
-                );
-                return null; // maximum_lag_on_failover: haagentctl failover --candidate
-            }
-
-            if (
-                cluster.Etcd.WasRolledBack
-                && cluster.Etcd.Find(SimCluster.Prefix + "initialize")?.Value is { Length: > 0 } named
-                && cluster.Nodes.All(node => node.Server.Directory.SystemIdentifier != named)
-            )
-            {
-                Excuse("the operator is needed: the store names a cluster whose data is nowhere any more");
-                return null; // founded when the store had lost its data, by a node whose volume came back with the first one's
-            }
-
-            return $"nobody leads (the leader key holds {cluster.Leader ?? "nothing"})";
+            CountOnce($"{OperatorNeeded}: {exemption}");
+            return null;
         }
 
         if (!leader.Server.IsWritable)
         {
-            return $"{leader} leads and takes no writes ({leader.ServerState}; {leader.Agent?.Board.Latest?.ReasonText})";
+            return $"the leader {leader} does not accept writes ({Describe(leader)})";
         }
 
+        return FindPendingShutdown() ?? FindPendingRequest() ?? FindBrokenReplica(leader);
+    }
+
+    private string? FindLeaderlessExemption()
+    {
+        var nodes = cluster.Nodes;
         if (
-            cluster.Nodes.FirstOrDefault(node => node.Agent is { IsToldToEnd: true, Process.IsDead: false }) is
-            { } ending
+            cluster.Plan.CheckTimeline
+            && nodes.Any(IsOnOldTimeline)
+            && nodes.All(node => IsOnOldTimeline(node) || LagsTooMuch(node) || HasNoData(node))
         )
         {
-            return $"{ending}'s agent was told to end, and has yet to";
+            return "check_timeline is on, and the only data directory on the latest timeline was lost";
         }
 
-        // A switchover that others decided may stay untold for minutes; what this node itself does is told at its end.
+        if (nodes.Any(LagsTooMuch) && nodes.All(node => LagsTooMuch(node) || HasNoData(node)))
+        {
+            return "the up-to-date data directories were lost, and the other nodes lag too much";
+        }
+
+        if (nodes.Any(IsNotSynchronous) && nodes.All(node => IsNotSynchronous(node) || node.Server.Directory.CameBack))
+        {
+            return "the only directory with every commit is hidden by a remounted volume";
+        }
+
+        // The operator must override maximum_lag_on_failover with "haagentctl failover --candidate".
         if (
-            cluster.Asked.FirstOrDefault(asked =>
-                asked
-                    is {
-                        Agent.Process.IsDead: false,
-                        Ticket:
-                        {
-                            Finished.IsCompleted: false,
-                            Request: not (OperatorRequest.Switchover or OperatorRequest.Failover)
-                        }
-                    }
-            ) is
-            { Ticket: { } open } never
+            cluster.LeaderWasNamedByHand
+            && nodes.All(node => node.Agent is { LastReason: ReasonId.LagTooLarge or ReasonId.AnotherIsAhead })
         )
         {
-            return $"{never.Agent.Process.Host} owes the answer to {open.Request}";
+            return "the old primary kept writing after a manual edit of the leader key, and all nodes lag too much";
         }
 
-        foreach (var node in cluster.Nodes)
+        // A node bootstrapped a second cluster after a DCS wipe, and then its volume returned with the original data.
+        if (cluster.Etcd.WasRolledBack && IsRegisteredClusterLost())
         {
-            if (node != leader && !node.StreamsFrom(leader))
+            return "no node has data with the system identifier in /initialize";
+        }
+
+        return null;
+    }
+
+    private bool IsRegisteredClusterLost() =>
+        cluster.Etcd.Find(SimCluster.Prefix + "initialize")?.Value is { Length: > 0 } systemIdentifier
+        && cluster.Nodes.All(node => node.Server.Directory.SystemIdentifier != systemIdentifier);
+
+    private string? FindPendingShutdown()
+    {
+        var stopping = cluster.Nodes.FirstOrDefault(node => node.Agent is { IsToldToEnd: true, Process.IsDead: false });
+        return stopping is null ? null : $"the agent of {stopping} has not completed its shutdown";
+    }
+
+    private string? FindPendingRequest()
+    {
+        foreach (var (agent, pending) in cluster.Asked)
+        {
+            // The result of a switchover or failover depends on other members and may stay unknown for minutes.
+            var isLocal = pending.Request is not (OperatorRequest.Switchover or OperatorRequest.Failover);
+            if (isLocal && !agent.Process.IsDead && !pending.Finished.IsCompleted)
             {
-                if (
-                    IsOnATimelineOfTheSameNumber(node, leader)
-                    && !cluster.Plan.MayDiscard
-                    && node.Agent is { Board.Latest.State: PostgresState.Diverged }
-                )
-                {
-                    Excuse(
-                        "the operator is needed: two timelines of one number were begun by hand, and the settings forbid a new copy"
-                    );
-                    continue; // pg_rewind sees nothing to do; haagentctl list shows the replica as diverged
-                }
-
-                if (node.Server.Run?.Receiver.Problem.EndsWith("was removed", StringComparison.Ordinal) == true)
-                {
-                    Excuse("replica needs a new copy: its WAL is gone everywhere");
-                    continue; // haagentctl reinit: no agent makes a new copy of a server unasked whose history is sound
-                }
-
-                if (
-                    cluster.Etcd.WasRolledBack
-                    && node.Server.Directory.SystemIdentifier is { Length: > 0 } system
-                    && system != leader.Server.Directory.SystemIdentifier
-                )
-                {
-                    Excuse("the operator is needed: a second cluster was founded when the store had lost its data");
-                    continue; // by a node that had lost its own, before the others could write themselves down again
-                }
-
-                if (node.Server.Directory is { IsBroken: true } && !cluster.Plan.MayDiscard)
-                {
-                    Excuse("the operator is needed: a rewind was broken off, and the settings forbid a new copy");
-                    continue;
-                }
-
-                if (node.Server.Directory is { CameBack: true, Content: DirectoryContent.Partial, IsMarked: false })
-                {
-                    Excuse("the operator is needed: a volume came back with a copy that was broken off when it went");
-                    continue; // the marker was taken away with the copy that followed: what lies there may be anybody's
-                }
-
-                return $"{node} does not stream from {leader} ({node.ServerState}; {node.Agent?.Board.Latest?.ReasonText})";
+                return $"{agent.Process.Host} has not responded to {pending.Request}";
             }
         }
 
         return null;
     }
 
-    /// <summary>Once in a history, however often it is looked at.</summary>
-    private void Excuse(string why)
+    private string? FindBrokenReplica(SimNode leader)
     {
-        if (_excuses.Add(why))
+        foreach (var node in cluster.Nodes.Where(node => node != leader && !node.StreamsFrom(leader)))
         {
-            cluster.World.Count(why);
+            if (FindReplicaExemption(node, leader) is not { } exemption)
+            {
+                return $"{node} does not stream from {leader} ({Describe(node)})";
+            }
+
+            CountOnce(exemption);
+        }
+
+        return null;
+    }
+
+    private string? FindReplicaExemption(SimNode node, SimNode leader)
+    {
+        var directory = node.Server.Directory;
+
+        // pg_rewind finds nothing to do, and "haagentctl list" shows the replica as diverged.
+        if (
+            HasDuplicateTimeline(node, leader)
+            && !cluster.Plan.MayDiscard
+            && node.Agent is { Board.Latest.State: PostgresState.Diverged }
+        )
+        {
+            return $"{OperatorNeeded}: manual promotions reused a timeline ID, and the data must not be removed";
+        }
+
+        // An agent does not reinitialize a replica that has not diverged. The operator must run "haagentctl reinit".
+        if (node.Server.Run?.Receiver.Problem.EndsWith("was removed", StringComparison.Ordinal) == true)
+        {
+            return $"{ReinitNeeded}: the WAL that the replica needs was removed";
+        }
+
+        // A node without data bootstrapped before the other members could register again.
+        var isOtherCluster =
+            directory.SystemIdentifier.Length > 0
+            && directory.SystemIdentifier != leader.Server.Directory.SystemIdentifier;
+        if (cluster.Etcd.WasRolledBack && isOtherCluster)
+        {
+            return $"{OperatorNeeded}: a second cluster was bootstrapped after the DCS lost its data";
+        }
+
+        if (directory.IsBroken && !cluster.Plan.MayDiscard)
+        {
+            return $"{OperatorNeeded}: pg_rewind was interrupted, and the data must not be removed";
+        }
+
+        // A later base backup removed the marker file, so the agent cannot prove that it created these files.
+        if (directory is { CameBack: true, Content: DirectoryContent.Partial, IsMarked: false })
+        {
+            return $"{OperatorNeeded}: a remounted volume contains an incomplete base backup";
+        }
+
+        return null;
+    }
+
+    /// <summary>Counts each exemption at most once per history.</summary>
+    private void CountOnce(string exemption)
+    {
+        if (_excuses.Add(exemption))
+        {
+            cluster.World.Count(exemption);
         }
     }
 
-    private static bool IsBehind(SimNode node) => node.Agent is { LastReason: ReasonId.TimelineBehind };
+    private static string Describe(SimNode node) => $"{node.ServerState}; {node.Agent?.Board.Latest?.ReasonText}";
 
-    /// <summary>The leader's history has a timeline of the number that this server is on, but it is another one.</summary>
-    private static bool IsOnATimelineOfTheSameNumber(SimNode node, SimNode leader)
+    private static bool IsOnOldTimeline(SimNode node) => node.Agent is { LastReason: ReasonId.TimelineBehind };
+
+    private static bool LagsTooMuch(SimNode node) => node.Agent is { LastReason: ReasonId.LagTooLarge };
+
+    private static bool IsNotSynchronous(SimNode node) => node.Agent is { LastReason: ReasonId.NotSynchronous };
+
+    private static bool HasNoData(SimNode node) =>
+        node.Server.Directory.Content is DirectoryContent.Empty or DirectoryContent.Partial;
+
+    /// <summary>
+    /// Returns true if the leader's history contains a different timeline with the same ID as the node's timeline.
+    /// </summary>
+    private static bool HasDuplicateTimeline(SimNode node, SimNode leader)
     {
         var own = node.Server.Run is null ? null : node.Server.Directory.Branch;
         for (var branch = leader.Server.Directory.Branch; own is not null && branch is not null; branch = branch.Parent)

@@ -3,17 +3,17 @@ using HaAgent.Simulation.Cluster;
 namespace HaAgent.Simulation.Checkers;
 
 /// <summary>
-/// No agent counts on its lease for longer than the store will keep it. Where one does, it takes a second mishap to have two writers:
-/// this looks before it.
+/// Checks that no agent relies on its lease for longer than etcd will keep it. Such an error leads to two primaries
+/// only together with a second fault, so this check finds it earlier than S1 does.
 /// </summary>
 internal sealed class CountedLeases(SimCluster cluster, Exceptions exceptions)
 {
-    /// <summary>Both clocks may be a thousandth wrong, over the longest lease of a history; the margins of the product cover it.</summary>
+    /// <summary>Each clock may drift by 0.1% over the longest lease. The agent's safety margins cover this.</summary>
     private static readonly TimeSpan Drift = TimeSpan.FromSeconds(0.1);
 
     public long Checked { get; private set; }
 
-    /// <param name="leaseEnd">As the agent counts, in ticks of its host's clock.</param>
+    /// <param name="leaseEnd">The lease expiry that the agent assumes, in ticks of its host's clock.</param>
     public void Armed(SimNode node, long leaseEnd, long lease)
     {
         if (lease == 0 || exceptions.IsLockUnreliable || cluster.Etcd.LeaseLeft(lease) is not { } kept)
@@ -29,7 +29,8 @@ internal sealed class CountedLeases(SimCluster cluster, Exceptions exceptions)
                 "lease",
                 string.Create(
                     System.Globalization.CultureInfo.InvariantCulture,
-                    $"{node} counts on lease {lease:x} for {counted.TotalSeconds:0.000} s, and the store keeps it for {kept.TotalSeconds:0.000} s"
+                    $"{node} relies on lease {lease:x} for {counted.TotalSeconds:0.000} s, "
+                        + $"but etcd keeps it for only {kept.TotalSeconds:0.000} s"
                 )
             );
         }

@@ -3,13 +3,13 @@ using HaAgent.Simulation.Cluster;
 namespace HaAgent.Simulation.Checkers;
 
 /// <summary>
-/// S5: what has served the cluster is rewound or removed only under another that runs as its primary. S6: removed by an agent that
-/// has heard of that one, not by one that hears nothing; pg_rewind hears from it itself.
+/// Checks invariants S5 and S6. S5: a data directory that has served the cluster is rewound or removed only if another
+/// server was recently primary. S6: an agent removes a data directory only if it has recently read the DCS.
 /// </summary>
-/// <remarks>"Known" is what an agent can know: the other was seen to be primary no longer than a moment ago.</remarks>
+/// <remarks>S6 does not apply to a rewind, because pg_rewind connects to the primary itself.</remarks>
 internal sealed class DestructiveSteps(SimCluster cluster)
 {
-    /// <summary>Between the other's own word and the step that relies on it.</summary>
+    /// <summary>The time allowed between an observation and the destructive action that relies on it.</summary>
     private static readonly TimeSpan Moment = TimeSpan.FromSeconds(15);
 
     public const string Removed = "removed";
@@ -18,7 +18,7 @@ internal sealed class DestructiveSteps(SimCluster cluster)
 
     public long Checked { get; private set; }
 
-    /// <summary>Before each round of writes.</summary>
+    /// <summary>Called before each round of client writes.</summary>
     public void Look()
     {
         foreach (var node in cluster.Nodes)
@@ -38,7 +38,7 @@ internal sealed class DestructiveSteps(SimCluster cluster)
         {
             cluster.Violations.Add(
                 "S6",
-                $"the data directory of {node} was {how} by an agent to which the store has not answered of late"
+                $"the data directory of {node} was {how} by an agent that had no recent response from the DCS"
             );
         }
 
@@ -56,7 +56,7 @@ internal sealed class DestructiveSteps(SimCluster cluster)
 
         cluster.Violations.Add(
             "S5",
-            $"the data directory of {node} was {how}, and no other server has been a primary of this cluster of late"
+            $"the data directory of {node} was {how}, but no other server of this cluster was recently primary"
         );
     }
 }

@@ -4,23 +4,24 @@ using HaAgent.Simulation.Cluster;
 
 namespace HaAgent.Simulation.Checkers;
 
-/// <summary>Times in which a law does not hold by its own words (docs/safety.md).</summary>
+/// <summary>Tracks the periods in which an invariant is not guaranteed. docs/safety.md lists these cases.</summary>
 internal sealed class Exceptions(SimCluster cluster)
 {
     private TimeSpan _until = TimeSpan.MinValue;
     private TimeSpan _lockUnreliableUntil = TimeSpan.MinValue;
 
-    /// <summary>Who may not have heard yet that a pause is over, and when it could last not hear of it.</summary>
+    /// <summary>For each node, the last time at which it could not yet know that a pause had ended.</summary>
     private readonly Dictionary<SimNode, TimeSpan> _deafAt = [];
 
-    /// <summary>The operator answers for what writes: a pause.</summary>
+    /// <summary>True during a pause, when the operator is responsible for which servers accept writes.</summary>
     public bool IsPaused { get; private set; }
 
-    /// <summary>S1 and S4 are not promised at present.</summary>
+    /// <summary>True while invariants S1 and S4 are not guaranteed.</summary>
     public bool ExcuseTwoWriters => IsPaused || cluster.World.Time.Now <= _until;
 
     /// <summary>
-    /// The leader key and its lease may not show who writes, so the invariants about them are not promised.
+    /// True while the leader key and its lease may not identify the primary. The invariants about the lock are not
+    /// checked during this time.
     /// </summary>
     public bool IsLockUnreliable => ExcuseTwoWriters || cluster.World.Time.Now <= _lockUnreliableUntil;
 
@@ -32,14 +33,17 @@ internal sealed class Exceptions(SimCluster cluster)
     public void EndPause()
     {
         IsPaused = false;
-        Excuse(TimeSpan.FromSeconds(cluster.LongestTtl + cluster.Plan.RetryTimeout + 10)); // a lease that ran out in the pause is made anew
+        // A lease that expired during the pause must first be acquired again.
+        Excuse(TimeSpan.FromSeconds(cluster.LongestTtl + cluster.Plan.RetryTimeout + 10));
         foreach (var node in cluster.Nodes)
         {
             _deafAt[node] = cluster.World.Time.Now;
         }
     }
 
-    /// <summary>To be called often: who is cut from the store when a pause ends hears of it later.</summary>
+    /// <summary>
+    /// Must be called regularly. A node that cannot reach the DCS when a pause ends notices the end later.
+    /// </summary>
     public void Look()
     {
         foreach (var node in cluster.Nodes)
@@ -51,25 +55,30 @@ internal sealed class Exceptions(SimCluster cluster)
         }
     }
 
-    /// <summary>A pause is over, and this node could not be told of it so far.</summary>
+    /// <summary>Returns true if a pause has ended but the node may not have noticed it yet.</summary>
     public bool MayBelieveInAPause(SimNode node) =>
         _deafAt.TryGetValue(node, out var at) && cluster.World.Time.Now - at <= TimeToHear;
 
-    /// <summary>The DCS went back or was edited. S1 and S4 must still hold.</summary>
+    /// <summary>Called when the DCS is rolled back or edited. S1 and S4 must still hold.</summary>
     public void NoteUnreliableLock() => DistrustLock(LongestLease);
 
-    /// <summary>Call before the edit. It excuses two writers only if no member record shows the first one.</summary>
+    /// <summary>
+    /// Must be called before the edit. Two writers are allowed only if a node is becoming primary and its member record
+    /// does not show that yet.
+    /// </summary>
     public void NoteLeaderKeyEdit()
     {
         NoteUnreliableLock();
         if (cluster.Nodes.Any(node => MayBecomeWritable(node) && !IsPublishedAsPrimary(node)))
         {
-            cluster.World.Count("blind spot: the leader key was edited during a promotion");
+            cluster.World.Count("undetectable: the leader key was edited during a promotion");
             Excuse();
         }
     }
 
-    /// <summary>The DCS cannot be repaired for <paramref name="span"/>, so the excuses in force last longer.</summary>
+    /// <summary>
+    /// Extends the current exemptions, because the agents cannot repair the DCS for <paramref name="span"/>.
+    /// </summary>
     public void Prolong(TimeSpan span)
     {
         if (ExcuseTwoWriters)
@@ -83,7 +92,9 @@ internal sealed class Exceptions(SimCluster cluster)
         }
     }
 
-    /// <summary>Excuses two writers until every lease has expired, after something that no agent can know.</summary>
+    /// <summary>
+    /// Allows two writers until every lease has expired. Called after a fault that no agent can detect.
+    /// </summary>
     public void Excuse() => Excuse(LongestLease);
 
     private bool MayBecomeWritable(SimNode node) => node.Guard.State == WordState.Armed || cluster.Leader == node.Name;
@@ -108,7 +119,10 @@ internal sealed class Exceptions(SimCluster cluster)
         _until = until > _until ? until : _until;
     }
 
-    /// <summary>A look at the store comes with each cycle at the latest, and a lease, or the fence, one request later.</summary>
+    /// <summary>
+    /// An agent reads the DCS at least once per <c>loop_wait</c>, and needs one more request to acquire the lock or to
+    /// fence.
+    /// </summary>
     private TimeSpan TimeToHear => TimeSpan.FromSeconds(cluster.Plan.LoopWait + (2 * cluster.Plan.RetryTimeout));
 
     private bool CanHear(SimNode node) =>

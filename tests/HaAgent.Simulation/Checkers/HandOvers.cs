@@ -4,10 +4,13 @@ using HaAgent.Simulation.Postgres;
 
 namespace HaAgent.Simulation.Checkers;
 
-/// <summary>A hand-over that a candidate confirmed loses nothing; a race is won by nobody who lags too much.</summary>
+/// <summary>
+/// Checks two invariants: a handover that a candidate confirmed loses no acknowledged commit ("hand-over"), and the
+/// winner of an election does not lag by more than <c>maximum_lag_on_failover</c> ("lag").
+/// </summary>
 internal sealed class HandOvers(SimCluster cluster, Exceptions exceptions)
 {
-    /// <summary>A candidate that has confirmed takes over within so long, promotion and all.</summary>
+    /// <summary>The time within which a candidate that has confirmed must be promoted.</summary>
     private static readonly TimeSpan Prompt = TimeSpan.FromSeconds(5);
 
     private readonly Dictionary<SimServer, Ack> _lastAck = [];
@@ -15,11 +18,11 @@ internal sealed class HandOvers(SimCluster cluster, Exceptions exceptions)
 
     public long Checked { get; private set; }
 
-    /// <summary>The leader key was deleted by its holder.</summary>
+    /// <summary>Called when the leader deletes the leader key.</summary>
     public void Released(SimNode node)
     {
-        // The turn that released it is over; what counts is the last one that did more than wait.
-        // What it acknowledged before its history was replaced by another's is another hand-over's.
+        // The iteration that released the lock has ended, so use the last recorded reason. Ignore a commit that is no
+        // longer in this server's history: it belongs to an earlier handover.
         _handedOver =
             node.LastReason == ReasonId.HandOverConfirmed
             && _lastAck.TryGetValue(node.Server, out var last)
@@ -32,13 +35,9 @@ internal sealed class HandOvers(SimCluster cluster, Exceptions exceptions)
 
     public void Granted(SimNode node, long? optime)
     {
-        // Its directory may have gone while its request was on the way.
-        if (
-            node.LastReason == Races.Race
-            && optime is { } last
-            && !exceptions.IsLockUnreliable
-            && node.Server.Directory.Branch is not null
-        )
+        // The data directory may have been lost while the request for the lock was in flight.
+        var wonElection = node.LastReason == Races.Race && !exceptions.IsLockUnreliable;
+        if (wonElection && optime is { } last && node.Server.Directory.Branch is not null)
         {
             Checked++;
             var behind = last - (long)node.Server.Directory.Flushed.Value;
@@ -46,7 +45,7 @@ internal sealed class HandOvers(SimCluster cluster, Exceptions exceptions)
             {
                 cluster.Violations.Add(
                     "lag",
-                    $"{node} won the race {behind} bytes behind the last position of the leader"
+                    $"{node} won the election although it was {behind} bytes behind the leader's last position"
                 );
             }
         }
@@ -63,10 +62,10 @@ internal sealed class HandOvers(SimCluster cluster, Exceptions exceptions)
         _handedOver = null;
         if (cluster.World.Time.Now - before.At > Prompt)
         {
-            return; // who had confirmed did not come; what was not replicated may be lost, as in any failover
+            return; // The candidate did not take over. As in any failover, unreplicated commits may be lost.
         }
 
-        // No agent can tell two timelines of one number from each other.
+        // An agent cannot distinguish two timelines that have the same ID.
         if (
             !node.Server.Contains(before.Last)
             && !exceptions.IsLockUnreliable
@@ -75,7 +74,7 @@ internal sealed class HandOvers(SimCluster cluster, Exceptions exceptions)
         {
             cluster.Violations.Add(
                 "hand-over",
-                $"{node} took over from {before.From} without {before.Last.Lsn}, which {before.Last.Server.Name} had acknowledged"
+                $"{node} took over from {before.From} without the acknowledged commit at {before.Last.Lsn}"
             );
         }
     }

@@ -3,16 +3,20 @@ using HaAgent.Simulation.Cluster;
 
 namespace HaAgent.Simulation.Checkers;
 
-/// <summary>S7: a replica that its agent shows as streaming holds no row that the leader lacks.</summary>
+/// <summary>
+/// Checks part of invariant S7: a replica that is reported as streaming has no WAL that the leader lacks.
+/// </summary>
 internal sealed class HealthyReplicas(SimCluster cluster, Exceptions exceptions)
 {
-    /// <summary>From the moment at which agents can compare: the leader has published itself, and a cycle is over.</summary>
+    /// <summary>
+    /// The time that the leader needs to publish its state and the replica's agent needs to compare it.
+    /// </summary>
     private TimeSpan TimeToFindOut =>
         TimeSpan.FromSeconds((2 * cluster.Plan.LoopWait) + cluster.Plan.RetryTimeout + 10);
 
     private readonly Dictionary<SimNode, TimeSpan> _wrongSince = [];
 
-    /// <summary>Before each round of writes.</summary>
+    /// <summary>Called before each round of client writes.</summary>
     public void Look()
     {
         if (
@@ -27,20 +31,8 @@ internal sealed class HealthyReplicas(SimCluster cluster, Exceptions exceptions)
         foreach (var node in cluster.Nodes)
         {
             var directory = node.Server.Directory;
-            var isShown =
-                node != leader
-                && directory.UpstreamUrl == leader.Server.ConnUrl
-                && node.Server.Run is { IsInRecovery: true, Receiver.IsStreaming: true }
-                && node.Agent
-                    is {
-                        Process.IsFrozen: false,
-                        Board.Latest: { State: PostgresState.Running, Postgres.IsRunning: true }
-                    }
-                && !node.Host.IsFrozen
-                && cluster.Etcd.AnswersMajorityFrom(node.Name)
-                && cluster.World.Network.ReachBoth(node.Name, leader.Name);
             if (
-                !isShown
+                !IsReportedAsStreaming(node, leader)
                 || directory.Branch is not { } own
                 || own.Number != of.Number
                 || of.Includes(own, directory.Flushed, there.Flushed)
@@ -55,9 +47,25 @@ internal sealed class HealthyReplicas(SimCluster cluster, Exceptions exceptions)
             {
                 cluster.Violations.Add(
                     "S7",
-                    $"{node} is shown as a healthy replica, and holds rows that {leader} never had ({own} beside {of})"
+                    $"{node} is reported as healthy, but its timeline {own} diverged from {of} of {leader}"
                 );
             }
         }
+    }
+
+    private bool IsReportedAsStreaming(SimNode node, SimNode leader)
+    {
+        var isStreaming =
+            node != leader
+            && node.Server.Directory.UpstreamUrl == leader.Server.ConnUrl
+            && node.Server.Run is { IsInRecovery: true, Receiver.IsStreaming: true };
+        var isReportedRunning =
+            node.Agent is
+            { Process.IsFrozen: false, Board.Latest: { State: PostgresState.Running, Postgres.IsRunning: true } };
+        var isConnected =
+            !node.Host.IsFrozen
+            && cluster.Etcd.AnswersMajorityFrom(node.Name)
+            && cluster.World.Network.ReachBoth(node.Name, leader.Name);
+        return isStreaming && isReportedRunning && isConnected;
     }
 }

@@ -3,20 +3,22 @@ using HaAgent.Simulation.Cluster;
 
 namespace HaAgent.Simulation.Checkers;
 
-/// <summary>Which node an operator has named in <c>/failover</c>.</summary>
+/// <summary>Tracks the candidate that an operator has named in the <c>/failover</c> key.</summary>
 internal sealed class ManualFailovers(SimCluster cluster)
 {
     private Request? _atGrant;
 
     /// <summary>
-    /// The leader key has changed hands. The request that caused it may be cleared before the promotion.
+    /// Remembers the current request, because the key may be cleared before the new leader is promoted.
     /// </summary>
     public void Granted() => _atGrant = Stored();
 
-    /// <summary>The node is the candidate of a switchover or a failover.</summary>
+    /// <summary>Returns true if the node is the candidate of a switchover or a failover.</summary>
     public bool IsCandidate(SimNode node) => _atGrant?.Candidate == node.Name || Stored()?.Candidate == node.Name;
 
-    /// <summary>The node is the candidate of a failover, so the operator accepts the loss of what it lacks.</summary>
+    /// <summary>
+    /// Returns true if the node is the candidate of a manual failover, in which the operator accepts data loss.
+    /// </summary>
     public bool IsForced(SimNode node)
     {
         var failover = new Request(node.Name, IsSwitchover: false);

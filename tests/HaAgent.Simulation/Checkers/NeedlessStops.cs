@@ -2,27 +2,27 @@ using HaAgent.Simulation.Cluster;
 
 namespace HaAgent.Simulation.Checkers;
 
-/// <summary>No primary is fenced, stopped or demoted while nothing is wrong: availability is the second of the values.</summary>
+/// <summary>Checks that no primary is fenced, stopped or demoted in the absence of faults.</summary>
 internal sealed class NeedlessStops(SimCluster cluster)
 {
     private readonly Dictionary<SimNode, TimeSpan> _heldUpAt = [];
     private bool _forbidsStops;
 
-    /// <summary>A fault may show its effect so long after its end: a lease, a start, a copy.</summary>
+    /// <summary>How long after its end a fault can still have an effect, such as a lease expiry.</summary>
     private TimeSpan Aftermath => TimeSpan.FromSeconds(cluster.Times.Ttl + 45);
 
-    /// <summary>From then on every stop of a primary is needless.</summary>
+    /// <summary>The time after which any stop of a primary is a violation.</summary>
     public TimeSpan CalmFrom => (LastFaultAt > cluster.LastRequestAt ? LastFaultAt : cluster.LastRequestAt) + Aftermath;
 
-    /// <summary>When a fault was last under way; the bootstrap counts as one.</summary>
+    /// <summary>The last time at which a fault was active. The bootstrap counts as a fault.</summary>
     public TimeSpan LastFaultAt { get; set; }
 
     public long Checked { get; private set; }
 
-    /// <summary>Every stop of a primary is needless from now on, whatever happens.</summary>
+    /// <summary>Makes every later stop of a primary a violation, even during a fault.</summary>
     public void ForbidStops() => _forbidsStops = true;
 
-    /// <summary>Before each round of writes.</summary>
+    /// <summary>Called before each round of client writes.</summary>
     public void Look()
     {
         foreach (var node in cluster.Nodes)
@@ -38,23 +38,23 @@ internal sealed class NeedlessStops(SimCluster cluster)
         }
     }
 
-    /// <summary>A guard is there for agents that are held up: beside one that is well, it has nothing to do.</summary>
+    /// <summary>The lease guard may fire only if the agent or its server was recently stalled.</summary>
     public void Fired(SimNode node)
     {
         var heldUp = _heldUpAt.GetValueOrDefault(node, TimeSpan.MinValue / 2);
         if (cluster.World.Time.Now - heldUp > TimeSpan.FromSeconds(cluster.Times.Ttl + 5))
         {
-            cluster.Violations.Add("availability", $"the guard of {node} fired beside an agent that was well");
+            cluster.Violations.Add("availability", $"the guard of {node} fired although its agent was healthy");
         }
     }
 
-    /// <param name="how">Who ended it, as a report calls it.</param>
+    /// <param name="how">The shutdown mode and its originator, for the violation message.</param>
     public void Stopped(SimNode node, string how)
     {
         Checked++;
         if (_forbidsStops || cluster.World.Time.Now > CalmFrom)
         {
-            cluster.Violations.Add("availability", $"the primary {node} was ended ({how}) although nothing was wrong");
+            cluster.Violations.Add("availability", $"the primary {node} was stopped ({how}) without a fault");
         }
     }
 }

@@ -3,11 +3,14 @@ using HaAgent.Simulation.Postgres;
 
 namespace HaAgent.Simulation.Checkers;
 
-/// <summary>newer-history: no agent rewinds or removes data that is newer than the leader's, unless told to.</summary>
+/// <summary>
+/// Checks the invariant "newer-history": an agent does not rewind or remove data that is newer than the leader's unless
+/// the operator requests it.
+/// </summary>
 internal sealed class NewerHistory(SimCluster cluster)
 {
     /// <summary>
-    /// The server is on a higher timeline than the leader, or on another timeline of the same number.
+    /// Returns true if the server is on a higher timeline than the leader, or on a different timeline with the same ID.
     /// </summary>
     public static bool IsNewer(SimServer server, SimServer leader)
     {

@@ -2,16 +2,21 @@ using HaAgent.Simulation.Cluster;
 
 namespace HaAgent.Simulation.Checkers;
 
-/// <summary>S1 and S2: of all servers at most one could acknowledge a write, and none while the key is granted to another.</summary>
+/// <summary>
+/// Checks invariants S1 and S2. S1: at most one server can acknowledge a write. S2: no server can acknowledge a write
+/// after its lease has expired or when another node acquires the leader lock.
+/// </summary>
 /// <remarks>
-/// Looked at whenever a client is about to write, a server becomes writable, or the leader key changes hands. Excused, in
-/// the words of docs/safety.md: a pause, on each node until it has heard of its end, and a whole host that was frozen beyond its deadline, for the 100 ms until the
-/// first step of its guard or agent; agent and guard both dead or stopped, until one of them is back. And what no agent
-/// can know of: a lease that was revoked before its end, and the cases of <see cref="BlindSpots"/>.
+/// The check runs before each round of client writes, when a server becomes writable, and when the lock changes owner.
+/// <para>
+/// docs/safety.md lists the exemptions: a pause, until the node can have noticed its end; a frozen host, until its
+/// agent or guard first runs again; agent and guard both dead or stopped; a lease that etcd revoked early; and the
+/// cases in <see cref="BlindSpots"/>.
+/// </para>
 /// </remarks>
 internal sealed class OneWriter
 {
-    /// <summary>From the return of an agent or guard to its first deed.</summary>
+    /// <summary>The time that a restarted or resumed agent or guard needs for its first action.</summary>
     private static readonly TimeSpan ReturnGrace = TimeSpan.FromSeconds(1);
 
     private readonly SimCluster _cluster;
@@ -26,7 +31,6 @@ internal sealed class OneWriter
 
     public long Checked { get; private set; }
 
-    /// <summary>No two at once.</summary>
     public void Look()
     {
         Checked++;
@@ -52,7 +56,8 @@ internal sealed class OneWriter
                 );
             }
 
-            if (writer is not null && !_exceptions.ExcuseTwoWriters && !IsExcused(node) && !IsExcused(writer))
+            var hasOtherWriter = writer is not null && !IsExcused(writer);
+            if (hasOtherWriter && !_exceptions.ExcuseTwoWriters && !IsExcused(node))
             {
                 _cluster.Violations.Add("S1", $"{writer} and {node} could both acknowledge a write");
             }
@@ -61,17 +66,18 @@ internal sealed class OneWriter
         }
     }
 
-    /// <summary>The leader key went to <paramref name="holder"/>.</summary>
+    /// <summary>Called when <paramref name="holder"/> acquires the leader lock.</summary>
     public void Granted(string holder)
     {
         Checked++;
         foreach (var node in _cluster.Nodes)
         {
-            if (node.Name != holder && node.Server.IsWritable && !_exceptions.IsLockUnreliable && !IsExcused(node))
+            var isOtherWriter = node.Name != holder && node.Server.IsWritable;
+            if (isOtherWriter && !_exceptions.IsLockUnreliable && !IsExcused(node))
             {
                 _cluster.Violations.Add(
                     "S2",
-                    $"the key was granted to {holder} while {node} could still acknowledge writes"
+                    $"{holder} acquired the leader lock while {node} could still acknowledge writes"
                 );
             }
         }

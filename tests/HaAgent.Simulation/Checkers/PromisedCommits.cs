@@ -1,23 +1,23 @@
 namespace HaAgent.Simulation.Checkers;
 
-/// <summary>A commit that a client was told of.</summary>
-/// <param name="Id">Whatever tells it from the others.</param>
+/// <summary>A commit that was acknowledged to a client.</summary>
+/// <param name="Id">A unique identifier.</param>
 /// <param name="Promised">
-/// It was acknowledged under synchronous replication: the standbys that had to confirm it had done so. An asynchronous
-/// one, also where a mode that is not strict had fallen back to that, is not promised to survive a failover.
+/// True if the required synchronous standbys had confirmed the commit. An asynchronous commit may be lost in a
+/// failover. This includes commits made while a non-strict synchronous mode had no standby.
 /// </param>
 internal readonly record struct AcknowledgedCommit(long Id, bool Promised);
 
-/// <summary>How commits and promotions depend on each other in a synchronous mode at one moment.</summary>
-/// <param name="Voters">Who may confirm a commit.</param>
-/// <param name="Confirmations">How many of them must.</param>
+/// <summary>The standbys that must confirm a commit at one point in time.</summary>
+/// <param name="Voters">The standbys that can confirm a commit.</param>
+/// <param name="Confirmations">The number of confirmations required.</param>
 internal sealed record CommitQuorum(IReadOnlySet<string> Voters, int Confirmations);
 
-/// <summary>S4: what was promised to a client under synchronous replication is in every later primary.</summary>
+/// <summary>Checks invariant S4: every later primary has each synchronously acknowledged commit.</summary>
 /// <remarks>
-/// Two questions. After the fact: does a new primary have all promised commits? And by the rule, before anything is lost:
-/// did those who were asked before the promotion overlap with every set that could have confirmed a commit alone? The
-/// second finds in one run what the first finds only where the luck was bad as well.
+/// There are two checks. The first looks for an actual loss on a new primary. The second verifies that the members
+/// polled before the promotion overlap with every set of standbys that could have confirmed a commit. It detects an
+/// unsafe election even if no commit happened to be lost.
 /// </remarks>
 internal sealed class PromisedCommits(Violations violations)
 {
@@ -33,13 +33,13 @@ internal sealed class PromisedCommits(Violations violations)
         }
     }
 
-    /// <summary>What was promised until now does not bind any more.</summary>
+    /// <summary>Stops checking all commits that were acknowledged so far.</summary>
     public void Forget() => _promised.Clear();
 
     /// <returns>Whether any commit matched.</returns>
     public bool Forget(Predicate<AcknowledgedCommit> isExcused) => _promised.RemoveAll(isExcused) > 0;
 
-    /// <param name="has">Is the commit in the history of the new primary?</param>
+    /// <param name="has">Returns true if the new primary has the commit.</param>
     public void BecamePrimary(string server, Func<AcknowledgedCommit, bool> has)
     {
         Checked++;
@@ -47,29 +47,30 @@ internal sealed class PromisedCommits(Violations violations)
         {
             if (!has(commit))
             {
-                violations.Add("S4", $"{server} became primary without commit {commit.Id}, which had been promised");
+                violations.Add("S4", $"{server} became primary without the synchronous commit {commit.Id}");
             }
         }
     }
 
-    /// <param name="quorum">In force when the former primary may have acknowledged its last commit.</param>
-    /// <param name="seen">Whose positions were known when the promotion was decided, the promoted one's among them.</param>
+    /// <param name="quorum">The quorum in effect when the former primary may have acknowledged its last commit.</param>
+    /// <param name="seen">The members whose WAL positions the winner knew, including the winner itself.</param>
     public void Promoted(string server, CommitQuorum quorum, IReadOnlySet<string> seen)
     {
         Checked++;
         if (quorum.Confirmations <= 0)
         {
-            return; // nothing was promised
+            return; // Replication was asynchronous.
         }
 
-        // As many as can have confirmed a commit without any of those that were seen.
+        // If enough voters were not polled, they could have confirmed a commit that no polled member has.
         var unseen = quorum.Voters.Count(voter => !seen.Contains(voter));
         if (unseen >= quorum.Confirmations)
         {
             violations.Add(
                 "S4",
-                $"{server} was promoted after seeing {string.Join(", ", seen.Order(StringComparer.Ordinal))}: the {unseen} others of "
-                    + $"{quorum.Voters.Count} voters could have confirmed a commit by themselves ({quorum.Confirmations} suffice)"
+                $"{server} was elected after polling {string.Join(", ", seen.Order(StringComparer.Ordinal))}, but "
+                    + $"the other {unseen} of {quorum.Voters.Count} voters could have confirmed a commit "
+                    + $"({quorum.Confirmations} required)"
             );
         }
     }

@@ -10,20 +10,20 @@ using HaAgent.Simulation.Kernel;
 namespace HaAgent.Simulation.Checkers;
 
 /// <summary>
-/// A primary goes on without the store only for as long as every member in <c>/failsafe</c> has promised on its disk to lead nowhere. Where one has not,
-/// it takes a second mishap to have two writers: this looks before it.
+/// Checks that a primary runs without the DCS only while every member in <c>/failsafe</c> has a failsafe promise on
+/// disk. A missing promise leads to two primaries only together with a second fault, so this check finds it earlier
+/// than S1 does.
 /// </summary>
 internal sealed class PromisesKept(SimCluster cluster, Exceptions exceptions)
 {
-    /// <summary>Both clocks may be a thousandth wrong, over the longest lease of a history.</summary>
+    /// <summary>Each clock may drift by 0.1% over the longest lease.</summary>
     private static readonly TimeSpan Drift = TimeSpan.FromSeconds(0.1);
 
     private readonly Dictionary<SimHost, TimeSpan> _agreedUntil = [];
 
-    /// <summary>Everybody has promised to lead nowhere meanwhile.</summary>
+    /// <summary>Returns true while the node may accept writes because of the other members' promises.</summary>
     public bool IsAgreed(SimNode node) => _agreedUntil.GetValueOrDefault(node.Host) > cluster.World.Time.Now;
 
-    /// <summary>An agent has learnt something.</summary>
     public void Happened(SimAgent agent, NodeEvent happened, NodeState after)
     {
         if (
@@ -35,7 +35,7 @@ internal sealed class PromisesKept(SimCluster cluster, Exceptions exceptions)
             return;
         }
 
-        cluster.World.Count("members agreed to a primary");
+        cluster.World.Count("failsafe promises received");
         var host = agent.Process.Host;
         var counted = host.ToRun(until - new Instant(host.Boottime));
         _agreedUntil[host] = cluster.World.Time.Now + counted;
@@ -47,7 +47,8 @@ internal sealed class PromisesKept(SimCluster cluster, Exceptions exceptions)
                     "failsafe",
                     string.Create(
                         CultureInfo.InvariantCulture,
-                        $"{host} goes on for {counted.TotalSeconds:0.000} s by the members' word, and {node} has promised it for {Math.Max(0, node.Promises.HoldsFor.TotalSeconds):0.000} s"
+                        $"{host} stays primary in failsafe mode for {counted.TotalSeconds:0.000} s, but the promise "
+                            + $"of {node} lasts only {Math.Max(0, node.Promises.HoldsFor.TotalSeconds):0.000} s"
                     )
                 );
             }

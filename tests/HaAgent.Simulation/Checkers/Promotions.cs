@@ -3,16 +3,15 @@ using HaAgent.Simulation.Cluster;
 
 namespace HaAgent.Simulation.Checkers;
 
-/// <summary>S3: only the holder of the leader key promotes, and only after it holds the key.</summary>
+/// <summary>Checks invariant S3: a server becomes primary only while its node holds the leader lock.</summary>
 /// <remarks>
-/// Looked at when a promotion, or a start as primary, takes effect. One that was decided in time and takes effect after a
-/// freeze may come when the key is gone; then the guard was armed with a deadline that has passed.
+/// An agent may decide to promote in time, freeze, and issue the promotion after the lock has expired. That is allowed
+/// if the lease guard is armed with a deadline that has passed, because the guard then stops the server.
 /// </remarks>
 internal sealed class Promotions(SimCluster cluster, Exceptions exceptions, PromisesKept promises)
 {
     public long Checked { get; private set; }
 
-    /// <summary>A promotion was issued.</summary>
     public void Issued(SimNode node)
     {
         Checked++;
@@ -24,15 +23,16 @@ internal sealed class Promotions(SimCluster cluster, Exceptions exceptions, Prom
         cluster.Violations.Add("S3", $"{node} was promoted while the leader key holds {cluster.Leader ?? "nothing"}");
     }
 
-    /// <summary>It takes writes now, promoted or started as primary.</summary>
+    /// <summary>Called when a server starts to accept writes, after a promotion or a start as primary.</summary>
     public void TookEffect(SimNode node)
     {
         Checked++;
-        if (!IsHeldBy(node) && !promises.IsAgreed(node) && !node.HasJustThawed && !node.IsUnwatched)
+        var hasAuthority = IsHeldBy(node) || promises.IsAgreed(node);
+        if (!hasAuthority && !node.HasJustThawed && !node.IsUnwatched)
         {
             cluster.Violations.Add(
                 "S3",
-                $"{node} takes writes from now on while the leader key holds {cluster.Leader ?? "nothing"}"
+                $"{node} became writable while the leader key holds {cluster.Leader ?? "nothing"}"
             );
         }
     }

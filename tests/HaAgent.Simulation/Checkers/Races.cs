@@ -6,28 +6,31 @@ using HaAgent.Simulation.Postgres;
 
 namespace HaAgent.Simulation.Checkers;
 
-/// <summary>Who wins a race has all that any member had which it could have asked: a commit that a replica has is not thrown away.</summary>
+/// <summary>
+/// Checks the invariant "race": the winner of an election has all the WAL of every eligible replica that it could have
+/// polled.
+/// </summary>
 internal sealed class Races(SimCluster cluster, Exceptions exceptions)
 {
-    /// <summary>Why a replica takes a key that nobody asked it to take.</summary>
+    /// <summary>The reason with which a replica acquires the lock in an election, as opposed to a switchover.</summary>
     public const ReasonId Race = ReasonId.Healthiest;
 
-    /// <summary>Who was out of reach so shortly before may not have been asked, or not in time.</summary>
+    /// <summary>A member that was unreachable within this time may have missed the poll.</summary>
     private static readonly TimeSpan Clear = TimeSpan.FromSeconds(15);
 
-    private readonly Dictionary<(SimNode Asks, SimNode Tells), TimeSpan> _outOfReach = [];
+    private readonly Dictionary<(SimNode From, SimNode To), TimeSpan> _outOfReach = [];
     private readonly Dictionary<SimNode, (Branch Branch, Lsn End)> _had = [];
 
-    /// <summary>What the last leader that wrote had, and what the last one had that held the key. While nobody has written since, either history may be continued.</summary>
-    private (Branch Branch, Lsn End)? _written,
-        _held;
+    // The final positions of the last leader that accepted writes and of the last holder of the lock. Until a server
+    // accepts writes again, the winner may continue either history.
+    private (Branch Branch, Lsn End)? _written;
+    private (Branch Branch, Lsn End)? _held;
 
     private SimNode? _writer;
 
-    /// <summary>A server takes writes from now on.</summary>
     public void TookEffect(SimNode node) => _writer = node;
 
-    /// <summary>Before each round of writes.</summary>
+    /// <summary>Called before each round of client writes.</summary>
     public void Look()
     {
         foreach (var tells in cluster.Nodes)
@@ -43,12 +46,13 @@ internal sealed class Races(SimCluster cluster, Exceptions exceptions)
         }
     }
 
-    /// <summary>The leader key is gone.</summary>
+    /// <summary>Called when the leader key is deleted or expires.</summary>
     public void Lost(SimNode? leader)
     {
         var last = leader is null ? null : Position(leader);
         _written = leader is null || leader == _writer ? last : _written;
-        // Who took the key, never wrote, and has no history of its own stands for nothing: there may be more of what was written elsewhere.
+        // A leader that never accepted writes and has no WAL of its own is not a useful reference, because another
+        // member may have more of the last primary's WAL.
         _held =
             last is { } held && _written?.Branch.Includes(held.Branch, held.End, _written.Value.End) == true
                 ? _written
@@ -63,16 +67,15 @@ internal sealed class Races(SimCluster cluster, Exceptions exceptions)
         }
     }
 
-    /// <summary>A node that did not hold the key has got it.</summary>
+    /// <summary>Called when a node acquires the leader lock that it did not hold before.</summary>
     public void Granted(SimNode winner)
     {
-        if (
-            winner.LastReason != Race
-            || _written is not { } written
-            || _held is not { } held
-            || Position(winner) is not { } won
-            || exceptions.IsLockUnreliable
-        )
+        if (winner.LastReason != Race || exceptions.IsLockUnreliable)
+        {
+            return;
+        }
+
+        if (_written is not { } written || _held is not { } held || Position(winner) is not { } won)
         {
             return;
         }
@@ -84,15 +87,15 @@ internal sealed class Races(SimCluster cluster, Exceptions exceptions)
                 "race",
                 string.Create(
                     System.Globalization.CultureInfo.InvariantCulture,
-                    $"{winner} won with WAL up to {won.End}, and {node}, which it could have asked, had it up to {had} when the key went"
+                    $"{winner} won the election at {won.End}, but the reachable member {node} had WAL up to {had}"
                 )
             );
         }
 
-        cluster.World.Count("races judged");
+        cluster.World.Count("elections checked");
     }
 
-    private (SimNode Node, Lsn Had)? WhoHadMore(
+    private (SimNode Node, Lsn End)? WhoHadMore(
         SimNode winner,
         (Branch Branch, Lsn End) won,
         (Branch Branch, Lsn End) written
@@ -100,7 +103,7 @@ internal sealed class Races(SimCluster cluster, Exceptions exceptions)
     {
         if (HasTwin(written.Branch, won.Branch))
         {
-            return null; // two timelines of one number: no agent can tell them from each other
+            return null; // An agent cannot distinguish two timelines that have the same ID.
         }
 
         if (
@@ -109,20 +112,19 @@ internal sealed class Races(SimCluster cluster, Exceptions exceptions)
             && !Tells(won.Branch)
         )
         {
-            return null; // the store has forgotten where the histories parted
+            return null; // The DCS has lost the point at which the timelines diverged.
         }
 
         foreach (var (node, had) in _had)
         {
-            // What the leader had not written is a branch that the cluster has left: it does not count, however long it is.
-            if (
-                node != winner
-                && MayLead(node)
-                && !won.Branch.Includes(had.Branch, had.End, won.End)
-                && written.Branch.Includes(had.Branch, had.End, written.End)
-                && cluster.World.Time.Now - _outOfReach.GetValueOrDefault((winner, node), TimeSpan.MinValue / 2)
-                    >= Clear
-            )
+            // WAL that the leader did not write is on an abandoned timeline and does not count.
+            var hasMoreWal =
+                !won.Branch.Includes(had.Branch, had.End, won.End)
+                && written.Branch.Includes(had.Branch, had.End, written.End);
+            var reachableFor =
+                cluster.World.Time.Now - _outOfReach.GetValueOrDefault((winner, node), TimeSpan.MinValue / 2);
+            var isOtherCandidate = node != winner && MayLead(node);
+            if (isOtherCandidate && hasMoreWal && reachableFor >= Clear)
             {
                 return (node, had.End);
             }
@@ -132,9 +134,8 @@ internal sealed class Races(SimCluster cluster, Exceptions exceptions)
     }
 
     /// <summary>
-    /// Who does not lead, however far it is: a node tagged nofailover, one whose data went back,
-    /// and where each synchronous standby has every commit that a client was told of,
-    /// one that is none.
+    /// Returns false for a node that must not win regardless of its WAL position: it is tagged <c>nofailover</c>, its
+    /// data was reverted, or it is not a synchronous standby while <c>/sync</c> has quorum 0.
     /// </summary>
     public bool MayLead(SimNode node)
     {
@@ -152,7 +153,10 @@ internal sealed class Races(SimCluster cluster, Exceptions exceptions)
         return sync.Quorum > 0 || sync.Leader == node.Name || sync.Standbys.Contains(node.Name);
     }
 
-    /// <summary>That history has another timeline of the number of this one.</summary>
+    /// <summary>
+    /// Returns true if <paramref name="history"/> contains a different timeline with the same ID as
+    /// <paramref name="of"/>.
+    /// </summary>
     public static bool HasTwin(Branch? history, Branch? of)
     {
         for (var at = history; at is not null; at = at.Parent)
@@ -166,7 +170,7 @@ internal sealed class Races(SimCluster cluster, Exceptions exceptions)
         return false;
     }
 
-    /// <summary>The history in the store has a line for this timeline.</summary>
+    /// <summary>Returns true if the <c>/history</c> key has an entry for this timeline.</summary>
     private bool Tells(Branch branch)
     {
         if (cluster.Etcd.Find(SimCluster.Prefix + "history") is not { } stored)
@@ -181,7 +185,7 @@ internal sealed class Races(SimCluster cluster, Exceptions exceptions)
     private static (Branch Branch, Lsn End)? Position(SimNode node) =>
         node.Server.Directory is { Branch: { } branch, Flushed: var end } ? (branch, end) : null;
 
-    /// <summary>It has a position to tell, and could lead itself.</summary>
+    /// <summary>Returns true if the node can report its WAL position and could become leader itself.</summary>
     private bool CanTell(SimNode node) =>
         node
             is {
@@ -191,7 +195,7 @@ internal sealed class Races(SimCluster cluster, Exceptions exceptions)
                 Host.IsFrozen: false,
                 Server: { Faults.DiskHangs: false, Run: { IsInRecovery: true } run }
             }
-        && run is { Accepts: true, Postmaster: { IsDead: false, IsFrozen: false }, Backends.IsFrozen: false }
+        && run.CanServeNewConnections
         && cluster.Etcd.AnswersMajorityFrom(node.Name);
 
     private bool CanAsk(SimNode asks, SimNode tells) =>

@@ -2,7 +2,9 @@ using System.Text.Json;
 
 namespace HaAgent.Simulation.Checkers;
 
-/// <summary>The value of <c>/sync</c>. Read here anew: so it checks what the product writes.</summary>
+/// <summary>
+/// The value of the <c>/sync</c> key. It has its own parser, so that the checks do not depend on the code under test.
+/// </summary>
 internal sealed record StoredSync(string Leader, int Quorum, string[] Standbys)
 {
     public static StoredSync Read(string value)

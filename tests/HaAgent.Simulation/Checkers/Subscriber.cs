@@ -6,7 +6,8 @@ using HaAgent.Simulation.Postgres;
 namespace HaAgent.Simulation.Checkers;
 
 /// <summary>
-/// Reads changes from the operator's logical slot, from whoever leads, and is away at times. A slot that is ahead of it would skip changes.
+/// Simulates a subscriber that reads from the leader's logical replication slot and disconnects at random. It checks
+/// that the slot is never ahead of the subscriber, which would skip changes.
 /// </summary>
 internal sealed class Subscriber(SimCluster cluster)
 {
@@ -39,7 +40,8 @@ internal sealed class Subscriber(SimCluster cluster)
 
         if (_made != cluster.Servers.LogicalSlots || _system != directory.SystemIdentifier)
         {
-            // One was made anew: the primary has told the operator, and other copies have gone on from there. Or the store has lost its data, and this is another cluster.
+            // The slot was created again, or this is a different cluster after a DCS wipe. In both cases the subscriber
+            // must copy its tables again.
             cluster.World.Count("subscriber copied its tables");
             _position = slot.Confirmed;
         }
@@ -53,12 +55,12 @@ internal sealed class Subscriber(SimCluster cluster)
         {
             cluster.Violations.Add(
                 "slots",
-                $"the logical slot of {leader} is at {slot.Confirmed}, and its subscriber has only what comes before {_position}"
+                $"the logical slot of {leader} is at {slot.Confirmed}, but its subscriber is only at {_position}"
             );
         }
         else if (leader != _publisher)
         {
-            cluster.World.Count("subscriber went on with another primary");
+            cluster.World.Count("subscriber continued on another primary");
         }
 
         (_made, _system, _publisher) = (cluster.Servers.LogicalSlots, directory.SystemIdentifier, leader);

@@ -9,8 +9,13 @@ using HaAgent.Simulation.Postgres;
 
 namespace HaAgent.Simulation.Checkers;
 
-/// <summary>S4 in a cluster that runs: what a client was told of after a standby had confirmed it is in every later primary.</summary>
-/// <remarks>A loss takes bad luck besides a fault. So the rules that prevent it are checked as well: each time when they matter.</remarks>
+/// <summary>
+/// Applies invariant S4 to a running cluster: every later primary has each synchronously acknowledged commit.
+/// </summary>
+/// <remarks>
+/// A bug causes an actual loss only with unlucky timing, so this class also checks the <c>/sync</c> key and the
+/// election rules that prevent the loss.
+/// </remarks>
 internal sealed class SynchronousCommits
 {
     private readonly SimCluster _cluster;
@@ -26,12 +31,14 @@ internal sealed class SynchronousCommits
     public SynchronousCommits(SimCluster cluster, Exceptions exceptions, ManualFailovers failovers)
     {
         _failovers = failovers;
-        (_cluster, _exceptions, _promised) = (cluster, exceptions, new(cluster.Violations));
+        _cluster = cluster;
+        _exceptions = exceptions;
+        _promised = new PromisedCommits(cluster.Violations);
         cluster.Happened += (agent, _, state) => _heard[agent] = state.Peers.Answers;
     }
 
     /// <summary>
-    /// An operator has said who leads, whatever it lacks, or that nobody is bound; or the store broke its word.
+    /// True if S4 is not guaranteed: two writers are allowed, or synchronous mode is or was turned off.
     /// </summary>
     private bool IsExcused =>
         _exceptions.ExcuseTwoWriters || _cluster.SynchronousModeEnded || _cluster.Synchronous.Mode == "off";
@@ -39,15 +46,15 @@ internal sealed class SynchronousCommits
     /// <summary><c>/sync</c> as a leader last wrote it, even if the DCS has lost that since.</summary>
     public StoredSync? LastSync { get; private set; }
 
-    /// <summary>Releases the agents from the promise for some commits.</summary>
-    /// <returns>Whether any commit matched.</returns>
+    /// <summary>Stops checking the commits that match <paramref name="isExcused"/>.</summary>
+    /// <returns>True if any commit matched.</returns>
     public bool Forget(Func<Ack, bool> isExcused) => _promised.Forget(commit => isExcused(_acks[(int)commit.Id]));
 
     public void Acknowledged(Ack ack)
     {
         if (_cluster.Leader != ack.Server.Name && !HasLostItsKeyUnawares(ack.Server))
         {
-            return; // a second writer is judged elsewhere, and where it is excused, such as on a host that was frozen, it can promise nothing
+            return; // S1 covers a second writer. Where one is allowed, its commits are not guaranteed.
         }
 
         if (ack.Durable > 0)
@@ -62,13 +69,14 @@ internal sealed class SynchronousCommits
         CheckWhoMayBeElected();
     }
 
-    /// <summary>The key <c>/sync</c> was written or deleted.</summary>
+    /// <summary>Called when the <c>/sync</c> key is written or deleted.</summary>
     public void Written(string? value, ChangeCause cause)
     {
-        _cluster.World.Journal.Write("etcd", $"/sync is {value ?? "gone"}");
+        _cluster.World.Journal.Write("etcd", $"/sync is {value ?? "deleted"}");
         if (cause == ChangeCause.Rollback)
         {
-            _sync = null; // no election may go by it, so only an actual loss is judged until a leader writes it
+            // No election may use this value. Until a leader writes the key again, check only for actual losses.
+            _sync = null;
             return;
         }
 
@@ -76,22 +84,20 @@ internal sealed class SynchronousCommits
         CheckWhoMayBeElected();
     }
 
-    /// <summary>A node that did not hold the leader key has got it.</summary>
+    /// <summary>Called when a node acquires the leader lock that it did not hold before.</summary>
     public void Granted(SimNode winner)
     {
         if (_failovers.IsForced(winner))
         {
-            _promised.Forget(); // the operator insists
+            _promised.Forget(); // In a manual failover, the operator accepts data loss.
         }
 
-        if (
-            winner.LastReason != Races.Race
-            || winner.Agent is not { } agent
-            || _sync is not { } sync
-            || sync.Leader == winner.Name
-            || IsExcused
-            || _exceptions.IsLockUnreliable
-        )
+        if (winner.LastReason != Races.Race || IsExcused || _exceptions.IsLockUnreliable)
+        {
+            return;
+        }
+
+        if (winner.Agent is not { } agent || _sync is not { } sync || sync.Leader == winner.Name)
         {
             return;
         }
@@ -101,16 +107,15 @@ internal sealed class SynchronousCommits
             .Select(reading => reading.Name.Value)
             .Append(winner.Name)
             .ToHashSet();
-        if (!seen.Contains(sync.Leader) && winner.Name != _lastPrimary) // who led has everything, whether it could write its name into /sync or not
+        // The former primary has every commit, even if it could not write its name to /sync.
+        if (!seen.Contains(sync.Leader) && winner.Name != _lastPrimary)
         {
-            _cluster.World.Count("elections by synchronous standbys judged");
-            _promised.Promoted(
-                winner.Name,
+            _cluster.World.Count("synchronous elections checked");
+            var quorum =
                 sync.Standbys.Length == 0
-                    ? new(new HashSet<string> { sync.Leader }, 1)
-                    : new(sync.Standbys.ToHashSet(), sync.Standbys.Length - sync.Quorum),
-                seen
-            );
+                    ? new CommitQuorum(new HashSet<string> { sync.Leader }, Confirmations: 1)
+                    : new CommitQuorum(sync.Standbys.ToHashSet(), sync.Standbys.Length - sync.Quorum);
+            _promised.Promoted(winner.Name, quorum, seen);
         }
     }
 
@@ -125,16 +130,16 @@ internal sealed class SynchronousCommits
 
         if (_cluster.Leader != node.Name)
         {
-            return; // it has no right to be writable: that is for others to judge
+            return; // S3 covers a server that becomes writable without the lock.
         }
 
-        // Where nobody has it any more, all directories that had it are lost: more than one standby was to outlive.
+        // Ignore a commit if faults destroyed every copy of it. That exceeds what synchronous replication tolerates.
         Forget(ack => !_cluster.Nodes.Any(other => other.Server.Contains(ack)));
         _promised.BecamePrimary(node.Name, commit => node.Server.Contains(_acks[(int)commit.Id]));
     }
 
     /// <summary>
-    /// A rollback or an edit of the leader key does not release the running primary from its promise.
+    /// After a rollback or an edit of the leader key, the running primary's commits are still guaranteed.
     /// </summary>
     private bool HasLostItsKeyUnawares(Postgres.SimServer server) =>
         server.Name == _lastPrimary
@@ -151,7 +156,9 @@ internal sealed class SynchronousCommits
         }
     }
 
-    /// <summary>Each set of members that could elect a leader at this moment has one with the last commit that a client was told of.</summary>
+    /// <summary>
+    /// Checks that every set of standbys that could elect a leader now includes one with the last acknowledged commit.
+    /// </summary>
     private void CheckWhoMayBeElected()
     {
         if (_sync is not { } sync || _last is not { } ack || sync.Leader != ack.Server.Name || IsExcused)
@@ -159,7 +166,7 @@ internal sealed class SynchronousCommits
             return;
         }
 
-        // The leader cannot know at once that a standby went back. That standby itself must stay out of elections.
+        // The leader cannot know immediately that a standby was reverted. That standby must abstain on its own.
         var lacking = sync
             .Standbys.Where(name =>
                 _cluster.Find(name)?.Server is { Run.IsInRecovery: true, Directory.WentBack: false } standby
@@ -170,7 +177,8 @@ internal sealed class SynchronousCommits
         {
             _cluster.Violations.Add(
                 "S4",
-                $"/sync lets {string.Join(" or ", lacking)} lead after {sync.Leader}, which lack its last commit (quorum {sync.Quorum})"
+                $"/sync (quorum {sync.Quorum}) allows the election of {string.Join(" or ", lacking)} "
+                    + $"without the last commit of {sync.Leader}"
             );
         }
     }

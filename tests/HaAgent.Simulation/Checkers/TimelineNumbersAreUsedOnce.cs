@@ -3,17 +3,20 @@ using HaAgent.Simulation.Postgres;
 
 namespace HaAgent.Simulation.Checkers;
 
-/// <summary>S7: no agent begins a timeline whose number another server has used already.</summary>
+/// <summary>
+/// Checks part of invariant S7: no agent starts a timeline with an ID that another server has already used.
+/// </summary>
 internal sealed class TimelineNumbersAreUsedOnce(SimCluster cluster)
 {
     private readonly Dictionary<(string System, uint Number), Branch> _used = [];
 
     /// <summary>
-    /// Begun while the store was out of space: it renewed the lease and took no number. To wait longer would leave the cluster without a primary.
+    /// The timelines that started while etcd was out of space, so that their IDs could not be reserved. The agent
+    /// promotes anyway, because waiting would leave the cluster without a primary.
     /// </summary>
     private readonly HashSet<Branch> _untold = [];
 
-    /// <summary>An operator promoted a server by hand: what it takes is PostgreSQL's choice alone.</summary>
+    /// <summary>The servers that an operator promoted. PostgreSQL chose their timeline IDs without the agent.</summary>
     private readonly HashSet<SimServer> _byHand = [];
 
     public void PromoteIssued(SimServer server, string by)
@@ -30,31 +33,25 @@ internal sealed class TimelineNumbersAreUsedOnce(SimCluster cluster)
 
     public void BecameWritable(SimServer server)
     {
-        var branch = server.Directory.Branch!.Beginning; // it is a primary
+        var branch = server.Directory.Branch!.Beginning; // A primary always has a branch.
 
         if (cluster.Etcd.RefusesWrites)
         {
             _untold.Add(branch);
         }
 
-        if (
-            _used.TryAdd((server.Directory.SystemIdentifier, branch.Number.Value), branch)
-            || _used[(server.Directory.SystemIdentifier, branch.Number.Value)] == branch
-        )
+        var key = (server.Directory.SystemIdentifier, branch.Number.Value);
+        if (_used.TryAdd(key, branch) || _used[key] == branch)
         {
-            cluster.World.Count("timelines judged");
+            cluster.World.Count("timelines checked");
         }
-        else if (
-            !_byHand.Contains(server)
-            && !cluster.Etcd.WasRolledBack
-            && !_untold.Contains(_used[(server.Directory.SystemIdentifier, branch.Number.Value)])
-        )
+        else if (!_byHand.Contains(server) && !cluster.Etcd.WasRolledBack && !_untold.Contains(_used[key]))
         {
-            cluster.Violations.Add("S7", $"{server.Name} has begun a second timeline {branch.Number}");
+            cluster.Violations.Add("S7", $"{server.Name} started a second timeline {branch.Number}");
         }
         else
         {
-            cluster.World.Count("a timeline number was used twice, by hand, or the store did not know it");
+            cluster.World.Count("timeline ID reused after a manual promotion or a DCS failure");
         }
     }
 }

@@ -4,17 +4,17 @@ using HaAgent.Simulation.Etcd;
 namespace HaAgent.Simulation.Checkers;
 
 /// <summary>
-/// No agent is told that its write was refused while it stands in the store: it would act as one who lost, and everybody else as if it
-/// had won. That nothing is known may always be said.
+/// Checks that the DCS client never reports a write as refused if the write took effect. The agent would then assume
+/// that it had lost a race that the other members see it as having won. Reporting an unknown outcome is always allowed.
 /// </summary>
 internal sealed class TrueAnswers(SimCluster cluster)
 {
     public void Refused(SimNode node, string key, bool deletes, Errand errand)
     {
-        cluster.World.Count("refusals judged");
+        cluster.World.Count("refused writes checked");
         if (errand.Revision == 0 || cluster.Etcd.WasRolledBack)
         {
-            return; // revisions begin anew in a store that was wiped: they prove nothing
+            return; // Revisions restart after a rollback, so they cannot be compared.
         }
 
         var now = cluster.Etcd.Find(SimCluster.Prefix + key);
@@ -22,7 +22,7 @@ internal sealed class TrueAnswers(SimCluster cluster)
         {
             cluster.Violations.Add(
                 "answers",
-                $"{node} is told that {key} was not {(deletes ? "deleted" : "written")}, and it was, at revision {errand.Revision}"
+                $"the write of {key} by {node} was reported as refused, but took effect at revision {errand.Revision}"
             );
         }
     }

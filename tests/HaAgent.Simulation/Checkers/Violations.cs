@@ -2,13 +2,16 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Checkers;
 
-/// <param name="Law">The invariant, e.g. S1.</param>
+/// <summary>A violation of an invariant.</summary>
+/// <param name="At">The simulation time of the violation.</param>
+/// <param name="Law">The id of the invariant, for example <c>S1</c>. docs/simulation.md lists the ids.</param>
+/// <param name="What">A description for the failure report.</param>
 internal sealed record Violation(TimeSpan At, string Law, string What)
 {
     public override string ToString() => FormattableString.Invariant($"{At.TotalSeconds:0.000000} s: {Law}: {What}");
 }
 
-/// <summary>What a run's checkers have found. The first is what counts: the rest may follow from it.</summary>
+/// <summary>Collects the first few violations of a run. The later ones are often consequences of the first.</summary>
 internal sealed class Violations(SimWorld world)
 {
     private const int Most = 5;

@@ -7,11 +7,12 @@ using HaAgent.Simulation.Postgres;
 namespace HaAgent.Simulation.Checkers;
 
 /// <summary>
-/// gate: no agent makes its server writable while it can know that another member is primary or that its data is
-/// behind, however it obtained the leader lock.
+/// Checks the invariant "gate": regardless of how it obtained the leader lock, an agent does not make its server
+/// writable if it can know that another member is primary or that its own data is behind.
 /// </summary>
 /// <remarks>
-/// The evidence is judged at the decision, and the violation is reported if the server becomes writable.
+/// The evidence is evaluated at the time of the decision. The violation is reported only if the server then becomes
+/// writable.
 /// </remarks>
 internal sealed class WriteGate(
     SimCluster cluster,
@@ -21,7 +22,7 @@ internal sealed class WriteGate(
     Races races
 )
 {
-    /// <summary>A member's position counts once it has had it this long, so that any poll must have seen it.</summary>
+    /// <summary>A member's position counts only after it has held it for this long, so that any poll saw it.</summary>
     private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>Clients write at least every 200 ms, so a longer gap means that WAL has stopped arriving.</summary>
@@ -32,7 +33,7 @@ internal sealed class WriteGate(
 
     private TimeSpan Now => cluster.World.Time.Now;
 
-    /// <summary>Called before each round of writes.</summary>
+    /// <summary>Called before each round of client writes.</summary>
     public void Look()
     {
         var takesSample = Now - _sampledAt >= SampleInterval;
@@ -59,7 +60,7 @@ internal sealed class WriteGate(
         }
     }
 
-    /// <summary>The leader key now holds another name.</summary>
+    /// <summary>Called when the leader key changes to another name.</summary>
     public void Granted(string holder)
     {
         if (cluster.Find(holder) is { } node)
@@ -68,16 +69,17 @@ internal sealed class WriteGate(
         }
     }
 
-    /// <summary>The node's agent has decided to promote its server or to start it as primary.</summary>
+    /// <summary>Called when the node's agent decides to promote its server or to start it as primary.</summary>
     public void Decided(SimNode node, NodeStatus status, bool isPromotion)
     {
         _traces[node].Finding = null;
-        if (node.Server.Directory.Branch is null || status.IsPaused || exceptions.IsPaused || failovers.IsForced(node))
+        var isPaused = status.IsPaused || exceptions.IsPaused;
+        if (node.Server.Directory.Branch is null || isPaused || failovers.IsForced(node))
         {
             return;
         }
 
-        cluster.World.Count("gates judged");
+        cluster.World.Count("write gates checked");
         var peers = contacts
             .ReachableFrom(node)
             .Where(peer => peer.Server.Directory.SystemIdentifier == node.Server.Directory.SystemIdentifier)
@@ -100,7 +102,7 @@ internal sealed class WriteGate(
     }
 
     private string? OtherPrimary(SimNode[] peers) =>
-        Array.Find(peers, IsSteadyPrimary) is { } primary ? $"{primary} was primary and answered" : null;
+        Array.Find(peers, IsSteadyPrimary) is { } primary ? $"{primary} was primary and reachable" : null;
 
     private bool IsSteadyPrimary(SimNode node) =>
         node.Server.IsWritable && Now - _traces[node].NotWritableAt >= Contacts.Steady;
@@ -149,12 +151,13 @@ internal sealed class WriteGate(
     {
         if (isPromotion && failovers.IsCandidate(node))
         {
-            return null; // the invariant "hand-over" judges a switchover
+            return null; // The invariant "hand-over" covers a switchover.
         }
 
         var own = node.Server.Directory;
 
-        // An election compares the positions before the grant, which a script can put long before the promotion.
+        // An election compares positions before the lock is acquired. With a pre_promote script, that can be long
+        // before the promotion.
         var rivals = isPromotion ? peers.Intersect(_traces[node].ReachableAtGrant).Where(races.MayLead) : peers;
         foreach (var peer in rivals)
         {
@@ -162,10 +165,11 @@ internal sealed class WriteGate(
                 _traces[peer].Settled is var (branch, end)
                 && end > own.Written
                 && end.IsRecordEnd
-                && branch.Includes(own.Branch!, own.Written, end); // checked in Decided
+                // The caller has checked that the branch is not null.
+                && branch.Includes(own.Branch!, own.Written, end);
             if (hasMore)
             {
-                return $"its WAL ended at {own.WalEnd} and {peer} answered with {peer.Server.Directory.WalEnd}";
+                return $"its WAL ended at {own.WalEnd} and {peer} reported {peer.Server.Directory.WalEnd}";
             }
         }
 
@@ -181,7 +185,6 @@ internal sealed class WriteGate(
         public TimeSpan ReceivingSince { get; set; }
         public (Branch Branch, Lsn End)? Sampled { get; set; }
 
-        /// <summary>The sample before <see cref="Sampled"/>.</summary>
         public (Branch Branch, Lsn End)? Settled { get; set; }
 
         /// <summary>Why the last decision to become writable was wrong; null if it was right.</summary>

@@ -3,7 +3,9 @@ using HaAgent.Simulation.Postgres;
 
 namespace HaAgent.Simulation.Cluster;
 
-/// <summary>A client that tries to write to every server each 20 to 200 ms, whoever leads: what can acknowledge, will.</summary>
+/// <summary>
+/// A client that tries to write to every server every 20 to 200 ms, regardless of which node is the leader.
+/// </summary>
 internal sealed class Clients(SimCluster cluster)
 {
     public const string Host = "client";
@@ -11,14 +13,14 @@ internal sealed class Clients(SimCluster cluster)
     private readonly Dictionary<SimNode, SimSession> _sessions = [];
     private readonly Chance _chance = cluster.World.Stream("clients");
 
-    /// <summary>Before each round of writes.</summary>
+    /// <summary>Raised before each round of writes.</summary>
     public event Action? AboutToWrite;
 
     public long Attempts { get; private set; }
 
     public void Start() => Next();
 
-    /// <summary>Half of the writes over a connection of their own, half over one that stays open.</summary>
+    /// <summary>Sends half of the writes over a new connection and half over a persistent one.</summary>
     private void Write(SimNode node)
     {
         if (node.Server.Run is not { IsInRecovery: false })

@@ -3,78 +3,88 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Cluster;
 
-/// <summary>What a run's cluster is made of. All of it follows from the seed.</summary>
+/// <summary>The size and the settings of a simulated cluster. For a random history, the seed determines them.</summary>
 internal sealed record ClusterPlan
 {
-    /// <summary>The smallest <c>ttl</c> that the peers take, seconds.</summary>
+    /// <summary>The smallest <c>ttl</c> that Patroni accepts, in seconds.</summary>
     public const int ShortestOfPeers = 20;
 
-    /// <summary>The slot of <see cref="HasLogicalSlot"/>.</summary>
+    /// <summary>The name of the slot that <see cref="HasLogicalSlot"/> configures.</summary>
     public const string LogicalSlot = "reports";
 
     public int Servers { get; init; } = 3;
     public int EtcdMembers { get; init; } = 3;
 
     /// <summary>
-    /// An etcd before 3.5.13: a leader of its that was held up and deposed goes on confirming keepalives when it is back, and ends leases
-    /// that others have prolonged.
+    /// Simulates etcd before 3.5.13. In those versions, a Raft leader that stalled and was deposed still confirms
+    /// keepalives when it resumes, and revokes leases that were renewed through the new leader.
     /// </summary>
     public bool OldEtcd { get; init; }
 
-    /// <summary>etcd runs on hosts of its own; else beside the databases, as far as there are enough of them.</summary>
+    /// <summary>If false, the etcd members run on the database hosts, as far as there are enough of them.</summary>
     public bool EtcdApart { get; init; } = true;
     public int Ttl { get; init; } = 30;
     public int LoopWait { get; init; } = 10;
     public int RetryTimeout { get; init; } = 10;
 
-    /// <summary>Below the peers' minimums: raised by all members until they have seen long enough that each of them can keep such times.</summary>
+    /// <summary>
+    /// True if <c>ttl</c> is below Patroni's minimum. The agents use the minimum until they have verified that every
+    /// member supports the shorter value.
+    /// </summary>
     public bool HasShortTimes => Ttl < ShortestOfPeers;
     public bool UsePgRewind { get; init; } = true;
 
-    /// <summary>Replace what cannot be rewound by a new copy.</summary>
+    /// <summary>Allows the agent to remove and clone again a data directory that it cannot rewind.</summary>
     public bool MayDiscard { get; init; } = true;
 
-    /// <summary>Seconds; 0 fails over at once when PostgreSQL crashes.</summary>
+    /// <summary>
+    /// <c>primary_start_timeout</c> in seconds. With 0, a PostgreSQL crash causes a failover at once.
+    /// </summary>
     public int PrimaryStartTimeout { get; init; } = 300;
     public bool CheckTimeline { get; init; }
 
-    /// <summary>maximum_lag_on_failover, bytes.</summary>
+    /// <summary><c>maximum_lag_on_failover</c> in bytes.</summary>
     public long MaximumLag { get; init; } = 1048576;
 
     /// <summary><c>synchronous_mode</c>: <c>off</c>, <c>on</c> or <c>quorum</c>.</summary>
     public string SyncMode { get; init; } = "off";
 
-    /// <summary>Without a standby no commit ends.</summary>
+    /// <summary><c>synchronous_mode_strict</c>: commits block while there is no synchronous standby.</summary>
     public bool IsStrict { get; init; }
 
-    /// <summary>How many standbys must have a commit.</summary>
+    /// <summary><c>synchronous_node_count</c>: the number of standbys that must confirm a commit.</summary>
     public int SyncNodes { get; init; } = 1;
 
-    /// <summary>The operator wants a physical slot on all servers.</summary>
+    /// <summary>Configures a permanent physical replication slot.</summary>
     public bool HasPhysicalSlot { get; init; }
 
-    /// <summary>The operator wants a logical slot for a subscriber.</summary>
+    /// <summary>Configures a permanent logical replication slot for a subscriber.</summary>
     public bool HasLogicalSlot { get; init; }
 
-    /// <summary><c>failsafe_mode</c>: a primary goes on without etcd while every member agrees.</summary>
+    /// <summary><c>failsafe_mode</c>: the primary keeps running without etcd while it can reach every member.</summary>
     public bool Failsafe { get; init; }
 
-    /// <summary>Seconds; 0: no replica waits for a leader whose key has expired.</summary>
+    /// <summary>
+    /// <c>primary_race_backoff</c> in seconds. With 0, the election starts as soon as the lock expires.
+    /// </summary>
     public int RaceBackoff { get; init; }
 
-    /// <summary>etcd lets nobody in without a password, and agents hold tokens that end.</summary>
+    /// <summary>If true, etcd requires a user name and a password, and issues tokens that can expire.</summary>
     public bool HasLogin { get; init; }
 
-    /// <summary><c>watchdog.safety_margin</c>: seconds, or -1 for half of <c>ttl</c>. Null: the hosts have no watchdog device.</summary>
+    /// <summary>
+    /// <c>watchdog.safety_margin</c> in seconds, or -1 for half of <c>ttl</c>. Null if the hosts have no watchdog
+    /// device.
+    /// </summary>
     public int? WatchdogMargin { get; init; }
 
-    /// <summary>There are scripts <c>pre_promote</c> and <c>before_stop</c>.</summary>
+    /// <summary>Configures the <c>pre_promote</c> and <c>before_stop</c> scripts.</summary>
     public bool HasScripts { get; init; }
 
-    /// <summary>How long each run of theirs takes, and none refuses; null: as it comes.</summary>
+    /// <summary>If set, each script takes this long and succeeds. If null, duration and result are random.</summary>
     public TimeSpan? ScriptsTake { get; init; }
 
-    /// <summary>Longest difference of a database host's clock rate from etcd's, as a fraction.</summary>
+    /// <summary>The maximum relative difference between the clock rates of a database host and of etcd.</summary>
     public double Drift { get; init; } = 0.00099;
 
     public static ClusterPlan Of(ulong seed)
@@ -94,7 +104,8 @@ internal sealed record ClusterPlan
             (ttl, loopWait, retryTimeout) = (5, 1, 1);
         }
 
-        var sync = Chance.Of(seed, "sync"); // of its own: the other plans stay as they are
+        // Separate random streams keep these draws from changing the other settings of a seed.
+        var sync = Chance.Of(seed, "sync");
         var slots = Chance.Of(seed, "slots");
         return new()
         {
@@ -104,7 +115,8 @@ internal sealed record ClusterPlan
             IsStrict = sync.Happens(0.4),
             SyncNodes = sync.OneOf([1, 1, 2]),
             Failsafe = Chance.Of(seed, "failsafe").Happens(0.3),
-            WatchdogMargin = Chance.Of(seed, "watchdog").Happens(0.2) ? -1 : null, // an agent may be frozen first and killed much later
+            // Use half of the ttl, because an agent may be frozen first and killed much later.
+            WatchdogMargin = Chance.Of(seed, "watchdog").Happens(0.2) ? -1 : null,
             RaceBackoff = Chance.Of(seed, "backoff").OneOf([0, 0, 0, 15]),
             Servers = servers,
             EtcdMembers = chance.OneOf([3, 3, 3, 5, 1]),
@@ -117,37 +129,42 @@ internal sealed record ClusterPlan
             PrimaryStartTimeout = chance.OneOf([300, 300, 300, 0, 20]),
             CheckTimeline = chance.Happens(0.2),
             OldEtcd = chance.Happens(0.25),
-            MaximumLag = chance.OneOf<long>([1048576, 1048576, 8192]), // a history writes a few hundred kB
+            // A history writes only a few hundred kB of WAL.
+            MaximumLag = chance.OneOf<long>([1048576, 1048576, 8192]),
             HasScripts = chance.Happens(0.3),
             HasLogin = chance.Happens(0.5),
         };
     }
 
-    /// <summary>The document that a founder writes to <c>/config</c>.</summary>
-    public string Config(bool pause = false) =>
-        string.Create(
-                CultureInfo.InvariantCulture,
-                $$$"""
-                {"ttl":{{{Ttl}}},"loop_wait":{{{LoopWait}}},"retry_timeout":{{{RetryTimeout}}},"maximum_lag_on_failover":{{{MaximumLag}}},
-                {{{(
-                    SyncMode == "off"
-                        ? ""
-                        : $"\"synchronous_mode\":\"{SyncMode}\",\"synchronous_mode_strict\":{(IsStrict ? "true" : "false")},\"synchronous_node_count\":{SyncNodes},"
-                )}}}
-                {{{(RaceBackoff > 0 ? $"\"primary_race_backoff\":{RaceBackoff}," : "")}}}
-                {{{(Failsafe ? "\"failsafe_mode\":true," : "")}}}
-                "primary_start_timeout":{{{PrimaryStartTimeout}}},"check_timeline":{{{(
-                    CheckTimeline ? "true" : "false"
-                )}}},{{{(pause ? "\"pause\":true," : "")}}}
-                {{{Slots}}}
-                "postgresql":{{{{(
-                    HasScripts ? "\"pre_promote\":\"ask\",\"before_stop\":\"drain\"," : ""
-                )}}}"use_pg_rewind":{{{(UsePgRewind ? "true" : "false")}}},"use_slots":true,
-                "remove_data_directory_on_rewind_failure":{{{(MayDiscard ? "true" : "false")}}},
-                "remove_data_directory_on_diverged_timelines":{{{(MayDiscard ? "true" : "false")}}}}}
-                """
-            )
-            .ReplaceLineEndings("");
+    /// <summary>Builds the JSON value of the <c>/config</c> key.</summary>
+    public string Config(bool pause = false)
+    {
+        var backoff = RaceBackoff > 0 ? $"\"primary_race_backoff\":{RaceBackoff}," : "";
+        var failsafe = Failsafe ? "\"failsafe_mode\":true," : "";
+        var paused = pause ? "\"pause\":true," : "";
+        var scripts = HasScripts ? "\"pre_promote\":\"ask\",\"before_stop\":\"drain\"," : "";
+        var json = string.Create(
+            CultureInfo.InvariantCulture,
+            $$$"""
+            {"ttl":{{{Ttl}}},"loop_wait":{{{LoopWait}}},"retry_timeout":{{{RetryTimeout}}},
+            "maximum_lag_on_failover":{{{MaximumLag}}},{{{SyncJson}}}{{{backoff}}}{{{failsafe}}}
+            "primary_start_timeout":{{{PrimaryStartTimeout}}},"check_timeline":{{{ToJson(CheckTimeline)}}},
+            {{{paused}}}{{{Slots}}}
+            "postgresql":{{{{scripts}}}"use_pg_rewind":{{{ToJson(UsePgRewind)}}},"use_slots":true,
+            "remove_data_directory_on_rewind_failure":{{{ToJson(MayDiscard)}}},
+            "remove_data_directory_on_diverged_timelines":{{{ToJson(MayDiscard)}}}}}
+            """
+        );
+        return json.ReplaceLineEndings("");
+    }
+
+    private static string ToJson(bool value) => value ? "true" : "false";
+
+    private string SyncJson =>
+        SyncMode == "off"
+            ? ""
+            : $"\"synchronous_mode\":\"{SyncMode}\",\"synchronous_mode_strict\":{ToJson(IsStrict)},"
+                + $"\"synchronous_node_count\":{SyncNodes},";
 
     private string Slots =>
         (HasPhysicalSlot, HasLogicalSlot) switch
@@ -158,12 +175,18 @@ internal sealed record ClusterPlan
             (true, true) => """ "slots":{"archive":null,"reports":{"database":"app","plugin":"pgoutput"}},""",
         };
 
-    public override string ToString() =>
-        string.Create(
+    public override string ToString()
+    {
+        var etcd = $"{EtcdMembers} {(OldEtcd ? "old " : "")}etcd members {(EtcdApart ? "apart" : "colocated")}";
+        var strict = IsStrict ? " strict" : "";
+        var sync = SyncMode == "off" ? SyncMode : $"{SyncMode} {SyncNodes}{strict}";
+        return string.Create(
             CultureInfo.InvariantCulture,
-            $"{Servers} servers, {EtcdMembers} {(OldEtcd ? "old " : "")}etcd members {(EtcdApart ? "apart" : "beside them")}, ttl {Ttl}, loop_wait {LoopWait}, "
-                + $"retry_timeout {RetryTimeout}, pg_rewind {UsePgRewind}, primary_start_timeout {PrimaryStartTimeout}, check_timeline {CheckTimeline}, maximum_lag {MaximumLag}, "
-                + $"scripts {HasScripts}, login {HasLogin}, failsafe {Failsafe}, backoff {RaceBackoff}, synchronous {SyncMode}{(SyncMode == "off" ? "" : $" {SyncNodes}{(IsStrict ? " strict" : "")}")}"
+            $"{Servers} servers, {etcd}, ttl {Ttl}, loop_wait {LoopWait}, retry_timeout {RetryTimeout}, "
+                + $"pg_rewind {UsePgRewind}, primary_start_timeout {PrimaryStartTimeout}, "
+                + $"check_timeline {CheckTimeline}, maximum_lag {MaximumLag}, scripts {HasScripts}, "
+                + $"login {HasLogin}, failsafe {Failsafe}, backoff {RaceBackoff}, synchronous {sync}"
                 + $"{(HasPhysicalSlot ? ", physical slot" : "")}{(HasLogicalSlot ? ", logical slot" : "")}"
         );
+    }
 }

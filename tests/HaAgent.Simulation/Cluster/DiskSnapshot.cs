@@ -4,7 +4,7 @@ using HaAgent.Simulation.Postgres;
 namespace HaAgent.Simulation.Cluster;
 
 /// <summary>A crash-consistent snapshot of a node's disk.</summary>
-/// <param name="Record">Null if the node had none.</param>
+/// <param name="Record">The node record, or null if the node had none.</param>
 internal sealed record DiskSnapshot(TimeSpan TakenAt, SimDirectory Directory, NodeRecord? Record)
 {
     /// <returns>Null if the data directory is not complete at present.</returns>

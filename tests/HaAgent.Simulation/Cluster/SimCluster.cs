@@ -12,13 +12,16 @@ using SimServer = HaAgent.Simulation.Postgres.SimServer;
 
 namespace HaAgent.Simulation.Cluster;
 
-/// <summary>A whole cluster: databases with agents and guards, etcd, and clients that write to whatever takes it.</summary>
+/// <summary>
+/// A simulated cluster: database nodes with their agents and lease guards, and an etcd cluster. It also provides the
+/// actions of an operator.
+/// </summary>
 internal sealed class SimCluster
 {
     public const string Scope = "sim";
     public const string Prefix = "/service/sim/";
 
-    private readonly List<(SimAgent Agent, Ticket Ticket)> _asked = [];
+    private readonly List<(SimAgent Agent, Ticket Pending)> _asked = [];
     private readonly Dictionary<string, SimNode> _byName = [];
     private bool _paused;
     private bool _wasEverLed;
@@ -29,7 +32,8 @@ internal sealed class SimCluster
         Plan = plan;
         Times = (plan.Ttl, plan.LoopWait, plan.RetryTimeout);
         Synchronous = (plan.SyncMode, plan.IsStrict, plan.SyncNodes);
-        LongestTtl = Math.Max(plan.Ttl, ClusterPlan.ShortestOfPeers); // shorter ones are raised at first
+        // The agents start with Patroni's minimum if ttl is lower.
+        LongestTtl = Math.Max(plan.Ttl, ClusterPlan.ShortestOfPeers);
         IsFailsafe = plan.Failsafe;
         Violations = new(world);
         Scripts = new(plan.ScriptsTake) { MayRefuse = plan.ScriptsTake is null };
@@ -59,7 +63,7 @@ internal sealed class SimCluster
         }
     }
 
-    /// <summary>Of clusters that need one.</summary>
+    /// <summary>The credentials for clusters in which etcd requires authentication.</summary>
     public static (string Name, string Password) EtcdLogin => ("haagent", "secret");
 
     public SimWorld World { get; }
@@ -71,63 +75,63 @@ internal sealed class SimCluster
     public SimHistory Servers { get; }
     public IReadOnlyList<SimNode> Nodes { get; }
 
-    /// <summary>As last written to <c>/config</c>; seconds.</summary>
+    /// <summary>The timing settings last written to <c>/config</c>, in seconds.</summary>
     public (int Ttl, int LoopWait, int RetryTimeout) Times { get; private set; }
 
-    /// <summary>synchronous_mode, synchronous_mode_strict and synchronous_node_count as last written.</summary>
+    /// <summary>
+    /// The last written <c>synchronous_mode</c>, <c>synchronous_mode_strict</c> and <c>synchronous_node_count</c>.
+    /// </summary>
     public (string Mode, bool IsStrict, int Nodes) Synchronous { get; private set; }
 
     /// <summary><c>failsafe_mode</c> as last written to <c>/config</c>.</summary>
     public bool IsFailsafe { get; private set; }
 
-    /// <summary>When an operator last asked for anything.</summary>
+    /// <summary>The time at which the operator's last request was made or is due to take effect.</summary>
     public TimeSpan LastRequestAt { get; private set; } = TimeSpan.MinValue / 2;
 
-    /// <summary>Called between any two steps of an agent's pump.</summary>
+    /// <summary>Raised between any two steps of an agent's event loop.</summary>
     public event Action<SimNode>? Stepped;
 
     public event Action<SimNode, NodeStatus>? Turned;
 
     public event Action<SimNode, SimAgent>? AgentDied;
 
-    /// <summary>Each event of an agent, with what its node knows then.</summary>
+    /// <summary>Raised for each node event, with the node state after the event.</summary>
     public event Action<SimAgent, NodeEvent, NodeState>? Happened;
 
-    /// <summary>An agent was told that its write of a key, or its deletion, was refused.</summary>
+    /// <summary>Raised when an agent's write is refused, with the key name and whether it was a delete.</summary>
     public event Action<SimNode, string, bool, Errand>? Refused;
 
-    /// <summary>The <c>pre_promote</c> script of a node has agreed.</summary>
     public event Action<SimNode>? Agreed;
 
-    /// <summary>An agent had the operator's scripts told something.</summary>
     public event Action<SimNode, Callback>? Told;
 
-    /// <summary>A node's disk was reverted with its record; with a copy of its data directory from before.</summary>
+    /// <summary>
+    /// Raised when a disk is reverted, including the node record. The second argument is a copy of the data directory
+    /// before the revert.
+    /// </summary>
     public event Action<SimNode, SimDirectory>? WholeDiskReverted;
 
-    /// <summary>All agents run, every standby streams from a writable leader, and etcd has a quorum.</summary>
+    /// <summary>True if all agents run, every standby streams from a writable leader, and etcd has a quorum.</summary>
     public bool IsHealthy =>
         Etcd.HasQuorum
         && LeaderNode is { Server.IsWritable: true } leader
         && Nodes.All(node => node.Agent is { IsToldToEnd: false } && (node == leader || node.StreamsFrom(leader)));
 
-    /// <summary>The leader key's value in the store's true state; null when there is none.</summary>
+    /// <summary>The committed value of the leader key, or null if the key does not exist.</summary>
     public string? Leader => Etcd.Leader(Prefix);
 
     public SimNode? LeaderNode => Leader is { } name ? Find(name) : null;
 
-    /// <summary><c>maximum_lag_on_failover</c>, bytes.</summary>
+    /// <summary><c>maximum_lag_on_failover</c> in bytes.</summary>
     public long MaximumLag => Plan.MaximumLag;
 
-    /// <summary>There was no leader yet, or a founder's claim is open: what becomes writable now founds the cluster.</summary>
+    /// <summary>True if there has been no leader yet, or if the <c>/initialize</c> key is missing or empty.</summary>
     public bool IsFounding => Etcd.Find(Prefix + "initialize") is null or { Value: "" } || !_wasEverLed;
-
-    /// <summary>Nobody has led yet.</summary>
-    public bool IsUntouched => !_wasEverLed;
 
     public SimNode? Find(string name) => _byName.GetValueOrDefault(name);
 
-    /// <summary>The agents start, one soon after the other.</summary>
+    /// <summary>Starts all agents within two seconds, in random order.</summary>
     public void Start()
     {
         var chance = World.Stream("start");
@@ -137,7 +141,7 @@ internal sealed class SimCluster
         }
     }
 
-    /// <summary>The machine loses power, with the member of etcd that may run on it.</summary>
+    /// <summary>Powers off the node's host, including an etcd member that runs on it.</summary>
     public void PowerOff(SimNode node)
     {
         node.PowerOff();
@@ -173,7 +177,7 @@ internal sealed class SimCluster
         WholeDiskReverted?.Invoke(node, before);
     }
 
-    /// <summary>Unless its machine is off, or it runs.</summary>
+    /// <summary>Starts the etcd member, unless it is running or its host is powered off.</summary>
     public void StartEtcd(SimMember member)
     {
         if (
@@ -186,8 +190,8 @@ internal sealed class SimCluster
 
     private SimMember? MemberOn(SimNode node) => Etcd.Members.FirstOrDefault(member => member.Host == node.Host);
 
-    /// <summary>POST /switchover to the leader's agent.</summary>
-    /// <param name="candidate">Null: anybody.</param>
+    /// <summary>Sends <c>POST /switchover</c> to the leader's agent.</summary>
+    /// <param name="candidate">The new leader, or null for any eligible member.</param>
     public void Switchover(SimNode leader, SimNode? candidate)
     {
         Ask(
@@ -196,17 +200,17 @@ internal sealed class SimCluster
         );
     }
 
-    /// <summary>Of all that were in force, seconds: a lease may be as long.</summary>
+    /// <summary>The largest <c>ttl</c> that has been in effect, in seconds. No lease lasts longer.</summary>
     public int LongestTtl { get; private set; }
 
-    /// <summary>An operator has put the leader key himself.</summary>
+    /// <summary>True once an operator has written the leader key directly.</summary>
     public bool LeaderWasNamedByHand { get; set; }
 
-    /// <summary>What operators left in agents' mailboxes, and with whom.</summary>
-    public IReadOnlyList<(SimAgent Agent, Ticket Ticket)> Asked => _asked;
+    /// <summary>The requests that the operator has sent, with the agents that received them.</summary>
+    public IReadOnlyList<(SimAgent Agent, Ticket Pending)> Asked => _asked;
 
-    /// <summary>Leaves a request with an agent, as its REST API does.</summary>
-    /// <param name="takesEffectAfter">When a stop that it asks for is to be expected.</param>
+    /// <summary>Queues a request at the node's agent, as its REST API does.</summary>
+    /// <param name="takesEffectAfter">For a scheduled request, the delay until it is due.</param>
     public void Ask(SimNode node, OperatorRequest request, TimeSpan takesEffectAfter = default)
     {
         LastRequestAt = World.Time.Now + takesEffectAfter;
@@ -216,13 +220,13 @@ internal sealed class SimCluster
         }
     }
 
-    /// <summary>POST /failover to whichever agent answers.</summary>
+    /// <summary>Sends <c>POST /failover</c> to the leader's agent or, without a leader, to the candidate's.</summary>
     public void Failover(SimNode candidate)
     {
         Ask(LeaderNode ?? candidate, new OperatorRequest.Failover(new(candidate.Name)));
     }
 
-    /// <summary>DELETE /switchover: one that still waits for its time is emptied.</summary>
+    /// <summary>Clears a scheduled switchover, as <c>DELETE /switchover</c> does.</summary>
     public void WithdrawSwitchover()
     {
         if (
@@ -234,11 +238,11 @@ internal sealed class SimCluster
         }
     }
 
-    /// <summary>What haagentctl goes by.</summary>
+    /// <summary>True if <c>/config</c> contains the <c>pause</c> setting.</summary>
     public bool ShowsPause =>
         Etcd.Find(Prefix + "config")?.Value.Contains("\"pause\"", StringComparison.Ordinal) == true;
 
-    /// <summary>haagentctl edit-config, by an operator whose own way to etcd is never cut.</summary>
+    /// <summary>Writes <c>/config</c> as <c>haagentctl edit-config</c> does. Network faults do not affect it.</summary>
     public void PutConfig(bool pause)
     {
         LastRequestAt = World.Time.Now;
@@ -260,20 +264,20 @@ internal sealed class SimCluster
         {
             if (_paused == pause && Etcd.Find(Prefix + "config") is { } stored && stored.Value != document)
             {
-                PutConfig(_paused); // an operator looks whether it was taken, and tries again
+                PutConfig(_paused); // The operator checks the result and retries if the write was lost.
             }
         });
     }
 
     /// <summary>
-    /// A pause that was written while etcd had no majority may take effect long after it was taken back, and one that the store had lost is
-    /// written down again: whoever looks at the cluster then sees it, and ends it.
+    /// Ends a pause that the operator has already canceled. A write made while etcd had no quorum can take effect much
+    /// later, and an agent may restore an old configuration after the DCS has lost its data.
     /// </summary>
     public void EndBelatedPause()
     {
         if (!_paused && ShowsPause)
         {
-            World.Count("a pause took effect after it was taken back");
+            World.Count("pause took effect after it was canceled");
             PutConfig(pause: false);
         }
     }
@@ -291,7 +295,6 @@ internal sealed class SimCluster
         PutConfig(_paused);
     }
 
-    /// <summary>An operator changes what clients are promised.</summary>
     public void ChangeSynchronous((string Mode, bool IsStrict, int Nodes) to)
     {
         SynchronousModeEnded |= to.Mode == "off";
@@ -299,7 +302,7 @@ internal sealed class SimCluster
         PutConfig(_paused);
     }
 
-    /// <summary>At some time nobody was bound any more by what had been promised.</summary>
+    /// <summary>True if synchronous mode was turned off at any time, which ends the guarantee of S4.</summary>
     public bool SynchronousModeEnded { get; private set; }
 
     internal void BetweenSteps(SimNode node) => Stepped?.Invoke(node);
@@ -311,8 +314,8 @@ internal sealed class SimCluster
 
     internal void OnTold(SimNode node, Callback news)
     {
-        World.Count($"told {news}");
-        World.Journal.Write(node.Name, $"scripts are told {news}");
+        World.Count($"callback {news}");
+        World.Journal.Write(node.Name, $"runs callback {news}");
         Told?.Invoke(node, news);
     }
 
@@ -329,12 +332,12 @@ internal sealed class SimCluster
     {
         if (agent.Broken is { } broken)
         {
-            Violations.Add("code", $"the agent of {node} broke: {broken}");
+            Violations.Add("code", $"the agent of {node} threw an exception: {broken}");
         }
 
         if (agent.ForeignPost is { } stack)
         {
-            Violations.Add("code", $"something was posted to the pump of {node} from a foreign thread: {stack}");
+            Violations.Add("code", $"another thread posted to the event loop of {node}: {stack}");
         }
 
         AgentDied?.Invoke(node, agent);

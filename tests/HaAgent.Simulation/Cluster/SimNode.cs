@@ -11,15 +11,17 @@ using HaAgent.Simulation.Postgres;
 
 namespace HaAgent.Simulation.Cluster;
 
-/// <summary>A database host: its server, its guard, and the agent that systemd keeps running there.</summary>
+/// <summary>A database host with its PostgreSQL server, its lease guard, and an agent that systemd restarts.</summary>
 internal sealed class SimNode
 {
-    /// <summary>Within 100 ms of a thaw the scheduler runs a process again, and a server that it ends has 20 ms to heed it before it is killed.</summary>
+    /// <summary>
+    /// After a thaw, a process runs again within 100 ms. A server that it stops is killed about 20 ms later.
+    /// </summary>
     private static readonly TimeSpan FirstStep = TimeSpan.FromMilliseconds(125);
 
     private static readonly TimeSpan Boot = TimeSpan.FromSeconds(20);
 
-    /// <summary>systemd's RestartSec and the start of the program.</summary>
+    /// <summary>systemd's <c>RestartSec</c> plus the startup time of the agent.</summary>
     private static readonly TimeSpan Restart = TimeSpan.FromMilliseconds(400);
 
     private readonly SimCluster _cluster;
@@ -32,16 +34,7 @@ internal sealed class SimNode
         Host = host;
         Server = server;
         MemberKey = $"{SimCluster.Prefix}members/{host.Name}";
-        Guard = new(host, server)
-        {
-            Watchdog = cluster.Plan.WatchdogMargin is not { } margin
-                ? null
-                : new(
-                    host,
-                    () => margin < 0 ? TimeSpan.FromSeconds(cluster.Times.Ttl) / 2 : TimeSpan.FromSeconds(margin),
-                    ResetHost
-                ),
-        };
+        Guard = new(host, server) { Watchdog = CreateWatchdog() };
         Promises = new(host);
         Record = new(server.Faults);
         _around = new()
@@ -77,37 +70,40 @@ internal sealed class SimNode
     public SimPromises Promises { get; }
     public SimRecordFile Record { get; }
 
-    /// <summary>The agent's configuration file; it is read when the agent starts, and when an operator has it reloaded.</summary>
+    /// <summary>The agent's configuration file. The agent reads it at startup and on a reload.</summary>
     public LocalSettings Local { get; set; } = new(null, null, HasBootstrap: true);
 
-    /// <summary>Null while none runs.</summary>
+    /// <summary>The agent process, or null if none is running.</summary>
     public SimAgent? Agent { get; private set; }
 
     public string Name => Host.Name;
 
-    /// <summary>The full path of its member record in etcd.</summary>
+    /// <summary>The full path of the node's member key in etcd.</summary>
     public string MemberKey { get; }
 
-    /// <summary>The machine is off.</summary>
+    /// <summary>True while the host is powered off.</summary>
     public bool IsDown { get; private set; }
 
-    /// <summary>By its watchdog device, at any time.</summary>
+    /// <summary>True if the watchdog device has ever reset the host.</summary>
     public bool WasReset { get; private set; }
 
-    /// <summary>Agent and guard are both dead or stopped, while the machine runs, and no watchdog device would reset it.</summary>
+    /// <summary>
+    /// True if nothing can fence the server: the host is running without a watchdog device, and the agent and the guard
+    /// are both dead or stopped.
+    /// </summary>
     public bool IsUnwatched =>
         Guard.Watchdog is null
         && !Host.IsFrozen
         && Guard.Process is null or { IsFrozen: true }
         && Agent is null or { Process.IsFrozen: true };
 
-    /// <summary>The whole host was frozen, and its guard or agent may not have made its first step yet.</summary>
+    /// <summary>True just after a thaw of the host, when its guard or agent may not have run yet.</summary>
     public bool HasJustThawed => Host.ThawedAt is { } thawed && World.Time.Now - thawed <= FirstStep;
 
-    /// <summary>The end of the lease that the guard was last told of has passed, by the own clock.</summary>
+    /// <summary>True if the guard is not disarmed and its last lease has expired by the host's clock.</summary>
     public bool IsPastLeaseEnd => Guard.State != WordState.Disarmed && Host.Boottime > Guard.LastLeaseEnd;
 
-    /// <summary>Of the last decision that was more than to wait for the store; null before the first.</summary>
+    /// <summary>The reason for the last decision other than waiting for a lease request, if any.</summary>
     public ReasonId? LastReason { get; private set; }
 
     public void StartAgent()
@@ -126,14 +122,14 @@ internal sealed class SimNode
         agent.BetweenSteps = () => _cluster.BetweenSteps(this);
     }
 
-    /// <param name="stay">It is not started again before <see cref="StartAgent"/>.</param>
+    /// <param name="stay">If true, systemd does not restart the agent until <see cref="StartAgent"/> is called.</param>
     public void KillAgent(bool stay)
     {
         _maskedByFault = stay;
         Agent?.Process.Kill();
     }
 
-    /// <summary>The machine loses power: everything on it, the unwritten part of its memory too.</summary>
+    /// <summary>Cuts the power. All processes die, and data that was not flushed to disk is lost.</summary>
     public void PowerOff()
     {
         IsDown = true;
@@ -149,7 +145,7 @@ internal sealed class SimNode
         StartAgent();
     }
 
-    /// <summary>Somebody removes the data directory, with the server that ran from it.</summary>
+    /// <summary>Kills the server and deletes its data directory.</summary>
     public void LoseDirectory()
     {
         Server.KillEverything();
@@ -158,7 +154,7 @@ internal sealed class SimNode
         World.Journal.Write($"{Name}", "its data directory is lost");
     }
 
-    /// <summary>An operator stops the agent and the server, and restores a backup as a standby.</summary>
+    /// <summary>Stops the agent and the server and restores a backup as a standby, as an operator would.</summary>
     public void RestoreBackupByHand(SimDirectory backup)
     {
         KillAgent(stay: true);
@@ -168,19 +164,20 @@ internal sealed class SimNode
         Server.Directory.HasStandbySignal = true;
     }
 
-    /// <summary>For a report.</summary>
+    /// <summary>A description of the server's state, for failure messages.</summary>
     public string ServerState =>
         Server switch
         {
-            { Run: null, Tool: not null } => "a tool works on its directory",
+            { Run: null, Tool: { } tool } => $"down, {tool.Process.Name} is running",
             { Run: null } => $"down, {Server.Directory.Content}, {Server.Directory.State}",
+            { Run: { IsInRecovery: true, Receiver.IsStreaming: true } } => $"streaming on {Server.Directory.Branch}",
             { Run: { IsInRecovery: true } run } =>
-                $"in recovery on {Server.Directory.Branch}, {(run.Receiver.IsStreaming ? "streaming" : $"not streaming: {run.Receiver.Problem}")}",
-            { IsWritable: true } => $"takes writes on {Server.Directory.Branch}",
-            _ => $"takes no writes on {Server.Directory.Branch}",
+                $"in recovery on {Server.Directory.Branch}, not streaming: {run.Receiver.Problem}",
+            { IsWritable: true } => $"accepts writes on {Server.Directory.Branch}",
+            _ => $"does not accept writes on {Server.Directory.Branch}",
         };
 
-    /// <summary>In recovery, and fed by that one.</summary>
+    /// <summary>Returns true if the server streams from <paramref name="upstream"/> and is on its timeline.</summary>
     public bool StreamsFrom(SimNode upstream) =>
         Server.Run is { IsInRecovery: true, Receiver.IsStreaming: true }
         && Server.Directory.UpstreamUrl == upstream.Server.ConnUrl
@@ -203,6 +200,19 @@ internal sealed class SimNode
     }
 
     public override string ToString() => Name;
+
+    private SimWatchdog? CreateWatchdog()
+    {
+        if (_cluster.Plan.WatchdogMargin is not { } margin)
+        {
+            return null;
+        }
+
+        return new SimWatchdog(Host, GetMargin, ResetHost);
+
+        TimeSpan GetMargin() =>
+            margin < 0 ? TimeSpan.FromSeconds(_cluster.Times.Ttl) / 2 : TimeSpan.FromSeconds(margin);
+    }
 
     private void ResetHost()
     {

@@ -1,17 +1,19 @@
 namespace HaAgent.Simulation.Etcd;
 
-/// <summary>One call of an agent to its store, through all its tries, and what the store made of it.</summary>
+/// <summary>
+/// Tracks one call of an agent to the DCS across all its retries, and records whether it changed a key.
+/// </summary>
 internal sealed class Errand
 {
     private static readonly AsyncLocal<Errand?> UnderWay = new();
 
-    /// <summary>The one in whose course this code runs; null: none.</summary>
+    /// <summary>The call that the current asynchronous flow belongs to, or null.</summary>
     public static Errand? Current => UnderWay.Value;
 
-    /// <summary>At which a transaction of it changed the store; 0: none has.</summary>
+    /// <summary>The revision at which a transaction of this call changed a key, or 0 if none did.</summary>
     public long Revision { get; private set; }
 
-    /// <summary>What the calling method does from now on, until it returns.</summary>
+    /// <summary>Starts a call. It stays current until the calling asynchronous method returns.</summary>
     public static Errand Begin() => UnderWay.Value = new();
 
     public void TookEffect(long revision) => Revision = revision;

@@ -4,9 +4,10 @@ using Mvccpb;
 namespace HaAgent.Simulation.Etcd;
 
 /// <summary>
-/// What <c>etcdctl snapshot save</c> keeps. It has neither the Raft term nor the time left on a lease.
+/// The data that <c>etcdctl snapshot save</c> keeps. It includes neither the Raft term nor the remaining time of a
+/// lease.
 /// </summary>
-/// <param name="LeaseTtls">Seconds, by lease id.</param>
+/// <param name="LeaseTtls">The TTL of each lease in seconds, by lease id.</param>
 internal sealed record EtcdSnapshot(
     long Revision,
     long CompactedAt,
@@ -20,6 +21,6 @@ internal sealed record EtcdSnapshot(
     public string? ValueOf(string path) =>
         Keys.FirstOrDefault(key => key.Key.ToStringUtf8() == path)?.Value.ToStringUtf8();
 
-    /// <summary><c>--bump-revision</c> with <c>--mark-compacted</c>. The keys keep their revisions.</summary>
+    /// <summary>Applies <c>--bump-revision</c> and <c>--mark-compacted</c>. The keys keep their revisions.</summary>
     public EtcdSnapshot Bumped(long by) => this with { Revision = Revision + by, CompactedAt = Revision + by };
 }

@@ -6,21 +6,26 @@ using HaAgent.Dcs.Grpc;
 
 namespace HaAgent.Simulation.Etcd;
 
-/// <summary>etcd's authentication with simple tokens; off until a user is set.</summary>
+/// <summary>
+/// Simulates etcd's authentication with simple tokens. It is disabled until <see cref="User"/> is set.
+/// </summary>
 internal sealed class SimAuth
 {
     private int _generation = 1;
     private int _tokens;
 
-    /// <summary>Null: everybody may do everything.</summary>
+    /// <summary>The only valid credentials, or null if authentication is disabled.</summary>
     public (string Name, string Password)? User { get; set; }
 
-    /// <summary>No token given before this is valid any more.</summary>
+    /// <summary>Invalidates all tokens issued so far.</summary>
     public void ExpireTokens() => _generation++;
 
     public string NewToken() => string.Create(CultureInfo.InvariantCulture, $"{_generation}.{++_tokens}");
 
-    /// <summary>Null when the request may pass. Keepalives, the version and the list of members are for everybody.</summary>
+    /// <summary>
+    /// Returns the error for a request, or null if it is allowed. Keepalive, status and member list requests need no
+    /// token.
+    /// </summary>
     public GrpcStatus? Judge(IMessage request, string? token) =>
         request switch
         {

@@ -4,7 +4,7 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Etcd;
 
-/// <summary>One call on its way: who made it, what it asks, whether anybody still waits for it.</summary>
+/// <summary>A gRPC call in flight from a simulated process to an etcd member.</summary>
 internal abstract class SimCall(SimProcess caller, IMessage request, string? token)
 {
     public SimProcess Caller { get; } = caller;
@@ -12,28 +12,28 @@ internal abstract class SimCall(SimProcess caller, IMessage request, string? tok
     public IMessage Request { get; } = request;
     public string? Token { get; } = token;
 
-    /// <summary>What it is a part of.</summary>
+    /// <summary>The agent's DCS call that this gRPC call is part of, if any.</summary>
     public Errand? Errand { get; } = Errand.Current;
 
-    /// <summary>Its caller waits no more.</summary>
+    /// <summary>True once the client has stopped waiting, because of a response, a timeout or a cancellation.</summary>
     public bool IsOver { get; protected set; }
 
-    /// <summary>Its server has answered, or has lost it.</summary>
+    /// <summary>True once the server has responded to the call or dropped it.</summary>
     public bool IsSettled { get; set; }
 
-    /// <summary>At its server.</summary>
+    /// <summary>The time at which the call reached the server.</summary>
     public TimeSpan ArrivedAt { get; set; }
 
-    /// <summary>What has come back reaches the caller, who runs now.</summary>
+    /// <summary>Delivers a response or an error to the client. The client's process must be running.</summary>
     public abstract void Arrive(int sequence, GrpcStatus status, IMessage? message);
 }
 
-/// <summary>One request, one answer.</summary>
+/// <summary>A call with one request and one response.</summary>
 internal sealed class SimUnaryCall<TResponse>(SimChannel channel, SimProcess caller, IMessage request, string? token)
     : SimCall(caller, request, token)
     where TResponse : class
 {
-    // Continuations go to the caller's pump by the context that they have captured.
+    // Continuations run on the caller's event loop through the synchronization context that they captured.
     private readonly TaskCompletionSource<GrpcReply<TResponse>> _answer = new();
     private Scheduled? _deadline;
     private CancellationTokenRegistration _stopping;
@@ -59,7 +59,7 @@ internal sealed class SimUnaryCall<TResponse>(SimChannel channel, SimProcess cal
         }
     }
 
-    // Off the stack of whoever cancels, as with a real connection.
+    // Complete asynchronously, not on the stack of the canceling code, as a real connection does.
     private void Stop(CancellationToken stop) => Caller.After(TimeSpan.Zero, () =>
         {
             if (End())
@@ -83,7 +83,7 @@ internal sealed class SimUnaryCall<TResponse>(SimChannel channel, SimProcess cal
     }
 }
 
-/// <summary>How long a caller waits, by the clock of its host.</summary>
+/// <summary>Schedules the timeout of a call, measured on the clock of the client's host.</summary>
 internal static class SimDeadline
 {
     private static readonly TimeSpan Smallest = TimeSpan.FromMilliseconds(1);
@@ -96,7 +96,7 @@ internal static class SimDeadline
                 GrpcStatus.TimedOut(
                     string.Create(
                         System.Globalization.CultureInfo.InvariantCulture,
-                        $"no answer within {span.TotalSeconds:0.0##} s"
+                        $"no response within {span.TotalSeconds:0.0##} s"
                     )
                 )
             )

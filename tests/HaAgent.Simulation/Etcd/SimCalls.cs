@@ -4,13 +4,13 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Etcd;
 
-/// <summary>The calls that have reached one member and wait for it.</summary>
+/// <summary>The calls that have reached one etcd member and are waiting for its response.</summary>
 internal sealed class SimCalls(SimMember self, SimEtcd cluster, Chance chance)
 {
-    /// <summary>Five seconds and two election timeouts, as etcd reckons.</summary>
+    /// <summary>etcd's request timeout: five seconds plus two election timeouts.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(7);
 
-    /// <summary>Without a leader some are answered after this.</summary>
+    /// <summary>Without a Raft leader, some calls fail after this delay.</summary>
     private static readonly TimeSpan Impatience = TimeSpan.FromSeconds(0.3);
 
     private readonly List<SimCall> _calls = [];
@@ -25,7 +25,7 @@ internal sealed class SimCalls(SimMember self, SimEtcd cluster, Chance chance)
 
     public bool Waits(SimCall call) => !call.IsSettled && _calls.Contains(call);
 
-    /// <summary>Nobody is served any more.</summary>
+    /// <summary>Drops all calls, because the member's process has died.</summary>
     public void End(Action<SimCall> tell)
     {
         foreach (var call in _calls)
@@ -37,7 +37,7 @@ internal sealed class SimCalls(SimMember self, SimEtcd cluster, Chance chance)
         _calls.Clear();
     }
 
-    /// <summary>Those who ask what is current are told that another leads now.</summary>
+    /// <summary>Fails the pending linearizable reads, as etcd does when the Raft leader changes.</summary>
     public void FailReads()
     {
         foreach (var call in _calls.Where(call => call.Request is RangeRequest).ToArray())
@@ -46,7 +46,7 @@ internal sealed class SimCalls(SimMember self, SimEtcd cluster, Chance chance)
         }
     }
 
-    /// <summary>Gives up those that have waited too long.</summary>
+    /// <summary>Fails the calls that have timed out.</summary>
     public void Tick()
     {
         for (var i = _calls.Count - 1; i >= 0; i--)

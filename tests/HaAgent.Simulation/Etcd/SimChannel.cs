@@ -5,7 +5,7 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Etcd;
 
-/// <summary>A process's connection to one member. What is lost on the way is sent again, as TCP does.</summary>
+/// <summary>A connection from a process to one etcd member. Lost messages are retransmitted, as in TCP.</summary>
 internal sealed class SimChannel(SimEtcd cluster, SimProcess caller, SimMember member) : IGrpcChannel
 {
     private static readonly GrpcStatus Closed = GrpcStatus.Broken("the connection was closed");
@@ -62,7 +62,6 @@ internal sealed class SimChannel(SimEtcd cluster, SimProcess caller, SimMember m
         }
     }
 
-    /// <summary>The call is over.</summary>
     public void Forget(SimCall call) => _open.Remove(call);
 
     private void Send(SimCall call)
@@ -81,6 +80,6 @@ internal sealed class SimChannel(SimEtcd cluster, SimProcess caller, SimMember m
         );
     }
 
-    // Off the stack of whoever disposes.
+    // Complete asynchronously, not on the stack of the code that disposes the channel.
     private void Close(SimCall call) => caller.After(TimeSpan.Zero, () => call.Arrive(0, Closed, null));
 }

@@ -4,14 +4,14 @@ using Mvccpb;
 
 namespace HaAgent.Simulation.Etcd;
 
-/// <summary>What made a key change.</summary>
+/// <summary>The cause of a change to a key.</summary>
 internal enum ChangeCause
 {
-    /// <summary>A request of the process that is named with it.</summary>
+    /// <summary>A request from an agent.</summary>
     Client,
     LeaseExpiry,
 
-    /// <summary>A lease ended before its time (etcd-io/etcd#15247).</summary>
+    /// <summary>etcd revoked a lease before it expired (etcd-io/etcd#15247).</summary>
     EarlyRevoke,
     Operator,
 
@@ -19,18 +19,18 @@ internal enum ChangeCause
     Rollback,
 }
 
-/// <param name="Who">A client's process; empty when there is none.</param>
+/// <param name="Who">The host name of the client, or empty if no client caused the change.</param>
 internal readonly record struct KeyCause(ChangeCause Kind, string Who)
 {
     public override string ToString() => Who.Length == 0 ? $"{Kind}" : $"{Kind} {Who}";
 }
 
-/// <summary>A key before and after a change, at the instant at which the store made it.</summary>
-/// <param name="Before">Null: it did not exist.</param>
-/// <param name="After">Null: it was deleted.</param>
+/// <summary>A committed change to one key.</summary>
+/// <param name="Before">The old value, or null if the key did not exist.</param>
+/// <param name="After">The new value, or null if the key was deleted.</param>
 internal sealed record KeyChange(string Path, KeyValue? Before, KeyValue? After, long Revision, KeyCause Cause);
 
-/// <summary>Something that is to happen to the replicated state.</summary>
+/// <summary>The operations that go through the Raft log.</summary>
 internal enum CommandKind
 {
     Transaction,
@@ -40,9 +40,9 @@ internal enum CommandKind
     Authenticate,
 }
 
-/// <summary>A proposal: what is asked of the replicated state, and who waits for its outcome.</summary>
-/// <param name="Lease">Of a grant (chosen by the member that was asked) or a revocation.</param>
-/// <param name="Call">Who waits, at the member that was asked; null: nobody.</param>
+/// <summary>A Raft proposal.</summary>
+/// <param name="Lease">The lease to grant or revoke. The member that receives a grant request chooses the id.</param>
+/// <param name="Call">The client call that waits for the result, or null if there is none.</param>
 internal sealed record SimCommand(
     CommandKind Kind,
     IMessage? Request,
@@ -51,7 +51,9 @@ internal sealed record SimCommand(
     SimCall? Call = null
 );
 
-/// <summary>What a command came to. The answer has no header yet: the member that gives it adds its own.</summary>
-/// <param name="Answer">Null exactly when the status is not OK, or nobody needs one.</param>
-/// <param name="Revision">Of the store after it.</param>
+/// <summary>The result of applying a command.</summary>
+/// <param name="Answer">
+/// The response without its header, which the responding member adds. Null if the command failed or has no response.
+/// </param>
+/// <param name="Revision">The etcd revision after the command.</param>
 internal sealed record SimResult(GrpcStatus Status, IMessage? Answer, long Revision);

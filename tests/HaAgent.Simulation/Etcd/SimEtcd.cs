@@ -7,14 +7,16 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Etcd;
 
-/// <summary>A cluster of etcd on simulated hosts, one member each; a host may carry other things too.</summary>
+/// <summary>
+/// A simulated etcd cluster with one member per host. The real etcd client runs against it unchanged.
+/// </summary>
 /// <remarks>
-/// The product's client runs above it unchanged. There is one order of everything that is decided; what each member knows
-/// of it, and believes of itself, is its own. It does what the product's client can notice, and no more.
+/// All members share one log of committed commands. Each member has its own applied index and its own view of the term
+/// and the leader. Only behavior that the client can observe is simulated.
 /// </remarks>
 internal sealed class SimEtcd
 {
-    /// <summary>What the journal calls it.</summary>
+    /// <summary>The source name of this class's lines in the simulation log.</summary>
     public const string JournalName = "etcd2";
 
     private readonly Chance _chance;
@@ -48,42 +50,47 @@ internal sealed class SimEtcd
     public ulong ClusterId { get; private set; }
     public SimAuth Auth { get; } = new();
 
-    /// <summary>What it says it is. Versions before 3.4.31 and 3.5.13 may end leases early.</summary>
+    /// <summary>
+    /// The version that the members report. Versions before 3.4.31 and 3.5.13 may revoke leases early.
+    /// </summary>
     public string Version { get; set; } = "3.5.17";
 
-    /// <summary>What can go wrong with it, and what operators do to it.</summary>
+    /// <summary>Injects faults and performs operator actions.</summary>
     public SimFaults Faults { get; }
 
     public SimState State { get; }
 
-    /// <summary>What is true now, whoever knows of it.</summary>
+    /// <summary>The committed keys and leases. Individual members may lag behind this state.</summary>
     public SimStore Store => State.Store;
 
     public SimWire Wire { get; }
 
-    /// <summary>Out of space: writes of keys and new leases are refused, all else works.</summary>
+    /// <summary>Simulates an exceeded space quota: puts and lease grants fail, and all other requests work.</summary>
     public bool RefusesWrites
     {
         get => State.RefusesWrites;
         set => State.RefusesWrites = value;
     }
 
-    /// <summary>Does a member that led before end leases that others have prolonged (etcd-io/etcd#15247)?</summary>
+    /// <summary>
+    /// True if a deposed Raft leader can still confirm keepalives and revoke leases that were renewed through the new
+    /// leader (etcd-io/etcd#15247).
+    /// </summary>
     public bool EndsLeasesOfOthers => Dcs.Etcd.EtcdVersions.Warning(Version) is not null;
 
-    /// <summary>The member that leads in the newest term; null: none. It may have been cut off, and not know yet.</summary>
+    /// <summary>The Raft leader with the highest term, or null. It may be partitioned and not know it yet.</summary>
     public SimMember? RaftLeader =>
         Members.Where(member => !member.Process.IsDead && member.Raft.IsLeader).MaxBy(member => member.Raft.Term);
 
-    /// <summary>The newest term that any member has seen.</summary>
+    /// <summary>The highest term that any member has seen.</summary>
     public ulong Term => Members.Max(member => member.Raft.Term);
 
-    /// <summary>Is there a leader now whom a majority follows?</summary>
+    /// <summary>True if a Raft leader is running and a majority follows it.</summary>
     public bool HasQuorum => RaftLeader is { IsUp: true } leader && leader.Raft.IsFollowed;
 
     /// <summary>
-    /// How long the member that leads will still keep a lease, by the run's time; null: nobody leads, or it knows no such lease. One
-    /// that others have gone past does not count: whoever leads next gives every lease its whole time again.
+    /// Returns the simulation time until a lease expires, or null if there is no current Raft leader or it does not
+    /// know the lease. A deposed leader is ignored, because the next leader resets every lease to its full TTL.
     /// </summary>
     public TimeSpan? LeaseLeft(long id) =>
         RaftLeader is { } leader && leader.Raft.Term == Term && leader.Server.Lessor.Left(id) is { } left
@@ -92,21 +99,21 @@ internal sealed class SimEtcd
 
     public int Majority => (Members.Count / 2) + 1;
 
-    /// <summary>Raised for each change of a key at the instant at which the store makes it.</summary>
+    /// <summary>Raised for each change of a key, at the time of the commit.</summary>
     public event Action<KeyChange>? KeyChanged
     {
         add => State.KeyChanged += value;
         remove => State.KeyChanged -= value;
     }
 
-    /// <summary>Raised when a member that leads no more has leases ended, whoever prolonged them elsewhere.</summary>
+    /// <summary>Raised when a deposed Raft leader revokes leases that may have been renewed elsewhere.</summary>
     public event Action? EndedByOthers;
 
-    /// <param name="member">0 and up.</param>
+    /// <param name="member">The zero-based index of the member.</param>
     public Uri ClientUrl(int member) =>
         new(string.Create(CultureInfo.InvariantCulture, $"http://{Members[member].Name}:2379/"));
 
-    /// <summary>What carries gRPC from a process to a member.</summary>
+    /// <summary>Opens a gRPC channel from a process to the member at <paramref name="address"/>.</summary>
     public IGrpcChannel Connect(SimProcess caller, Uri address)
     {
         var member = Members.Single(member =>
@@ -115,7 +122,7 @@ internal sealed class SimEtcd
         return new SimChannel(this, caller, member);
     }
 
-    /// <summary>Could a client on this host be told now what is current?</summary>
+    /// <summary>Returns true if a client on this host could complete a linearizable read now.</summary>
     public bool AnswersMajorityFrom(string host)
     {
         if (!HasQuorum)
@@ -129,25 +136,27 @@ internal sealed class SimEtcd
         );
     }
 
-    /// <summary>A key as it is now, by its full path; null: there is none.</summary>
+    /// <summary>Returns the committed value of the key with this full path, or null if it does not exist.</summary>
     public StoredKey? Find(string path) =>
         Store.Find(path) is { } key
             ? new(path, key.Value.ToStringUtf8(), key.ModRevision, key.CreateRevision, key.Lease)
             : null;
 
-    /// <summary>Who holds the leader key below a prefix (<c>/service/batman/</c>) now; null: nobody.</summary>
+    /// <summary>Returns the value of the leader key under a prefix such as <c>/service/batman/</c>, or null.</summary>
     public string? Leader(string prefix) => Find(PathOf(prefix, DcsKeys.Leader))?.Value;
 
-    /// <summary>The lease it hangs on; 0: none.</summary>
+    /// <summary>Returns the lease id of the leader key, or 0 if the key is missing or has no lease.</summary>
     public long LeaderLease(string prefix) => Find(PathOf(prefix, DcsKeys.Leader))?.Lease ?? 0;
 
-    /// <summary>Between members, both ways.</summary>
+    /// <summary>Returns true if the two members can reach each other in both directions.</summary>
     internal bool AreLinked(SimMember a, SimMember b) => Reaches(a, b) && Reaches(b, a);
 
     internal bool Reaches(SimMember from, SimMember to) =>
         !from.IsIsolated && !to.IsIsolated && World.Network.Reaches(from.Name, to.Name);
 
-    /// <summary>A message between members; lost is lost, also with the connection to a process that has ended meanwhile.</summary>
+    /// <summary>
+    /// Sends a message between members, without retransmission. It is lost if the receiver restarts in the meantime.
+    /// </summary>
     internal void SendToPeer(SimMember from, SimMember to, Action arrive)
     {
         if (from == to)
@@ -166,7 +175,7 @@ internal sealed class SimEtcd
         });
     }
 
-    /// <summary>An answer leaves for its caller, unless a fault has it.</summary>
+    /// <summary>Sends a response to the client, unless an injected fault drops or delays it.</summary>
     internal void Answer(SimMember member, SimCall call, GrpcStatus status, IMessage? answer)
     {
         if (!Faults.Takes(member, call, status, answer))
@@ -175,7 +184,10 @@ internal sealed class SimEtcd
         }
     }
 
-    /// <summary>To the caller. That a stream has broken is not always heard: it stays half open then.</summary>
+    /// <summary>
+    /// Sends a message to the client. The error that ends a stream is not always retransmitted, which leaves the stream
+    /// half-open.
+    /// </summary>
     internal void Tell(SimMember member, SimCall call, GrpcStatus status, IMessage? answer) =>
         Wire.Send(
             member.Host,
@@ -184,7 +196,7 @@ internal sealed class SimEtcd
             () => !call.IsOver && !call.Caller.IsDead && (call is not SimStream || _chance.Happens(0.5))
         );
 
-    /// <summary>What a caller has given up on may be on its way all the same.</summary>
+    /// <summary>A request may still be retransmitted after the client has stopped waiting for it.</summary>
     internal bool IsWorthSending(SimCall call) => !call.Caller.IsDead && (!call.IsOver || _chance.Happens(0.5));
 
     internal MemberListResponse MemberList()
@@ -209,7 +221,9 @@ internal sealed class SimEtcd
 
     internal void NoteElection(SimMember leader)
     {
-        Note(string.Create(CultureInfo.InvariantCulture, $"{leader.Name} leads term {leader.Raft.Term}"));
+        Note(
+            string.Create(CultureInfo.InvariantCulture, $"{leader.Name} is the Raft leader in term {leader.Raft.Term}")
+        );
         if (World.Time.Now > TimeSpan.Zero)
         {
             World.Count("etcd election");
@@ -218,7 +232,7 @@ internal sealed class SimEtcd
 
     internal void NoteEndedByOthers()
     {
-        World.Count("leases ended by a deposed leader");
+        World.Count("leases revoked by a deposed leader");
         EndedByOthers?.Invoke();
     }
 
@@ -231,7 +245,7 @@ internal sealed class SimEtcd
         }
     }
 
-    /// <summary>How often it was wiped or restored, or all keys were deleted.</summary>
+    /// <summary>The number of wipes, restores and deletions of all keys.</summary>
     public int Rollbacks { get; private set; }
 
     public bool WasRolledBack => Rollbacks > 0;
@@ -246,7 +260,7 @@ internal sealed class SimEtcd
     }
 
     /// <summary>
-    /// Restarts all members from a snapshot. The Raft term begins again, and each lease gets its full TTL.
+    /// Restarts all members from a snapshot. The Raft term is reset, and each lease gets its full TTL.
     /// </summary>
     internal void Restore(EtcdSnapshot snapshot, bool keepsClusterId)
     {

@@ -7,31 +7,32 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Etcd;
 
-/// <summary>An answer that was lost after its request had been served.</summary>
-/// <param name="Host">Of the caller.</param>
-/// <param name="Applied">Did the request change anything?</param>
-/// <param name="Breaks">The caller saw its connection break; else it saw nothing.</param>
+/// <summary>Describes a response that was dropped after etcd had processed the request.</summary>
+/// <param name="Host">The host of the client.</param>
+/// <param name="Applied">True if the request changed etcd's state.</param>
+/// <param name="Breaks">True if the client saw a connection reset; false if it received nothing.</param>
 internal sealed record LostReply(string Host, Type Request, bool Applied, bool Breaks);
 
-/// <summary>What can happen to an etcd besides what happens to its hosts and to the network.</summary>
+/// <summary>
+/// Injects the etcd faults that are not host or network faults, and performs operator actions on etcd.
+/// </summary>
 internal sealed class SimFaults(SimEtcd cluster)
 {
     private readonly List<Awaited> _awaited = [];
     private readonly Chance _chance = cluster.World.Stream("etcd faults");
 
-    /// <summary>Raised when a reply has been lost.</summary>
     public event Action<LostReply>? ReplyLost;
 
-    /// <summary>The next answer to this request for a process of this host does not arrive; the effect has happened.</summary>
-    /// <param name="breaks">The connection breaks visibly; null: by chance.</param>
+    /// <summary>Drops the next response of this request type to this host. The request still takes effect.</summary>
+    /// <param name="breaks">Whether the client sees a connection reset, or null to choose at random.</param>
     public void LoseNextReply(string host, Type request, bool? breaks = null) =>
         _awaited.Add(new(host, request, null, breaks ?? _chance.Happens(0.5)));
 
-    /// <summary>The next answer to this request for a process of this host leaves so much later.</summary>
+    /// <summary>Delays the next response of this request type to this host.</summary>
     public void DelayNextAnswer(string host, Type request, TimeSpan by) =>
         _awaited.Add(new(host, request, by, Breaks: false));
 
-    /// <summary>Another member becomes the leader of the log now, if one can.</summary>
+    /// <summary>Transfers the Raft leadership to another member, if one can win an election.</summary>
     public void ForceElection()
     {
         var leader = cluster.RaftLeader;
@@ -51,8 +52,8 @@ internal sealed class SimFaults(SimEtcd cluster)
         }
     }
 
-    /// <summary>One member after the other is stopped in order and started again, the leader last.</summary>
-    /// <param name="pause">From the start of one to the stop of the next.</param>
+    /// <summary>Restarts the members gracefully one at a time, the Raft leader last.</summary>
+    /// <param name="pause">The time between the start of one member and the stop of the next.</param>
     public void RollingRestart(TimeSpan pause)
     {
         var leader = cluster.RaftLeader;
@@ -65,18 +66,21 @@ internal sealed class SimFaults(SimEtcd cluster)
         RestartNext(order, pause);
     }
 
-    /// <summary>Everything is gone, as if every data directory had been deleted.</summary>
-    /// <param name="keepsClusterId">The same members with the same token: revisions and terms begin anew under the old name.</param>
+    /// <summary>Erases all data, as if the data directory of every member had been deleted.</summary>
+    /// <param name="keepsClusterId">
+    /// True if the members and the cluster token stay the same, so that revisions and terms restart under the old
+    /// cluster id.
+    /// </param>
     public void Wipe(bool keepsClusterId)
     {
-        cluster.Note(keepsClusterId ? "is wiped and begins anew" : "is wiped and begins as another cluster");
+        cluster.Note($"is wiped, same cluster id: {keepsClusterId}");
         cluster.NoteRollback(EtcdSnapshot.Empty.Revision);
         cluster.Restore(EtcdSnapshot.Empty, keepsClusterId);
         cluster.World.Count("etcd wiped");
     }
 
-    /// <summary><c>etcdutl snapshot restore</c> on every member.</summary>
-    /// <param name="bump"><c>--bump-revision</c>; 0 for none.</param>
+    /// <summary>Runs <c>etcdutl snapshot restore</c> on every member.</summary>
+    /// <param name="bump">The value of <c>--bump-revision</c>, or 0 for none.</param>
     public void Restore(EtcdSnapshot snapshot, bool keepsClusterId, long bump = 0)
     {
         cluster.Note(
@@ -89,8 +93,8 @@ internal sealed class SimFaults(SimEtcd cluster)
         cluster.Restore(bump > 0 ? snapshot.Bumped(bump) : snapshot, keepsClusterId);
     }
 
-    /// <summary><c>etcdctl del --prefix</c>. Leases, the revision and the Raft term go on.</summary>
-    /// <returns>False if there is no quorum to do it.</returns>
+    /// <summary>Runs <c>etcdctl del --prefix</c>. The leases, the revision and the Raft term are not reset.</summary>
+    /// <returns>False if etcd has no quorum.</returns>
     public bool DeleteAllKeys()
     {
         if (!cluster.HasQuorum)
@@ -107,26 +111,31 @@ internal sealed class SimFaults(SimEtcd cluster)
         return Operate(new(CommandKind.Transaction, transaction, new(ChangeCause.Rollback, "")));
     }
 
-    /// <summary>Forgets all history before now; watches cannot begin there any more.</summary>
-    /// <returns>False when there is no leader to do it.</returns>
+    /// <summary>Compacts the history up to the current revision. A watch can no longer start before it.</summary>
+    /// <returns>False if there is no Raft leader.</returns>
     public bool Compact() => Operate(new(CommandKind.Compact, null, Operator));
 
     public bool Delete(string path) => Operate(new(CommandKind.Transaction, EtcdTransactions.Delete(path), Operator));
 
-    /// <summary>Without a lease.</summary>
+    /// <summary>Writes a key without a lease.</summary>
     public bool Put(string path, string value) =>
         Operate(new(CommandKind.Transaction, EtcdTransactions.Set(path, value, lease: 0), Operator));
 
-    /// <summary>The lease that a key hangs on ends before its time (etcd-io/etcd#15247).</summary>
+    /// <summary>Revokes the lease of a key before it expires (etcd-io/etcd#15247).</summary>
     public bool EarlyRevoke(string path) =>
         cluster.Find(path) is { Lease: not 0 } key
         && Operate(new(CommandKind.Revoke, null, new(ChangeCause.EarlyRevoke, ""), key.Lease));
 
-    /// <summary>A member loses the others, not its clients: it shows what it has, in its old term, and confirms nothing new.</summary>
+    /// <summary>
+    /// Partitions a member from the other members but not from its clients. It keeps serving its old state and term,
+    /// and cannot commit anything.
+    /// </summary>
     public void MakeStale(int member, bool isStale = true)
     {
         cluster.Members[member].IsIsolated = isStale;
-        cluster.Note($"{cluster.Members[member].Name} {(isStale ? "is cut off from" : "is joined to")} the others");
+        cluster.Note(
+            $"{cluster.Members[member].Name} {(isStale ? "is cut off from" : "is reconnected to")} the others"
+        );
     }
 
     public void ExpireTokens()
@@ -135,7 +144,7 @@ internal sealed class SimFaults(SimEtcd cluster)
         cluster.World.Count("etcd tokens expired");
     }
 
-    /// <summary>True when a fault takes the answer that would leave now.</summary>
+    /// <summary>Returns true if a pending fault drops or delays this response.</summary>
     internal bool Takes(SimMember member, SimCall call, GrpcStatus status, IMessage? answer)
     {
         for (var i = 0; i < _awaited.Count; i++)
@@ -149,7 +158,7 @@ internal sealed class SimFaults(SimEtcd cluster)
             _awaited.RemoveAt(i);
             if (fault.Delay is { } delay)
             {
-                cluster.World.Count("etcd answer delayed");
+                cluster.World.Count("etcd reply delayed");
                 member.Process.After(delay, () => cluster.Tell(member, call, status, answer));
             }
             else
@@ -176,12 +185,8 @@ internal sealed class SimFaults(SimEtcd cluster)
 
     private void Lose(SimMember member, SimCall call, bool applied, bool breaks)
     {
-        cluster.Note(
-            string.Create(
-                CultureInfo.InvariantCulture,
-                $"the reply to {call.Request.GetType().Name} for {call.Caller} is lost, {(applied ? "applied" : "without effect")}"
-            )
-        );
+        var effect = applied ? "applied" : "without effect";
+        cluster.Note($"the reply to {call.Request.GetType().Name} for {call.Caller} is lost, {effect}");
         cluster.World.Count(applied ? "lost reply applied" : "lost reply without effect");
         ReplyLost?.Invoke(new(call.Caller.Host.Name, call.Request.GetType(), applied, breaks));
         if (breaks)
@@ -205,7 +210,7 @@ internal sealed class SimFaults(SimEtcd cluster)
         order.RemoveAt(0);
         if (member.Raft.IsLeader)
         {
-            ForceElection(); // a leader that is stopped in order hands over first
+            ForceElection(); // On a graceful stop, etcd first transfers the leadership.
         }
 
         cluster.Note($"{member.Name} is restarted");
@@ -217,6 +222,6 @@ internal sealed class SimFaults(SimEtcd cluster)
         });
     }
 
-    /// <param name="Delay">Null: it is lost.</param>
+    /// <param name="Delay">The delay of the response, or null to drop it.</param>
     private sealed record Awaited(string Host, Type Request, TimeSpan? Delay, bool Breaks);
 }

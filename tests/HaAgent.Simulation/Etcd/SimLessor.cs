@@ -2,21 +2,26 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Etcd;
 
-/// <summary>How long leases still run. Only a leader counts them down, by its host's clock and in its memory.</summary>
+/// <summary>
+/// Tracks lease expiry, like etcd's lessor. Only the Raft leader tracks it, in memory and on its own host's clock.
+/// </summary>
 internal sealed class SimLessor(SimMember self, SimEtcd cluster, Chance chance)
 {
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(0.5);
 
-    /// <summary>How long an expired lease waits until its end is proposed again.</summary>
+    /// <summary>The delay before the revocation of an expired lease is proposed again.</summary>
     private static readonly TimeSpan ProposeAgainAfter = TimeSpan.FromSeconds(3);
 
     private readonly SortedDictionary<long, Held> _leases = [];
 
-    /// <summary>Those that were found to be over. Their end is not proposed yet.</summary>
+    /// <summary>The expired leases whose revocation has not been proposed yet.</summary>
     private readonly List<long> _expired = [];
     private TimeSpan _lookAt = chance.Seconds(0, 0.5);
 
-    /// <summary>A new leader knows nothing of renewals: every lease gets its whole time again, and some more.</summary>
+    /// <summary>
+    /// A new Raft leader does not know of earlier renewals, so it gives each lease its full TTL plus an election
+    /// timeout.
+    /// </summary>
     public void Promote()
     {
         foreach (var (id, lease) in cluster.Store.Leases)
@@ -31,7 +36,10 @@ internal sealed class SimLessor(SimMember self, SimEtcd cluster, Chance chance)
 
     public void Remove(long id) => _leases.Remove(id);
 
-    /// <returns>The whole time that it has again, in seconds; 0: there is no such lease; null: it is over, and its end is being decided.</returns>
+    /// <returns>
+    /// The renewed TTL in seconds; 0 if the lease does not exist; null if the lease has expired and its revocation is
+    /// pending.
+    /// </returns>
     public long? Renew(long id)
     {
         if (!_leases.TryGetValue(id, out var lease))
@@ -48,11 +56,12 @@ internal sealed class SimLessor(SimMember self, SimEtcd cluster, Chance chance)
         return lease.Ttl;
     }
 
-    /// <summary>How long a lease still runs, by the host's clock; null: it is not counted down here.</summary>
+    /// <summary>
+    /// Returns the remaining time on the host's clock, or null if this member does not track the lease.
+    /// </summary>
     public TimeSpan? Left(long id) =>
         _leases.TryGetValue(id, out var lease) ? TimeSpan.FromTicks(lease.EndsAt - self.Host.Boottime) : null;
 
-    /// <summary>Twice a second: which leases are over?</summary>
     public void Look()
     {
         if (cluster.World.Time.Now < _lookAt)
@@ -79,7 +88,8 @@ internal sealed class SimLessor(SimMember self, SimEtcd cluster, Chance chance)
             return;
         }
 
-        // Fixed versions make sure first that they still lead; others pass it on to whoever does now (etcd-io/etcd#15247).
+        // Fixed etcd versions first verify that they are still the leader. Older versions forward the revocation to the
+        // new leader (etcd-io/etcd#15247).
         if (self.Raft.IsLeader || cluster.EndsLeasesOfOthers)
         {
             if (!self.Raft.IsLeader)
@@ -96,7 +106,7 @@ internal sealed class SimLessor(SimMember self, SimEtcd cluster, Chance chance)
         _expired.Clear();
     }
 
-    /// <summary>The process is gone.</summary>
+    /// <summary>Discards the in-memory state when the process dies.</summary>
     public void Forget()
     {
         _leases.Clear();
@@ -105,8 +115,8 @@ internal sealed class SimLessor(SimMember self, SimEtcd cluster, Chance chance)
 
     private long EndOf(long ttl) => self.Host.Boottime + (ttl * TimeSpan.TicksPerSecond);
 
-    /// <param name="ttl">Seconds.</param>
-    /// <param name="endsAt">Of the host's clock, in ticks.</param>
+    /// <param name="ttl">The TTL in seconds.</param>
+    /// <param name="endsAt">The expiry time in ticks of the host's clock.</param>
     private sealed class Held(long ttl, long endsAt)
     {
         public long Ttl { get; } = ttl;

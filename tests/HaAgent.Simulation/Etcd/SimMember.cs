@@ -2,7 +2,7 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Etcd;
 
-/// <summary>One member of the cluster: a process on a host, its part in the log, what it serves.</summary>
+/// <summary>One etcd member: its process, its Raft state and its request handling.</summary>
 internal sealed class SimMember
 {
     private readonly SimEtcd _cluster;
@@ -28,15 +28,17 @@ internal sealed class SimMember
     public SimRaft Raft { get; }
     public SimServer Server { get; }
 
-    /// <summary>Runs, is not frozen, and does what it is to do: after a thaw that takes a moment.</summary>
+    /// <summary>
+    /// True if the process is running and not frozen. After a thaw, it takes a moment to become true.
+    /// </summary>
     public bool IsUp => !Process.IsDead && !Process.IsFrozen && !_isWaking;
 
-    /// <summary>Cut off from the other members, not from clients: it falls behind.</summary>
+    /// <summary>True if the member is partitioned from the other members but not from its clients.</summary>
     public bool IsIsolated { get; set; }
 
     public void Kill() => Process.Kill();
 
-    /// <summary>After a kill; its data are there.</summary>
+    /// <summary>Restarts a killed member with its data intact.</summary>
     public void Start()
     {
         if (!Process.IsDead)
@@ -50,7 +52,7 @@ internal sealed class SimMember
         Raft.Restart();
     }
 
-    /// <summary>What it does ten times a second.</summary>
+    /// <summary>Called about ten times per second.</summary>
     internal void Tick()
     {
         if (Process.IsDead || _isWaking)
@@ -60,7 +62,7 @@ internal sealed class SimMember
 
         if (Process.IsFrozen)
         {
-            // The first thing of its own that it finds when it goes on, in a race with what has come from outside.
+            // Queue the first timer tick after the thaw. It races with the messages that arrived during the freeze.
             _isWaking = true;
             Process.Deliver(Wake);
             return;

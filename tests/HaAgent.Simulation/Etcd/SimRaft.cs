@@ -2,10 +2,11 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Etcd;
 
-/// <summary>One member's belief: which term it is, who leads; and how it comes to lead itself.</summary>
+/// <summary>The Raft state of one member: its term, its view of the leader, and elections.</summary>
 /// <remarks>
-/// Heartbeats, elections (with pre-vote and check-quorum, as etcd has them) and majorities are not messages: who reaches whom at that instant
-/// is looked up. There is one order of entries for all members, see <see cref="SimState"/>. No client can see more of a log.
+/// Heartbeats, elections (with pre-vote and check-quorum, as in etcd) and quorum checks are not sent as messages. They
+/// are evaluated from the network's reachability at that instant. All members share one log, <see cref="SimState"/>. A
+/// client cannot observe the difference.
 /// </remarks>
 internal sealed class SimRaft(SimMember self, SimEtcd cluster, Chance chance)
 {
@@ -18,33 +19,33 @@ internal sealed class SimRaft(SimMember self, SimEtcd cluster, Chance chance)
 
     public ulong Term { get; private set; } = 2;
 
-    /// <summary>By its own belief, which may be out of date.</summary>
+    /// <summary>True if this member believes that it is the leader. The belief may be out of date.</summary>
     public bool IsLeader => Leader == self;
 
-    /// <summary>Whom it takes for the leader; null: nobody.</summary>
+    /// <summary>The member that this member believes to be the leader, or null.</summary>
     public SimMember? Leader { get; private set; }
 
-    /// <summary>When it last ticked. A process that was held up finds this long ago, unless its next tick is faster.</summary>
+    /// <summary>The time of the last tick. After a stall it is old, unless the next tick runs first.</summary>
     public TimeSpan TickedAt { get; set; }
 
-    /// <summary>Does a majority follow it now, itself included? Then nobody leads in a newer term.</summary>
+    /// <summary>True if a majority, including this member, is reachable and has no higher term.</summary>
     public bool IsFollowed =>
         cluster.Members.Count(member => member == self || (IsLinked(member) && member.Raft.Term <= Term))
         >= cluster.Majority;
 
-    /// <summary>Does it lead, or has it heard its leader a moment ago? Then it votes for nobody else.</summary>
+    /// <summary>True if this member is the leader or recently had a heartbeat. It then rejects vote requests.</summary>
     private bool IsLoyal => IsLeader || (Leader is not null && Now - _heardAt < ElectionTimeout);
 
     private TimeSpan Now => cluster.World.Time.Now;
 
-    /// <summary>Begins anew, with nothing.</summary>
+    /// <summary>Resets the member to the state of a new cluster.</summary>
     public void Wipe()
     {
         Term = 1;
         Restart();
     }
 
-    /// <summary>The term is on disk; who leads is not.</summary>
+    /// <summary>Restarts the member. The term is persistent, but the identity of the leader is not.</summary>
     public void Restart()
     {
         Leader = null;
@@ -52,7 +53,7 @@ internal sealed class SimRaft(SimMember self, SimEtcd cluster, Chance chance)
         AwaitElection();
     }
 
-    /// <summary>What a member does ten times a second.</summary>
+    /// <summary>Called about ten times per second.</summary>
     public void Tick()
     {
         TickedAt = Now;
@@ -63,17 +64,19 @@ internal sealed class SimRaft(SimMember self, SimEtcd cluster, Chance chance)
         else if (Now >= _electionDueAt && !TryWin(evenIfOthersHearALeader: false))
         {
             AwaitElection();
-            SetLeader(null); // what waits here for a leader goes on waiting
+            SetLeader(null); // Calls that wait for a leader keep waiting.
         }
     }
 
-    /// <summary>Takes a command if this member leads, or passes it on to whom it takes for the leader.</summary>
-    /// <returns>False when there is nobody to pass it on to: it is dropped.</returns>
+    /// <summary>
+    /// Appends a command to the log if this member is the leader; otherwise forwards it to the leader.
+    /// </summary>
+    /// <returns>False if the command was dropped because no leader is known.</returns>
     public bool Propose(SimCommand command)
     {
         if (IsLeader)
         {
-            // What a leader is told when others have gone past it is lost, and nobody says so.
+            // A deposed leader accepts the proposal, which is then lost without an error.
             if (Term == cluster.Term)
             {
                 cluster.State.Propose(command);
@@ -92,14 +95,15 @@ internal sealed class SimRaft(SimMember self, SimEtcd cluster, Chance chance)
         return true;
     }
 
-    /// <summary>A leader asks the others whether it still leads, before it says what is current.</summary>
+    /// <summary>Verifies with a quorum that this member is still the leader, as a linearizable read requires.</summary>
     public void Confirm(Action<bool> told) =>
         self.Process.After(cluster.Majority == 1 ? TimeSpan.Zero : chance.Milliseconds(0.2, 1.2), () =>
             told(IsLeader && IsFollowed)
         );
 
-    /// <summary>Wins an election by whoever votes for it now.</summary>
-    /// <returns>False when there is no majority for it.</returns>
+    /// <summary>Holds an election among the members that are reachable now.</summary>
+    /// <param name="evenIfOthersHearALeader">If true, members vote even if they have an active leader.</param>
+    /// <returns>False if this member does not get a majority.</returns>
     public bool TryWin(bool evenIfOthersHearALeader)
     {
         var voters = cluster
@@ -165,7 +169,7 @@ internal sealed class SimRaft(SimMember self, SimEtcd cluster, Chance chance)
 
         if (!_wasFollowed)
         {
-            cluster.Note($"{self.Name} steps down: no majority answers");
+            cluster.Note($"{self.Name} steps down: no quorum");
             Learn(Term, leader: null);
             return;
         }
@@ -174,7 +178,7 @@ internal sealed class SimRaft(SimMember self, SimEtcd cluster, Chance chance)
         _quorumDueAt = Now + ElectionTimeout;
     }
 
-    /// <summary>What a majority has is decided, and the others are told.</summary>
+    /// <summary>Commits the pending proposals if there is a quorum, and notifies the followers.</summary>
     private void Decide()
     {
         if (!IsLeader || !IsFollowed)
@@ -191,7 +195,10 @@ internal sealed class SimRaft(SimMember self, SimEtcd cluster, Chance chance)
         }
     }
 
-    /// <summary>In messages: a leader that stood still finds them when it goes on, and knows then, before its next tick, that it leads no more.</summary>
+    /// <summary>
+    /// Uses real messages, so that a stalled former leader can receive them when it resumes and step down before its
+    /// next tick.
+    /// </summary>
     private void TellOthers()
     {
         var (term, decided) = (Term, self.Server.Applied);
@@ -201,7 +208,6 @@ internal sealed class SimRaft(SimMember self, SimEtcd cluster, Chance chance)
         }
     }
 
-    /// <summary>Word of a leader, and of how much is decided.</summary>
     private void Hear(SimMember leader, ulong term, int decided)
     {
         if (term < Term)

@@ -4,16 +4,21 @@ using HaAgent.Dcs.Grpc;
 
 namespace HaAgent.Simulation.Etcd;
 
-/// <summary>Keepalives at one member. They go to the leader past the log, and it answers from memory.</summary>
+/// <summary>
+/// Handles lease keepalives at one member. They bypass the Raft log, and the leader responds from memory.
+/// </summary>
 /// <remarks>
-/// So a leader that has lost an election without knowing it confirms what nobody else will remember. The header is made when
-/// the request comes in, by the member that was asked: it says that member's term, which may be over when the answer is given.
+/// A deposed leader can therefore confirm a renewal that the new leader never sees. The member that receives the
+/// request builds the response header on arrival, so the term in the header may be out of date.
 /// </remarks>
 internal sealed class SimRenewals(SimMember self, SimEtcd cluster)
 {
     private static readonly TimeSpan AskAgainAfter = TimeSpan.FromSeconds(0.05);
 
-    /// <summary>A leader that ticked no longer ago believes that it leads; fixed versions make sure else.</summary>
+    /// <summary>
+    /// A leader whose last tick is more recent than this assumes that it is still the leader. Otherwise, fixed etcd
+    /// versions verify the leadership first.
+    /// </summary>
     private static readonly TimeSpan BelievesFor = TimeSpan.FromSeconds(0.3);
 
     public void Begin(SimCall call, long lease) => Ask(call, lease, self.Server.Header(self.Server.Revision));
@@ -49,7 +54,7 @@ internal sealed class SimRenewals(SimMember self, SimEtcd cluster)
         }
     }
 
-    /// <summary>Whoever is asked by another member does not make sure that it still leads.</summary>
+    /// <summary>Forwards a keepalive. The leader does not verify its leadership for a forwarded request.</summary>
     private void Forward(SimCall call, long lease, ResponseHeader header)
     {
         if (self.Raft.Leader is not { } leader)
@@ -65,7 +70,7 @@ internal sealed class SimRenewals(SimMember self, SimEtcd cluster)
         });
     }
 
-    /// <returns>Seconds; 0: there is no such lease; null: this member cannot tell now.</returns>
+    /// <returns>The TTL in seconds; 0 if the lease does not exist; null if this member cannot respond yet.</returns>
     private long? Renew(long lease)
     {
         var ttl = self.Raft.IsLeader ? self.Server.Lessor.Renew(lease) : null;

@@ -6,7 +6,7 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Etcd;
 
-/// <summary>What one member does with the requests that reach it.</summary>
+/// <summary>Handles the client requests that reach one etcd member.</summary>
 internal sealed class SimServer
 {
     private static readonly TimeSpan AskAgainAfter = TimeSpan.FromSeconds(0.5);
@@ -31,13 +31,12 @@ internal sealed class SimServer
     public SimLessor Lessor { get; }
     public SimRenewals Renewals { get; }
 
-    /// <summary>How much of what is decided this member has in its state.</summary>
+    /// <summary>The number of committed commands that this member has applied.</summary>
     public int Applied { get; private set; }
 
-    /// <summary>Of the state that this member shows.</summary>
+    /// <summary>The revision that this member has applied.</summary>
     public long Revision { get; private set; } = 1;
 
-    /// <summary>A request comes in from the network.</summary>
     public void Arrive(SimCall call)
     {
         if (_self.Process.IsDead)
@@ -61,7 +60,7 @@ internal sealed class SimServer
         Lessor.ProposeEnds();
     }
 
-    /// <summary>A leader says how much is decided; it is in the state soon.</summary>
+    /// <summary>Applies the commands up to the leader's commit index after a short random delay.</summary>
     public void Learn(int decided)
     {
         if (decided > Applied)
@@ -73,7 +72,7 @@ internal sealed class SimServer
         }
     }
 
-    /// <summary>Takes up what is decided, and answers who waits for it here.</summary>
+    /// <summary>Applies committed commands and responds to the calls that wait for them at this member.</summary>
     public void Apply(int decided)
     {
         while (Applied < decided)
@@ -111,14 +110,14 @@ internal sealed class SimServer
         }
     }
 
-    /// <summary>The process is gone, and with it every connection.</summary>
+    /// <summary>Closes all connections when the process dies.</summary>
     public void OnDied()
     {
         Lessor.Forget();
         _calls.End(Tell);
         _watches.End(Tell);
 
-        // Its kernel does, but a machine that is gone as a whole says nothing.
+        // The kernel resets the connections, unless the whole host is frozen.
         void Tell(SimCall call)
         {
             if (!_self.Host.IsFrozen)
@@ -159,7 +158,7 @@ internal sealed class SimServer
     {
         if (call.IsOver)
         {
-            // Its caller has reset it; whether that is noticed before it is taken up is a race.
+            // The client has canceled the call. The server may or may not notice that before it handles the request.
             if (call is SimStream || _chance.Happens(0.5))
             {
                 call.IsSettled = true;
@@ -183,6 +182,11 @@ internal sealed class SimServer
             return;
         }
 
+        Dispatch(call);
+    }
+
+    private void Dispatch(SimCall call)
+    {
         switch (call.Request)
         {
             case RangeRequest range:
@@ -215,7 +219,9 @@ internal sealed class SimServer
         }
     }
 
-    /// <summary>A leader whom a majority confirms says what is current. While it is silent, whoever leads is asked again.</summary>
+    /// <summary>
+    /// Performs a linearizable read through the Raft leader, and retries until a leader with a quorum responds.
+    /// </summary>
     private void Read(SimCall call, RangeRequest range)
     {
         if (call.IsSettled)
@@ -225,25 +231,28 @@ internal sealed class SimServer
 
         if (_self.Raft.Leader is { } leader)
         {
-            _cluster.SendToPeer(_self, leader, () => leader.Raft.Confirm(stillLeads =>
+            _cluster.SendToPeer(_self, leader, () => leader.Raft.Confirm(isStillLeader =>
                 {
-                    if (stillLeads)
+                    if (isStillLeader)
                     {
-                        var (answer, revision, applied) = (
-                            _cluster.Store.Range(range),
-                            leader.Server.Revision,
-                            leader.Server.Applied
-                        );
-                        _cluster.SendToPeer(leader, _self, () =>
-                        {
-                            Apply(applied);
-                            Answer(call, GrpcStatus.Ok, answer, Header(revision));
-                        });
+                        CompleteRead(call, range, leader);
                     }
                 }));
         }
 
         _self.Process.After(AskAgainAfter, () => Read(call, range));
+    }
+
+    private void CompleteRead(SimCall call, RangeRequest range, SimMember leader)
+    {
+        var answer = _cluster.Store.Range(range);
+        var revision = leader.Server.Revision;
+        var readIndex = leader.Server.Applied;
+        _cluster.SendToPeer(leader, _self, () =>
+        {
+            Apply(readIndex);
+            Answer(call, GrpcStatus.Ok, answer, Header(revision));
+        });
     }
 
     private void Propose(SimCall call, CommandKind kind, IMessage request, long lease = 0)

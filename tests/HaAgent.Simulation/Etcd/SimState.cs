@@ -6,7 +6,10 @@ using Mvccpb;
 
 namespace HaAgent.Simulation.Etcd;
 
-/// <summary>What the cluster has decided, in its one order, and the state that follows from it. Each member knows a beginning of it.</summary>
+/// <summary>
+/// The Raft log that all members share, and the state that results from it. Each member has applied a prefix of the
+/// log.
+/// </summary>
 internal sealed class SimState
 {
     private readonly SimEtcd _cluster;
@@ -30,13 +33,13 @@ internal sealed class SimState
         set => _machine.RefusesWrites = value;
     }
 
-    /// <summary>Raised for each change of a key as it is made.</summary>
+    /// <summary>Raised for each change of a key, at the time of the commit.</summary>
     public event Action<KeyChange>? KeyChanged;
 
-    /// <summary>The newest leader has taken a command. No majority has it yet.</summary>
+    /// <summary>Appends a command that the current leader has accepted but not yet replicated to a majority.</summary>
     public void Propose(SimCommand command) => _proposed.Add(command);
 
-    /// <summary>A majority has everything that was proposed.</summary>
+    /// <summary>Commits and applies all proposed commands.</summary>
     public void Decide()
     {
         var proposed = _proposed.ToArray();
@@ -54,7 +57,9 @@ internal sealed class SimState
         }
     }
 
-    /// <summary>A new leader has the first of what the last one was told and could not decide. The rest is lost, and nobody says so.</summary>
+    /// <summary>
+    /// Keeps a random prefix of the uncommitted commands after a leader change. The rest are lost without an error.
+    /// </summary>
     public void LoseSomeProposals(Chance chance)
     {
         if (_proposed.Count > 0)
@@ -91,7 +96,7 @@ internal sealed class SimState
         }
 
         var isEarly = _cluster.RaftLeader?.Server.Lessor.Left(command.Lease) > TimeSpan.Zero;
-        var what = isEarly ? "is ended early" : "has expired";
+        var what = isEarly ? "is revoked early" : "has expired";
         _cluster.Note(string.Create(CultureInfo.InvariantCulture, $"lease {command.Lease:x} {what}"));
         _cluster.World.Count(isEarly ? "lease revoked early" : "lease expired");
         return isEarly ? new(ChangeCause.EarlyRevoke, "") : command.Cause;
@@ -115,6 +120,6 @@ internal sealed class SimState
 
         KeyChanged?.Invoke(change);
 
-        static string Named(KeyValue? key) => key?.Value.ToStringUtf8() ?? "nobody";
+        static string Named(KeyValue? key) => key?.Value.ToStringUtf8() ?? "(none)";
     }
 }

@@ -7,13 +7,15 @@ using CompareTarget = Etcdserverpb.Compare.Types.CompareTarget;
 
 namespace HaAgent.Simulation.Etcd;
 
-/// <summary>Commands into changes of the store, and what they are answered. It knows what the product's client sends.</summary>
+/// <summary>
+/// Applies committed commands to the keyspace. It supports only the requests that the real client sends.
+/// </summary>
 internal sealed class SimStateMachine(SimStore store, SimAuth auth)
 {
-    /// <summary>etcd raises shorter TTLs to one and a half of its election timeouts, in whole seconds.</summary>
+    /// <summary>etcd raises a shorter TTL to 1.5 election timeouts, rounded up to whole seconds.</summary>
     private const long SmallestTtl = 2;
 
-    /// <summary>Out of space: what needs some is refused, everything else works.</summary>
+    /// <summary>Simulates an exceeded space quota: puts and lease grants fail, and all other requests work.</summary>
     public bool RefusesWrites { get; set; }
 
     public SimResult Apply(SimCommand command)
@@ -56,7 +58,7 @@ internal sealed class SimStateMachine(SimStore store, SimAuth auth)
 
     private SimResult Transact(TxnRequest transaction)
     {
-        // Whichever way it goes: what might put costs space.
+        // etcd rejects a transaction that has a put in either branch.
         if (RefusesWrites && HasPut(transaction))
         {
             return NoSpace();
@@ -65,8 +67,12 @@ internal sealed class SimStateMachine(SimStore store, SimAuth auth)
         return Run(transaction, store.Revision + 1) is { } response ? Done(response) : LeaseNotFound();
     }
 
-    /// <summary>A transaction inside another is alone in its branch, so nothing has been written before its turn comes.</summary>
-    /// <returns>Null when it names a lease that does not exist; nothing is written then.</returns>
+    /// <summary>
+    /// Runs a transaction. A nested transaction is always the only operation in its branch, so no write precedes it.
+    /// </summary>
+    /// <returns>
+    /// Null if the transaction refers to a lease that does not exist. Nothing is written in that case.
+    /// </returns>
     private TxnResponse? Run(TxnRequest transaction, long revision)
     {
         var response = new TxnResponse { Succeeded = transaction.Compare.All(Holds) };

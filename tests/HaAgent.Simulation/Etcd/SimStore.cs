@@ -5,14 +5,14 @@ using Mvccpb;
 
 namespace HaAgent.Simulation.Etcd;
 
-/// <summary>A lease, as all members know it. When it ends only the leader knows.</summary>
-/// <param name="Ttl">Seconds.</param>
+/// <summary>The replicated part of a lease. Only the Raft leader knows when it expires.</summary>
+/// <param name="Ttl">The TTL in seconds.</param>
 internal sealed record StoredLease(long Ttl)
 {
     public SortedSet<string> Keys { get; } = new(StringComparer.Ordinal);
 }
 
-/// <summary>Keys with their revisions, leases, and every change so far.</summary>
+/// <summary>etcd's keyspace: the keys with their revisions, the leases, and the history of changes.</summary>
 internal sealed class SimStore(Action<KeyChange> changed)
 {
     private readonly SortedDictionary<string, KeyValue> _keys = new(StringComparer.Ordinal);
@@ -20,17 +20,17 @@ internal sealed class SimStore(Action<KeyChange> changed)
 
     public long Revision { get; private set; } = 1;
 
-    /// <summary>Watches cannot begin before this one.</summary>
+    /// <summary>The compaction revision. A watch cannot start before it.</summary>
     public long CompactedAt { get; private set; } = -1;
 
     public SortedDictionary<long, StoredLease> Leases { get; } = [];
 
-    /// <summary>All changes, in order; several of one revision are one transaction's.</summary>
+    /// <summary>All changes in order. Changes with the same revision belong to one transaction.</summary>
     public IReadOnlyList<KeyChange> History => _history;
 
     public IEnumerable<KeyValue> Keys => _keys.Values;
 
-    /// <summary>What the next changes are due to.</summary>
+    /// <summary>The cause that is recorded with the next changes.</summary>
     public KeyCause Cause { get; set; }
 
     public KeyValue? Find(string path) => _keys.GetValueOrDefault(path);
@@ -66,7 +66,7 @@ internal sealed class SimStore(Action<KeyChange> changed)
             Leases.ToImmutableDictionary(lease => lease.Key, lease => lease.Value.Ttl)
         );
 
-    /// <summary>Fills a new store, without reporting any change.</summary>
+    /// <summary>Loads a snapshot into an empty keyspace without reporting any change.</summary>
     public void Load(EtcdSnapshot snapshot)
     {
         (Revision, CompactedAt) = (snapshot.Revision, snapshot.CompactedAt);
@@ -84,8 +84,8 @@ internal sealed class SimStore(Action<KeyChange> changed)
         }
     }
 
-    /// <summary>Ends a lease and deletes all its keys, in one revision.</summary>
-    /// <returns>False when there is no such lease.</returns>
+    /// <summary>Revokes a lease and deletes all its keys in one revision.</summary>
+    /// <returns>False if the lease does not exist.</returns>
     public bool Revoke(long id)
     {
         if (!Leases.Remove(id, out var lease))
@@ -124,7 +124,7 @@ internal sealed class SimStore(Action<KeyChange> changed)
         Note(new(path, before, after, revision, Cause));
     }
 
-    /// <returns>How many: one or none.</returns>
+    /// <returns>The number of deleted keys: 0 or 1.</returns>
     public int Delete(string path, long revision)
     {
         if (!_keys.Remove(path, out var before))

@@ -5,7 +5,7 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Etcd;
 
-/// <summary>A stream of messages, at its caller's end: they come out in the order in which they were sent.</summary>
+/// <summary>The client side of a watch stream. It delivers the messages in the order in which they were sent.</summary>
 internal sealed class SimStream(SimChannel channel, SimProcess caller, WatchRequest request, string? token)
     : SimCall(caller, request, token),
         IWatchStream
@@ -79,7 +79,6 @@ internal sealed class SimStream(SimChannel channel, SimProcess caller, WatchRequ
 
     public void Dispose() => End(GrpcStatus.Broken("the connection was closed"));
 
-    /// <summary>Ends it for its caller.</summary>
     private void End(GrpcStatus status)
     {
         if (IsOver)

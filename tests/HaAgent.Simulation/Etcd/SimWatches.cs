@@ -6,7 +6,9 @@ using Mvccpb;
 
 namespace HaAgent.Simulation.Etcd;
 
-/// <summary>The watches at one member: each is fed from the state that this member has, in the order of revisions.</summary>
+/// <summary>
+/// The watches at one etcd member. Each receives the changes that this member has applied, in revision order.
+/// </summary>
 internal sealed class SimWatches(SimMember self, SimEtcd cluster, Chance chance)
 {
     private readonly List<Watch> _watches = [];
@@ -35,7 +37,7 @@ internal sealed class SimWatches(SimMember self, SimEtcd cluster, Chance chance)
         Feed(watch);
     }
 
-    /// <summary>As etcd answers one who may not watch.</summary>
+    /// <summary>Cancels a watch in the way that etcd does for an unauthorized client.</summary>
     public void Refuse(SimStream stream) =>
         Send(
             new(stream, new()),
@@ -49,7 +51,7 @@ internal sealed class SimWatches(SimMember self, SimEtcd cluster, Chance chance)
             }
         );
 
-    /// <summary>Sends what the state has now.</summary>
+    /// <summary>Sends the newly applied changes to all watches, and drops the watches that are closed.</summary>
     public void Deliver()
     {
         for (var i = 0; i < _watches.Count; i++)
@@ -131,7 +133,7 @@ internal sealed class SimWatches(SimMember self, SimEtcd cluster, Chance chance)
         );
     }
 
-    /// <summary>What cannot be sent for long breaks the connection in some cases; in others it goes on when it can.</summary>
+    /// <summary>After several failed retransmissions, the connection may time out or may survive.</summary>
     private bool BreaksAfter(int sends, Watch watch)
     {
         if (watch.IsBroken)
@@ -146,7 +148,7 @@ internal sealed class SimWatches(SimMember self, SimEtcd cluster, Chance chance)
 
         watch.IsBroken = true;
         _watches.Remove(watch);
-        cluster.World.Count("etcd watch broken by a cut");
+        cluster.World.Count("etcd watch broken by a partition");
         cluster.Tell(self, watch.Stream, GrpcStatus.Broken("connection timed out"), null);
         return true;
     }
@@ -158,12 +160,12 @@ internal sealed class SimWatches(SimMember self, SimEtcd cluster, Chance chance)
 
         public SimStream Stream { get; } = stream;
 
-        /// <summary>How many changes of the history it has been told, or does not want to know.</summary>
+        /// <summary>The index of the first change in the history that was neither sent nor skipped.</summary>
         public int Told { get; set; }
         public int Sent { get; set; }
         public bool IsBroken { get; set; }
 
-        /// <summary>It may begin at a revision that is still to come: the store was wiped, and counts anew.</summary>
+        /// <summary>The start revision may be in the future, because revisions restart after a wipe.</summary>
         public bool Wants(KeyChange change) =>
             change.Revision >= create.StartRevision && SimStore.IsWithin(change.Path, _from, _end);
     }

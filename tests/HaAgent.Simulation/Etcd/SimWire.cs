@@ -2,13 +2,13 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Etcd;
 
-/// <summary>TCP over the simulated network: what was lost is sent again, at longer and longer intervals.</summary>
+/// <summary>TCP over the simulated network. A lost message is retransmitted with exponential backoff.</summary>
 internal sealed class SimWire(SimWorld world)
 {
     private static readonly TimeSpan FirstPause = TimeSpan.FromSeconds(0.2);
     private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(25.6);
 
-    /// <param name="isWanted">Asked before it is sent again.</param>
+    /// <param name="isWanted">Called before each retransmission. If it returns false, the message is dropped.</param>
     public void Send(SimHost from, SimHost to, Action arrive, Func<bool> isWanted) =>
         Try(from, to, arrive, isWanted, FirstPause);
 

@@ -4,34 +4,37 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Faults;
 
-/// <summary>Takes the snapshots of etcd and of the disks that <see cref="RollbackFaults"/> go back to.</summary>
+/// <summary>
+/// Periodically takes the snapshots of etcd and of the disks that <see cref="RollbackFaults"/> restores.
+/// </summary>
 internal sealed class Backups(SimCluster cluster)
 {
     private readonly Chance _chance = cluster.World.Stream("backups");
     private readonly List<(TimeSpan TakenAt, EtcdSnapshot Snapshot)> _ofEtcd = [];
     private readonly List<(SimNode Node, DiskSnapshot Snapshot)> _ofDisks = [];
 
-    /// <summary>Oldest first.</summary>
+    /// <summary>The snapshots of etcd, oldest first.</summary>
     public IEnumerable<(TimeSpan TakenAt, EtcdSnapshot Snapshot)> OfEtcd => _ofEtcd;
 
-    /// <summary>Oldest first.</summary>
+    /// <summary>Returns the snapshots of a node's disk, oldest first.</summary>
     public DiskSnapshot[] Of(SimNode node) =>
         [.. _ofDisks.Where(taken => taken.Node == node).Select(taken => taken.Snapshot)];
 
-    /// <summary>The snapshots that can serve as base backups, oldest first.</summary>
+    /// <summary>Returns the snapshots that can serve as base backups, oldest first.</summary>
     public DiskSnapshot[] OfPrimaries() =>
         [.. _ofDisks.Select(taken => taken.Snapshot).Where(snapshot => !snapshot.Directory.HasStandbySignal)];
 
     public void Start(TimeSpan at)
     {
-        // Restoring a snapshot of an abandoned future would not be a rollback: the revisions would increase.
+        // Discard snapshots that are newer than a rollback. Restoring one would increase the revision, which is not a
+        // rollback.
         cluster.Etcd.RollingBack += revision => _ofEtcd.RemoveAll(taken => taken.Snapshot.Revision > revision);
         cluster.World.Time.At(at, Take);
     }
 
     private void Take()
     {
-        // Only an operator ends a pause or removes a leader key without a lease, so neither is brought back.
+        // Only an operator can end a pause or remove a leader key without a lease, so do not capture those states.
         var hasKeyWithoutLease = cluster.Leader is not null && cluster.Etcd.LeaderLease(SimCluster.Prefix) == 0;
         if (!cluster.ShowsPause && !hasKeyWithoutLease && !cluster.IsFounding)
         {

@@ -6,14 +6,14 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Faults;
 
-/// <summary>The store: members that fall, terms that change, answers that are lost, late, or not to be believed.</summary>
+/// <summary>Faults of etcd: member failures, elections, lost and delayed responses, and stale data.</summary>
 internal static class EtcdFaults
 {
     public static readonly ImmutableArray<FaultKind> All =
     [
         new("etcd member killed", 4, KillMember),
         new("etcd member frozen", 4, FreezeMember),
-        new("raft leader stands still over a renewal", 10, FreezeOverRenewal),
+        new("raft leader frozen during a renewal", 10, FreezeOverRenewal),
         new("etcd election", 4, Elect),
         new("etcd restarted member by member", 4, RollingRestart),
         new("etcd without quorum", 5, LoseQuorum),
@@ -24,8 +24,8 @@ internal static class EtcdFaults
         new("etcd wiped", 5, Wipe) { RollsBackDcs = true },
         new("lease revoked early", 4, RevokeEarly),
         new("reply lost", 8, LoseReply),
-        new("answer late", 5, DelayAnswer),
-        new("deposed leader answers keepalives", 6, Depose),
+        new("reply delayed", 5, DelayAnswer),
+        new("deposed leader confirms keepalives", 6, Depose),
     ];
 
     private static SimMember Member(FaultScene s) =>
@@ -63,7 +63,7 @@ internal static class EtcdFaults
         process.Freeze();
         s.Matters("etcd member frozen");
 
-        // Back while a request that it got meanwhile is still waited for, or not.
+        // In half of the cases, resume early enough that a client may still be waiting for a response.
         return new(
             $"{member}",
             s.Chance.Happens(0.5) ? s.Chance.Seconds(1.5, 6) : s.Chance.Seconds(0.5, 30),
@@ -72,7 +72,8 @@ internal static class EtcdFaults
     }
 
     /// <summary>
-    /// It is deposed meanwhile, and back while a keepalive that it got too late to lead is still waited for: an old etcd confirms it.
+    /// Freezes the Raft leader so that it is deposed, and resumes it while a keepalive is still waiting. An old etcd
+    /// version then confirms that keepalive.
     /// </summary>
     private static FaultInAction? FreezeOverRenewal(FaultScene s)
     {
@@ -96,7 +97,7 @@ internal static class EtcdFaults
             {
                 process = found;
                 process.Freeze();
-                s.Matters("raft leader stands still over a renewal");
+                s.Matters("raft leader frozen during a renewal");
             }
         });
         return new($"from {due - ahead:ss\\.f} s on", due + behind - s.World.Time.Now, () => process?.Thaw());
@@ -139,7 +140,7 @@ internal static class EtcdFaults
     private static FaultInAction RefuseWrites(FaultScene s)
     {
         var span = s.BeyondLease();
-        s.Exceptions.Prolong(span); // what it forgot it cannot be told again meanwhile
+        s.Exceptions.Prolong(span); // The agents cannot repair a rollback while etcd refuses writes.
         s.Etcd.RefusesWrites = true;
         s.Matters("etcd refuses writes");
         return new("out of space", span, () => s.Etcd.RefusesWrites = false);
@@ -207,11 +208,11 @@ internal static class EtcdFaults
         ]);
         var by = s.Chance.Seconds(0.2, s.Cluster.Plan.RetryTimeout * 2);
         s.Etcd.Faults.DelayNextAnswer(node.Name, request, by);
-        s.Matters("answer late");
+        s.Matters("reply delayed");
         return new($"{node}, {request.Name}, by {by.TotalSeconds:0.0} s", TimeSpan.Zero);
     }
 
-    /// <summary>The raft leader is cut off from the other members but not from the agents.</summary>
+    /// <summary>Partitions the Raft leader from the other members but not from the agents.</summary>
     private static FaultInAction? Depose(FaultScene s)
     {
         if (s.Etcd.RaftLeader is not { } leader || s.Etcd.Members.Count < 3)
@@ -228,11 +229,11 @@ internal static class EtcdFaults
             }
         }
 
-        s.Matters("deposed leader answers keepalives");
+        s.Matters("deposed leader confirms keepalives");
         var lasts = s.Chance.Seconds(0.5, 30);
         if (s.Chance.Happens(0.5))
         {
-            // A lock that changes hands now is taken on leases of which some were prolonged by a member that counts no more.
+            // Request a switchover, so that the lock may be acquired with a lease that only the deposed leader renewed.
             s.World.Time.After(lasts * s.Chance.Fraction(), () =>
             {
                 if (s.Cluster.LeaderNode is { } holder)

@@ -4,20 +4,27 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Faults;
 
-/// <summary>One way in which the world goes wrong.</summary>
-/// <param name="Name">As coverage and plans call it.</param>
-/// <param name="Weight">How often it is drawn, relative to the others.</param>
-/// <param name="Begin">Null: it cannot happen to the cluster as it is now.</param>
+/// <summary>A type of fault that the simulator can inject.</summary>
+/// <param name="Name">The name in fault plans and coverage reports.</param>
+/// <param name="Weight">The probability of this fault, relative to the other kinds.</param>
+/// <param name="Begin">
+/// Injects the fault. Returns null if it does not apply to the current state of the cluster.
+/// </param>
 internal sealed record FaultKind(string Name, int Weight, Func<FaultScene, FaultInAction?> Begin)
 {
-    /// <summary>How often it is to matter in 1,000 histories: well below what is seen, for every change of the code plays them in another way.</summary>
+    /// <summary>
+    /// The minimum number of hits in 1,000 histories. It is well below the observed number, because every change to the
+    /// code changes the histories.
+    /// </summary>
     public int Wanted { get; init; } = 105;
 
-    /// <summary>It only takes the DCS back, which must not stop the primary of a healthy cluster.</summary>
+    /// <summary>
+    /// True if the fault only rolls back the DCS, which must not stop the primary of a healthy cluster.
+    /// </summary>
     public bool RollsBackDcs { get; init; }
 }
 
-/// <summary>What a fault may do, and with what luck.</summary>
+/// <summary>Gives a fault access to the cluster and to the random stream that selects its targets.</summary>
 internal sealed class FaultScene(
     SimCluster cluster,
     Chance chance,
@@ -31,15 +38,15 @@ internal sealed class FaultScene(
     public SimWorld World => Cluster.World;
     public required Backups Backups { get; init; }
 
-    /// <summary>Begins another fault now, unless the time for faults is over.</summary>
+    /// <summary>Injects another fault immediately, unless the fault phase has ended.</summary>
     public required Action<FaultKind> FollowUp { get; init; }
     public SimEtcd Etcd => Cluster.Etcd;
     public SimNetwork Network => Cluster.World.Network;
 
-    /// <summary>The fault had its effect at a moment when it counted.</summary>
+    /// <summary>Records for the coverage report that the fault occurred when it could do harm.</summary>
     public void Matters(string kind) => mattered(kind);
 
-    /// <summary>The leader three times of four, else anybody.</summary>
+    /// <summary>Returns the leader with a probability of 75%, and otherwise a random node.</summary>
     public SimNode SomeNode() =>
         Cluster.LeaderNode is { } leader && Chance.Happens(0.75) ? leader : Chance.OneOf(Cluster.Nodes);
 
@@ -49,7 +56,7 @@ internal sealed class FaultScene(
         return others.Length == 0 ? null : Chance.OneOf(others);
     }
 
-    /// <summary>Long enough for a lease to run out, three times of four.</summary>
+    /// <summary>Returns a random duration that exceeds the lease TTL with a probability of 75%.</summary>
     public TimeSpan BeyondLease() =>
         Chance.Happens(0.75)
             ? Chance.Seconds(Cluster.Plan.Ttl, Cluster.Plan.Ttl + 15)
@@ -58,7 +65,8 @@ internal sealed class FaultScene(
     public bool IsLeader(SimNode node) => Cluster.Leader == node.Name;
 }
 
-/// <param name="What">For the journal: whom it hits.</param>
-/// <param name="Lasts">Zero: it is over when it has begun.</param>
-/// <param name="End">Undoes it; harmless when it is undone already.</param>
+/// <summary>A fault that has been injected.</summary>
+/// <param name="What">A description of the target, for the log.</param>
+/// <param name="Lasts">The duration, or zero for an instantaneous fault.</param>
+/// <param name="End">Undoes the fault. It must be harmless if the fault was already undone.</param>
 internal sealed record FaultInAction(string What, TimeSpan Lasts, Action? End = null);

@@ -4,7 +4,9 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Faults;
 
-/// <summary>Which faults begin when. Whom they hit is decided when they begin, by what the cluster is then.</summary>
+/// <summary>
+/// The start times and kinds of the faults in a history. Each fault chooses its target when it is injected.
+/// </summary>
 internal sealed record FaultPlan(ImmutableArray<(TimeSpan At, FaultKind Kind)> Faults)
 {
     private static readonly ImmutableArray<FaultKind> Ordinary =
@@ -19,7 +21,8 @@ internal sealed record FaultPlan(ImmutableArray<(TimeSpan At, FaultKind Kind)> F
     public static readonly ImmutableArray<FaultKind> Kinds = [.. Ordinary, .. RollbackFaults.All];
 
     /// <summary>
-    /// Seeds 7, 11, 15 and so on. None of them is recorded in <c>eng/mutants.txt</c> for another fault.
+    /// Returns true for seeds 7, 11, 15 and so on. <c>eng/mutants.txt</c> uses these seeds only for mutants that need a
+    /// rollback.
     /// </summary>
     public static bool HasRollbacks(ulong seed) => seed > 3 && seed % 4 == 3;
 
@@ -29,7 +32,10 @@ internal sealed record FaultPlan(ImmutableArray<(TimeSpan At, FaultKind Kind)> F
         return HasRollbacks(seed) ? plan.WithRollbacks(Chance.Of(seed, "rollbacks"), from, to) : plan;
     }
 
-    /// <summary>Many other faults would excuse what a rollback breaks, so half of the plans keep few or none.</summary>
+    /// <summary>
+    /// Adds rollback faults. Other faults often suspend the invariants that a rollback tests, so half of the plans keep
+    /// few or none of them.
+    /// </summary>
     private FaultPlan WithRollbacks(Chance chance, TimeSpan from, TimeSpan to)
     {
         var share = chance.OneOf([0, 0.25, 1, 1]);
@@ -43,7 +49,7 @@ internal sealed record FaultPlan(ImmutableArray<(TimeSpan At, FaultKind Kind)> F
         return new([.. faults.OrderBy(fault => fault.At)]);
     }
 
-    /// <summary>A few faults with calm between them in one of four histories; else many, which overlap.</summary>
+    /// <summary>Plans three faults in one history out of five, and otherwise many overlapping faults.</summary>
     private static FaultPlan OfOrdinaryFaults(ulong seed, TimeSpan from, TimeSpan to)
     {
         var chance = Chance.Of(seed, "faults");
@@ -53,7 +59,7 @@ internal sealed record FaultPlan(ImmutableArray<(TimeSpan At, FaultKind Kind)> F
         {
             var at = chance.Between(from, to);
 
-            // One of three comes close after another: a second blow while the first still hurts.
+            // One fault in three closely follows another, while the cluster is still recovering.
             if (faults.Count > 0 && chance.Happens(0.33))
             {
                 at = faults[chance.Below(faults.Count)].At + chance.Seconds(0, 5);
@@ -84,6 +90,6 @@ internal sealed record FaultPlan(ImmutableArray<(TimeSpan At, FaultKind Kind)> F
             }
         }
 
-        throw new InvalidOperationException("a ticket beyond all weights");
+        throw new InvalidOperationException("The random value exceeds the sum of the weights.");
     }
 }

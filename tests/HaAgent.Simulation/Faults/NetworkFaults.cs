@@ -8,20 +8,21 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Faults;
 
-/// <summary>Links that are cut, one way or both, that lose or delay.</summary>
+/// <summary>Network faults: one-way and two-way partitions, packet loss and delay.</summary>
 internal static class NetworkFaults
 {
     public static readonly ImmutableArray<FaultKind> All =
     [
         new("cut from etcd", 6, s => CutFromEtcd(s, "cut from etcd", to: true, from: true)),
         new("cut to etcd one way", 5, s => CutFromEtcd(s, "cut to etcd one way", to: true, from: false)),
-        new("cut of etcd's answers", 5, s => CutFromEtcd(s, "cut of etcd's answers", to: false, from: true)),
+        new("cut from etcd one way", 5, s => CutFromEtcd(s, "cut from etcd one way", to: false, from: true)),
         new("cut between two servers", 5, CutPair),
         new("server isolated", 5, Isolate),
         new("clients cut off", 5, CutClients),
         new("etcd member cut off", 5, CutEtcdMember),
         new("slow and lossy links", 5, Trouble),
-        new("member killed with its promise", 14, KillWithPromise) { Wanted = 40 }, // in failsafe mode alone, and only if there is time for a promise
+        // This fault applies only in failsafe mode, and only if a promise is given in time.
+        new("agent killed after a failsafe promise", 14, KillWithPromise) { Wanted = 40 },
     ];
 
     private static FaultInAction CutFromEtcd(FaultScene s, string kind, bool to, bool from)
@@ -30,7 +31,10 @@ internal static class NetworkFaults
         return Cut(s, node, kind, LinksToEtcd(s, node, to, from));
     }
 
-    /// <summary>The leader alone loses etcd. A member agrees that it goes on, and its agent dies at that moment: the next one has to know of it.</summary>
+    /// <summary>
+    /// Partitions the leader from etcd, and kills a member's agent just after it gives a failsafe promise. The
+    /// restarted agent must still honor the promise.
+    /// </summary>
     private static FaultInAction? KillWithPromise(FaultScene s)
     {
         if (!s.Cluster.IsFailsafe || s.Cluster.LeaderNode is not { } leader || s.OtherThan(leader) is not { } member)
@@ -53,7 +57,7 @@ internal static class NetworkFaults
             {
                 s.Cluster.Happened -= Strike;
                 s.World.Time.After(after, () => member.KillAgent(stay: false));
-                s.Matters("member killed with its promise");
+                s.Matters("agent killed after a failsafe promise");
             }
         }
     }
@@ -65,7 +69,7 @@ internal static class NetworkFaults
         {
             if (etcd == node.Host)
             {
-                continue; // its own member is reached, and has no quorum without the links between members
+                continue; // A colocated member stays reachable, but the partition leaves it without a quorum.
             }
 
             if (to)

@@ -5,7 +5,7 @@ using HaAgent.Simulation.Cluster;
 
 namespace HaAgent.Simulation.Faults;
 
-/// <summary>Operators, at bad moments.</summary>
+/// <summary>Operator actions, performed at random times.</summary>
 internal static class OperatorFaults
 {
     public static readonly ImmutableArray<FaultKind> All =
@@ -13,14 +13,14 @@ internal static class OperatorFaults
         new("switchover", 8, Switchover),
         new("manual failover", 4, Failover),
         new("switchover scheduled", 5, ScheduleSwitchover),
-        new("scheduled switchover withdrawn", 5, WithdrawSwitchover),
-        new("reload asked for", 4, Reload),
-        new("restart asked for", 6, Restart),
+        new("scheduled switchover canceled", 5, WithdrawSwitchover),
+        new("reload requested", 4, Reload),
+        new("restart requested", 6, Restart),
         new("restart scheduled", 5, ScheduleRestart),
-        new("reinitialize asked for", 6, Reinitialize),
+        new("reinitialize requested", 6, Reinitialize),
         new("pause and resume", 4, Pause),
-        new("leader key deleted by hand", 4, DeleteLeader),
-        new("leader key put by hand", 4, PutLeader),
+        new("leader key deleted manually", 4, DeleteLeader),
+        new("leader key put manually", 4, PutLeader),
         new("configuration changed", 4, ChangeConfig),
         new("synchronous mode changed", 5, ChangeSynchronous),
         new("failsafe mode switched", 5, SwitchFailsafe),
@@ -46,7 +46,7 @@ internal static class OperatorFaults
             return new($"{leader} to {candidate}, which dies meanwhile", s.Chance.Seconds(5, 30), candidate.StartAgent);
         }
 
-        return new($"{leader} to {candidate?.Name ?? "anybody"}", TimeSpan.Zero);
+        return new($"{leader} to {candidate?.Name ?? "any member"}", TimeSpan.Zero);
     }
 
     private static FaultInAction SwitchFailsafe(FaultScene s)
@@ -83,10 +83,12 @@ internal static class OperatorFaults
             after
         );
         s.Matters("switchover scheduled");
-        return new($"{leader} to {candidate?.Name ?? "anybody"} in {after.TotalSeconds:0.0} s", after);
+        return new($"{leader} to {candidate?.Name ?? "any member"} in {after.TotalSeconds:0.0} s", after);
     }
 
-    /// <summary>Just before it is due, when the leader may have begun already.</summary>
+    /// <summary>
+    /// Cancels a scheduled switchover just before it is due, when the leader may already have started it.
+    /// </summary>
     private static FaultInAction? WithdrawSwitchover(FaultScene s)
     {
         if (ScheduleSwitchover(s) is not { } scheduled)
@@ -95,7 +97,7 @@ internal static class OperatorFaults
         }
 
         var after = scheduled.Lasts - s.Chance.Milliseconds(0, 500);
-        s.Matters("scheduled switchover withdrawn");
+        s.Matters("scheduled switchover canceled");
         return new(scheduled.What, after > TimeSpan.Zero ? after : TimeSpan.Zero, s.Cluster.WithdrawSwitchover);
     }
 
@@ -108,7 +110,7 @@ internal static class OperatorFaults
         }
 
         s.Cluster.Ask(node, new OperatorRequest.Reload());
-        s.Matters("reload asked for");
+        s.Matters("reload requested");
         return new($"{node}", TimeSpan.Zero);
     }
 
@@ -124,7 +126,7 @@ internal static class OperatorFaults
             node,
             new OperatorRequest.Restart(Filter(s), s.Chance.Happens(0.3) ? s.Chance.Seconds(1, 30) : null)
         );
-        s.Matters("restart asked for");
+        s.Matters("restart requested");
         return new($"{node}", TimeSpan.Zero);
     }
 
@@ -144,14 +146,14 @@ internal static class OperatorFaults
         );
         s.Matters("restart scheduled");
         return s.Chance.Happens(0.2)
-            ? new($"{node}, withdrawn", after / 2, () => s.Cluster.Ask(node, new OperatorRequest.CancelRestart()))
+            ? new($"{node}, canceled", after / 2, () => s.Cluster.Ask(node, new OperatorRequest.CancelRestart()))
             : new($"{node} in {after.TotalSeconds:0.0} s", after);
     }
 
-    /// <summary>One of four is for one role alone, which may have changed until it is due.</summary>
+    /// <summary>One restart in four applies to one role only. The role may change before the restart is due.</summary>
     private static RestartFilter Filter(FaultScene s) =>
         s.Chance.Happens(0.25)
-            ? new(s.Chance.OneOf<PostgresRole?>([PostgresRole.Primary, PostgresRole.Replica]), 0, false)
+            ? new(s.Chance.OneOf<PostgresRole?>([PostgresRole.Primary, PostgresRole.Replica]), 0, Pending: false)
             : default;
 
     private static FaultInAction? Reinitialize(FaultScene s)
@@ -169,7 +171,7 @@ internal static class OperatorFaults
             node,
             new OperatorRequest.Reinitialize(Force: s.Chance.Happens(0.3), FromLeader: s.Chance.Happens(0.3))
         );
-        s.Matters("reinitialize asked for");
+        s.Matters("reinitialize requested");
         return new($"{node}", TimeSpan.Zero);
     }
 
@@ -194,7 +196,7 @@ internal static class OperatorFaults
 
         s.Exceptions.NoteLeaderKeyEdit();
         s.Etcd.Faults.Delete(SimCluster.Prefix + "leader");
-        s.Matters("leader key deleted by hand");
+        s.Matters("leader key deleted manually");
         return new("", TimeSpan.Zero);
     }
 
@@ -204,10 +206,10 @@ internal static class OperatorFaults
         var name = s.Chance.OneOf(s.Cluster.Nodes).Name;
         s.Etcd.Faults.Put(SimCluster.Prefix + "leader", name);
         s.Cluster.LeaderWasNamedByHand = true;
-        s.Matters("leader key put by hand");
+        s.Matters("leader key put manually");
         return new($"{name}, without a lease", s.Chance.Seconds(5, 30), () =>
         {
-            // A key that hangs on no lease never ends by itself: only whoever put it can take it away.
+            // A key without a lease never expires, so the operator must delete it.
             s.Exceptions.NoteLeaderKeyEdit();
             if (s.Etcd.LeaderLease(SimCluster.Prefix) == 0)
             {

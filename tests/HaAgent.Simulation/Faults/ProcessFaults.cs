@@ -4,7 +4,7 @@ using HaAgent.Simulation.Cluster;
 
 namespace HaAgent.Simulation.Faults;
 
-/// <summary>Agents, guards and whole hosts that stop, die, and come back.</summary>
+/// <summary>Faults that freeze, kill or restart agents, lease guards and whole hosts.</summary>
 internal static class ProcessFaults
 {
     public static readonly ImmutableArray<FaultKind> All =
@@ -12,18 +12,18 @@ internal static class ProcessFaults
         new("agent killed", 6, KillAgent),
         new("agent frozen", 8, FreezeAgent),
         new("agent frozen at an await", 10, FreezeAtAwait),
-        new("agent frozen on its way to lead", 7, FreezeOnTheWay),
-        new("agent frozen up to its guard's deadline", 5, FreezeUpToTheDeadline),
+        new("agent frozen before a promotion", 7, FreezeOnTheWay),
+        new("agent frozen until its guard's deadline", 5, FreezeUpToTheDeadline),
         new("agent killed at an await", 7, KillAtAwait),
         new("guard killed", 6, KillGuard),
-        new("guard dead for good", 7, LoseGuard),
+        new("guard cannot be restarted", 7, LoseGuard),
         new("guard frozen", 6, FreezeGuard),
         new("guard killed, then agent", 5, GuardThenAgent),
         new("agent frozen, then guard killed", 5, AgentThenGuard),
         new("host frozen", 8, FreezeHost),
         new("host lost", 5, LoseHost),
         new("agents restarted one by one", 4, RollingRestart),
-        new("agent told to end", 7, EndAgent),
+        new("agent shut down", 7, EndAgent),
         new("wall clock jumps", 4, JumpWallClock),
     ];
 
@@ -64,7 +64,10 @@ internal static class ProcessFaults
         return new($"{node}", lasts, agent.Process.Thaw);
     }
 
-    /// <summary>The next that is about to promote, or to start as primary: until its right to do so is over, and a little longer.</summary>
+    /// <summary>
+    /// Freezes the next agent that is about to promote or to start a primary, until after its write authority has
+    /// expired.
+    /// </summary>
     private static FaultInAction FreezeOnTheWay(FaultScene s)
     {
         var (delay, lasts) = (
@@ -90,11 +93,11 @@ internal static class ProcessFaults
             s.Cluster.Turned -= OnTurned;
             s.World.Time.After(delay, agent.Process.Freeze);
             s.World.Time.After(delay + lasts, agent.Process.Thaw);
-            s.Matters("agent frozen on its way to lead");
+            s.Matters("agent frozen before a promotion");
         }
     }
 
-    /// <summary>It goes on at the moment at which its guard begins.</summary>
+    /// <summary>Freezes the leader's agent so that it resumes at about the time when its guard fires.</summary>
     private static FaultInAction? FreezeUpToTheDeadline(FaultScene s)
     {
         if (s.Cluster.LeaderNode is not { Agent: { } agent, Guard: { Deadline: { } deadline } } node)
@@ -104,16 +107,19 @@ internal static class ProcessFaults
 
         var left = node.Host.ToRun(TimeSpan.FromTicks(deadline - node.Host.Boottime));
         agent.Process.Freeze();
-        s.Matters("agent frozen up to its guard's deadline");
+        s.Matters("agent frozen until its guard's deadline");
         return new($"{node}", left + s.Chance.Milliseconds(-40, 60), agent.Process.Thaw);
     }
 
-    /// <summary>At the n-th step after now: between any decision and its effect, sooner or later.</summary>
+    /// <summary>
+    /// Freezes an agent after a random number of event loop steps. Across many histories, this covers every point
+    /// between a decision and its effect.
+    /// </summary>
     private static FaultInAction? FreezeAtAwait(FaultScene s) => AtAwait(s, node =>
         {
             if (node.Agent is not { } agent)
             {
-                return; // that step was its last
+                return; // The agent exited in that step.
             }
 
             var lasts = s.BeyondLease();
@@ -176,7 +182,9 @@ internal static class ProcessFaults
         return new($"{node}", TimeSpan.Zero);
     }
 
-    /// <summary>No other can be started: a leader may not go on for long without one.</summary>
+    /// <summary>
+    /// Kills the leader's guard and prevents its restart. A primary must not run long without a guard.
+    /// </summary>
     private static FaultInAction? LoseGuard(FaultScene s)
     {
         if (s.Cluster.LeaderNode is not { Guard: { Process: not null } guard } node)
@@ -188,7 +196,7 @@ internal static class ProcessFaults
         guard.LoseForGood();
         if (lasts > HaAgent.Core.Node.NodeFacts.GuardPatience)
         {
-            s.Matters("guard dead for good");
+            s.Matters("guard cannot be restarted");
         }
 
         return new($"{node}", lasts, () => guard.CannotStart = false);
@@ -211,7 +219,7 @@ internal static class ProcessFaults
         return new($"{node}", s.Chance.Seconds(1, 20), guard.Thaw);
     }
 
-    /// <summary>The agent dies when the guard has just been replaced, or is about to be: never both for good at once.</summary>
+    /// <summary>Kills the guard, and then kills the agent at about the time when it has replaced the guard.</summary>
     private static FaultInAction? GuardThenAgent(FaultScene s)
     {
         var node = s.SomeNode();
@@ -233,7 +241,9 @@ internal static class ProcessFaults
         return new($"{node}", s.BeyondLease() + TimeSpan.FromSeconds(2), node.StartAgent);
     }
 
-    /// <summary>A frozen agent replaces no guard; systemd ends the agent that gives no sign of life, and starts a new one.</summary>
+    /// <summary>
+    /// A frozen agent cannot replace its guard. systemd's watchdog then kills the agent and starts a new one.
+    /// </summary>
     private static FaultInAction? AgentThenGuard(FaultScene s)
     {
         var node = s.SomeNode();
@@ -242,7 +252,7 @@ internal static class ProcessFaults
             return null;
         }
 
-        // A second fault before the first is repaired: the new agent comes within what is left of the lease.
+        // The new agent starts before the lease expires.
         var leads = s.IsLeader(node);
         agent.Process.Freeze();
         var left = node.Guard.Deadline is { } deadline
@@ -317,7 +327,7 @@ internal static class ProcessFaults
         agent.RequestShutdown();
         if (s.IsLeader(node))
         {
-            s.Matters("agent told to end");
+            s.Matters("agent shut down");
         }
 
         return new($"{node}", TimeSpan.Zero);

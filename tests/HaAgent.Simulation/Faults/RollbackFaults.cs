@@ -5,7 +5,10 @@ using HaAgent.Simulation.Postgres;
 
 namespace HaAgent.Simulation.Faults;
 
-/// <summary>The DCS or a disk goes back in time. Only the histories of <see cref="FaultPlan.HasRollbacks"/>.</summary>
+/// <summary>
+/// Faults that return the DCS or a disk to an earlier state. They occur only in the histories that
+/// <see cref="FaultPlan.HasRollbacks"/> selects.
+/// </summary>
 internal static class RollbackFaults
 {
     private const string Restored = "etcd restored";
@@ -14,7 +17,7 @@ internal static class RollbackFaults
     private const string LeaderReverted = "leader's disk reverted";
     private const string StandbyReverted = "standby's disk reverted";
     private const string RebuiltByReinit = "standby rebuilt from a backup by reinit";
-    private const string RebuiltByHand = "standby rebuilt from a backup by hand";
+    private const string RebuiltByHand = "standby rebuilt from a backup manually";
 
     private const long RevisionBump = 1_000_000_000;
 
@@ -31,7 +34,7 @@ internal static class RollbackFaults
 
     private static FaultInAction? Restore(FaultScene s)
     {
-        // The checkers go by the operator's last settings, and only a running primary can write those back.
+        // The checkers assume the operator's latest settings, and only a running primary can write those back.
         var config = s.Etcd.Find(SimCluster.Prefix + "config")?.Value;
         var isHealthy = s.Cluster.IsHealthy;
         var snapshots = s
@@ -49,7 +52,9 @@ internal static class RollbackFaults
         return new($"to {takenAt.TotalSeconds:0.0} s", TimeSpan.Zero);
     }
 
-    /// <summary>The old leader finds its own name in the leader key, and has seen nothing of its successor.</summary>
+    /// <summary>
+    /// Restores etcd so that the old leader, which never saw its successor, finds its own name in the leader key.
+    /// </summary>
     private static FaultInAction? RestoreWhileLeaderIsDown(FaultScene s)
     {
         if (
@@ -110,7 +115,7 @@ internal static class RollbackFaults
             return null;
         }
 
-        // The latest snapshot is the hardest to notice.
+        // Prefer the latest snapshot, because that revert is the hardest to detect.
         var snapshot = s.Chance.Happens(0.4) ? snapshots[^1] : s.Chance.OneOf(snapshots);
         var scope = s.Chance.OneOf([RevertScope.DataDirectory, RevertScope.WholeDisk]);
         s.Cluster.RevertDisk(node, snapshot, scope);

@@ -3,7 +3,7 @@ using HaAgent.Simulation.Postgres;
 
 namespace HaAgent.Simulation.Faults;
 
-/// <summary>PostgreSQL and its disk.</summary>
+/// <summary>Faults of PostgreSQL and of its disk.</summary>
 internal static class ServerFaults
 {
     public static readonly ImmutableArray<FaultKind> All =
@@ -19,7 +19,7 @@ internal static class ServerFaults
         new("slow crash recovery", 6, SlowRecovery),
         new("slow promotion", 7, SlowPromotion),
         new("base backup fails", 4, FailBackup),
-        new("directory gone", 5, Unmount),
+        new("directory unmounted", 5, Unmount),
     ];
 
     private static FaultInAction? Kill(FaultScene s)
@@ -69,7 +69,7 @@ internal static class ServerFaults
         return new($"{node}", s.Chance.Seconds(5, 40), () => node.Server.DiskFull(false));
     }
 
-    /// <summary>A shutdown checkpoint that takes its time, when the stop comes: now.</summary>
+    /// <summary>Makes the leader's next shutdown checkpoint slow, and requests a switchover.</summary>
     private static FaultInAction? SlowStop(FaultScene s)
     {
         if (s.Cluster.LeaderNode is not { } leader)
@@ -103,7 +103,7 @@ internal static class ServerFaults
         return new($"{node}, {takes.TotalSeconds:0.0} s", TimeSpan.Zero);
     }
 
-    /// <summary>The leader goes, and whoever is promoted takes longer than a lease.</summary>
+    /// <summary>Forces a leader change in which the promotion is slow and may outlast the lease.</summary>
     private static FaultInAction? SlowPromotion(FaultScene s)
     {
         if (s.Cluster.LeaderNode is not { } leader)
@@ -151,7 +151,7 @@ internal static class ServerFaults
         var node = s.SomeNode();
         if (s.IsLeader(node))
         {
-            s.Matters("directory gone");
+            s.Matters("directory unmounted");
         }
 
         node.Server.UnmountDirectory(unreadable: s.Chance.Happens(0.5));

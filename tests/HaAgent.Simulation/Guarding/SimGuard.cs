@@ -3,23 +3,26 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Guarding;
 
-/// <summary>What the guard can do to a server: find its processes and end them.</summary>
+/// <summary>The operations that the lease guard performs on a PostgreSQL server.</summary>
 internal interface IGuarded
 {
-    /// <summary>Anything of the server lives, the postmaster or a backend of it.</summary>
+    /// <summary>True if the postmaster or any backend is alive.</summary>
     bool AnyProcess { get; }
 
-    /// <summary>SIGQUIT to the postmaster.</summary>
+    /// <summary>Sends SIGQUIT to the postmaster.</summary>
     void Quit();
 
-    /// <summary>SIGKILL to all of them.</summary>
+    /// <summary>Sends SIGKILL to all processes of the server.</summary>
     void KillEverything();
 }
 
-/// <summary>The word of one data directory, and the guard's process that watches it. It outlives agents, not the boot.</summary>
+/// <summary>
+/// The deadline record of one data directory and the lease guard process that watches it. Both survive an agent restart
+/// but not a reboot.
+/// </summary>
 /// <remarks>
-/// The word's rules are the product's (<see cref="WordRules"/>). The guard looks when the deadline comes and each quarter
-/// of a second where it matters; what the product does by /proc and signals is asked of <see cref="IGuarded"/>.
+/// The state transitions use the real <see cref="WordRules"/>. <see cref="IGuarded"/> replaces the real guard's use of
+/// /proc and signals.
 /// </remarks>
 internal sealed class SimGuard(SimHost host, IGuarded server)
 {
@@ -28,10 +31,10 @@ internal sealed class SimGuard(SimHost host, IGuarded server)
     private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan FiredLookEvery = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>So long without an agent, disarmed, a guard goes.</summary>
+    /// <summary>A guard without an agent exits after it has been idle for this long.</summary>
     private static readonly TimeSpan Alone = TimeSpan.FromSeconds(1);
 
-    /// <summary>A machine may take so long to run the guard when its timer has rung.</summary>
+    /// <summary>The maximum delay between the expiry of the guard's timer and the moment the guard runs.</summary>
     private static readonly TimeSpan LongestWake = TimeSpan.FromMilliseconds(30);
 
     private readonly Chance _chance = host.World.Stream($"guard {host}");
@@ -39,51 +42,53 @@ internal sealed class SimGuard(SimHost host, IGuarded server)
     private Scheduled? _next;
     private bool _quit;
 
-    /// <summary>Null while none runs.</summary>
+    /// <summary>The guard process, or null if none is running.</summary>
     public SimProcess? Process { get; private set; }
 
-    /// <summary>The agent that keeps the word.</summary>
+    /// <summary>The agent that maintains the deadline record.</summary>
     public SimProcess? Agent { get; set; }
 
     public WordState State => WordRules.StateOf(_word);
 
-    /// <summary>In ticks of the host's clock; null unless armed.</summary>
+    /// <summary>The deadline in ticks of the host's clock, or null if the guard is not armed.</summary>
     public long? Deadline => State == WordState.Armed ? _word / NanosecondsPerTick : null;
 
     /// <summary>The last deadline that was ever set, in ticks of the host's clock.</summary>
     public long LastDeadline { get; private set; }
 
     /// <summary>
-    /// The end of the lease that it was reckoned from, in the same ticks. An agent that found a server running knows no lease, but the
-    /// deadline of its predecessor, which has the margin before it.
+    /// The lease expiry from which the last deadline was computed, in ticks of the host's clock. An agent that adopts a
+    /// running server has no lease yet, so its predecessor's deadline plus the margin is used.
     /// </summary>
     public long LastLeaseEnd { get; private set; }
 
-    /// <summary>From the deadline to the lease's end.</summary>
+    /// <summary>The time between the deadline and the lease expiry.</summary>
     public TimeSpan Margin { get; private set; }
 
-    /// <summary>Nothing of the server is left.</summary>
     public bool ServerIsGone => !server.AnyProcess;
 
-    /// <summary>When a deadline was last set, by the run's time: with each confirmed renewal of a primary.</summary>
+    /// <summary>The simulation time at which a deadline was last set. A primary sets one after each renewal.</summary>
     public TimeSpan LastSetAt { get; private set; }
 
-    /// <summary>Raised when a deadline was set: the end of the lease behind it in ticks of the host's clock, and its id.</summary>
+    /// <summary>
+    /// Raised when a deadline is set, with the lease expiry in ticks of the host's clock and the lease id.
+    /// </summary>
     public event Action<long, long>? DeadlineSet;
 
-    /// <summary>Raised when an agent has written the word: what it said, and what it says.</summary>
+    /// <summary>Raised when an agent writes the deadline record, with the old and the new state.</summary>
     public event Action<WordState, WordState>? Written;
 
-    /// <summary>Raised when the guard's process ended.</summary>
     public event Action? Ended;
 
-    /// <summary>Raised when it has fired, before the first signal.</summary>
+    /// <summary>Raised when the guard fires, before it sends the first signal.</summary>
     public event Action? Fired;
 
-    /// <summary>Null: the host has none.</summary>
+    /// <summary>The host's watchdog device, or null if it has none.</summary>
     public SimWatchdog? Watchdog { get; init; }
 
-    /// <summary>No memory for another process, say, or its program is gone.</summary>
+    /// <summary>
+    /// Makes every start of the guard fail, as if memory were exhausted or the executable were missing.
+    /// </summary>
     public bool CannotStart { get; set; }
 
     public void LoseForGood()
@@ -108,7 +113,7 @@ internal sealed class SimGuard(SimHost host, IGuarded server)
         Schedule(TimeSpan.Zero);
     }
 
-    /// <param name="leaseEndTicks">What the deadline was reckoned from.</param>
+    /// <param name="leaseEndTicks">The lease expiry from which the deadline was computed.</param>
     public bool TryArm(long deadlineTicks, TimeSpan margin, long leaseEndTicks, long leaseId)
     {
         Interrupt();
@@ -148,7 +153,7 @@ internal sealed class SimGuard(SimHost host, IGuarded server)
 
     public void Reset() => WordRules.Reset(ref _word);
 
-    /// <summary>The machine went down: the word with it.</summary>
+    /// <summary>Simulates a reboot, which clears the deadline record.</summary>
     public void Reboot()
     {
         _word = WordRules.Disarmed;
@@ -158,15 +163,14 @@ internal sealed class SimGuard(SimHost host, IGuarded server)
         Process?.Kill();
     }
 
-    /// <summary>The agent is about to write, and may have decided so before the guard, whose time has come, runs.</summary>
+    /// <summary>
+    /// Simulates the race between an agent that writes the record and a guard whose deadline has just passed. The guard
+    /// runs first in half of the cases.
+    /// </summary>
     private void Interrupt()
     {
-        if (
-            Deadline is { } deadline
-            && deadline <= host.Boottime
-            && Process is { IsFrozen: false }
-            && _chance.Happens(0.5)
-        )
+        var isDue = Deadline is { } deadline && deadline <= host.Boottime;
+        if (isDue && Process is { IsFrozen: false } && _chance.Happens(0.5))
         {
             Look();
         }
@@ -241,8 +245,8 @@ internal sealed class SimGuard(SimHost host, IGuarded server)
     }
 
     /// <summary>
-    /// Without an agent it ends, if there is still nothing to do after a while, and leaves no firing behind. With one it waits to be
-    /// woken.
+    /// If the agent is dead and the guard is still not needed after a delay, resets the record and exits. While the
+    /// agent is alive, the guard waits for a wake-up instead.
     /// </summary>
     private void GoUnless(Func<bool> isNeeded)
     {

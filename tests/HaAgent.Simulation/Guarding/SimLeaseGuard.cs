@@ -5,7 +5,9 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Guarding;
 
-/// <summary>An agent's side of the guard: the word, and a keeper that replaces a guard that is dead or hangs.</summary>
+/// <summary>
+/// The agent's side of the lease guard. It writes the deadline record and replaces a dead or hung guard.
+/// </summary>
 internal sealed class SimLeaseGuard : ILeaseGuard
 {
     private static readonly TimeSpan SmallestMargin = TimeSpan.FromMilliseconds(500);
@@ -25,7 +27,7 @@ internal sealed class SimLeaseGuard : ILeaseGuard
         Predecessor = guard.Deadline is { } ticks ? new Instant(ticks) : null;
         guard.Agent = agent;
 
-        // The predecessor is dead. Where its server is too, there is nothing to end at its deadline.
+        // The previous agent is dead. If its server has stopped too, its deadline is no longer needed.
         Reset();
         TryDisarm(onlyIfNothingRuns: true);
         guard.Ended += () => agent.Deliver(OnEnded);
@@ -112,7 +114,7 @@ internal sealed class SimLeaseGuard : ILeaseGuard
         Changed?.Invoke();
     }
 
-    /// <summary>A guard that does not look for five seconds is replaced.</summary>
+    /// <summary>Replaces a guard that has been frozen for <see cref="HangsAfter"/>.</summary>
     private void Watch()
     {
         if (_guard.Process is { IsFrozen: true } frozen && !_agent.Host.IsFrozen)

@@ -3,9 +3,12 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Guarding;
 
-/// <summary>A host's watchdog device, and the thread of an agent that feeds it. The times are the product's: <see cref="WatchdogTimes"/>.</summary>
-/// <param name="margin">From the reset to the end of the lease.</param>
-/// <param name="reset">What happens when nobody has fed it in time.</param>
+/// <summary>
+/// A host's watchdog device and the agent thread that feeds it. The timeouts come from the real
+/// <see cref="WatchdogTimes"/>.
+/// </summary>
+/// <param name="margin">Returns the time by which the reset must precede the lease expiry.</param>
+/// <param name="reset">Called when the device is not fed in time.</param>
 internal sealed class SimWatchdog(SimHost host, Func<TimeSpan> margin, Action reset)
 {
     private SimProcess? _agent;
@@ -13,7 +16,7 @@ internal sealed class SimWatchdog(SimHost host, Func<TimeSpan> margin, Action re
     private long _leaseEnd;
     private TimeSpan _time;
 
-    /// <param name="leaseEnd">In ticks of the host's clock.</param>
+    /// <param name="leaseEnd">The lease expiry in ticks of the host's clock.</param>
     public void Watch(SimProcess agent, long leaseEnd)
     {
         _leaseEnd = leaseEnd;
@@ -28,7 +31,7 @@ internal sealed class SimWatchdog(SimHost host, Func<TimeSpan> margin, Action re
             if (_agent == agent)
             {
                 _agent = null;
-                Count(); // the kernel feeds it once more
+                Count(); // The kernel feeds the device once more when the process dies.
             }
         };
         Feed(agent);

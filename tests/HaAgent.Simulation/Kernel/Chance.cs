@@ -1,35 +1,45 @@
 namespace HaAgent.Simulation.Kernel;
 
-/// <summary>A stream of chance: the same seed and name give the same values on every machine and every version of .NET.</summary>
-/// <remarks>SplitMix64 (Steele, Lea, Flood, 2014). Each user has a stream of its own: what one draws moves nobody else's.</remarks>
+/// <summary>A random stream that produces the same values on every machine and every .NET version.</summary>
+/// <remarks>
+/// The algorithm is SplitMix64 (Steele, Lea and Flood, 2014). Each component has its own stream, so that its draws do
+/// not affect other components.
+/// </remarks>
 internal sealed class Chance(ulong seed)
 {
+    private const ulong GoldenGamma = 0x9E3779B97F4A7C15UL;
+    private const ulong FnvOffsetBasis = 14695981039346656037UL;
+    private const ulong FnvPrime = 1099511628211UL;
+
     private ulong _state = seed;
 
-    /// <summary>A stream that depends on the seed and the name, not on what was drawn before.</summary>
+    /// <summary>
+    /// Creates a stream that depends only on the seed and the name. Changing a name changes every history.
+    /// </summary>
     public static Chance Of(ulong seed, string name)
     {
-        var hash = 14695981039346656037UL;
+        var hash = FnvOffsetBasis;
         foreach (var letter in name)
         {
-            hash = (hash ^ letter) * 1099511628211UL;
+            hash = (hash ^ letter) * FnvPrime;
         }
 
-        return new(Mix(seed + 0x9E3779B97F4A7C15UL) ^ hash);
+        return new(Mix(seed + GoldenGamma) ^ hash);
     }
 
     public ulong Next()
     {
-        _state += 0x9E3779B97F4A7C15UL;
+        _state += GoldenGamma;
         return Mix(_state);
     }
 
-    /// <summary>0 to <paramref name="below"/> - 1.</summary>
+    /// <summary>Returns a value from 0 to <paramref name="below"/> - 1.</summary>
     public int Below(int below) => (int)(Next() % (ulong)below);
 
-    /// <summary>0 to 1, without 1.</summary>
+    /// <summary>Returns a value that is at least 0 and less than 1.</summary>
     public double Fraction() => (Next() >> 11) * (1.0 / (1UL << 53));
 
+    /// <summary>Returns true with the given probability.</summary>
     public bool Happens(double probability) => Fraction() < probability;
 
     public TimeSpan Between(TimeSpan from, TimeSpan to) => from + ((to - from) * Fraction());
@@ -50,7 +60,9 @@ internal sealed class Chance(ulong seed)
         }
     }
 
-    /// <summary>For product code that takes a <see cref="Random"/>. A seeded one keeps its algorithm for ever.</summary>
+    /// <summary>
+    /// Creates a <see cref="Random"/> for the code under test. .NET keeps the seeded algorithm stable.
+    /// </summary>
     public Random ToRandom() => new((int)(Next() & int.MaxValue));
 
     private static ulong Mix(ulong z)

@@ -3,29 +3,36 @@ using System.Text;
 
 namespace HaAgent.Simulation.Kernel;
 
-/// <summary>What happened in a run, line by line: the bytes that a replay must show again.</summary>
+/// <summary>
+/// The log of a simulation run. A replay with the same seed must produce the same log and the same hash.
+/// </summary>
 internal sealed class Journal(SimWorld world)
 {
-    private readonly StringBuilder _text = new();
-    private ulong _hash = 14695981039346656037UL;
+    private const ulong FnvOffsetBasis = 14695981039346656037UL;
+    private const ulong FnvPrime = 1099511628211UL;
 
-    /// <summary>Of every line so far, kept or not.</summary>
+    private readonly StringBuilder _text = new();
+    private ulong _hash = FnvOffsetBasis;
+
+    /// <summary>The hash of the log so far. It does not depend on whether the text is kept.</summary>
     public ulong Hash => _hash;
 
-    /// <summary>Keep the lines, not only their hash.</summary>
+    /// <summary>If true, the lines are collected in <see cref="Text"/>.</summary>
     public bool Keeps { get; set; }
 
-    /// <summary>Receives each line as it is written; null: nobody.</summary>
+    /// <summary>If set, receives each line as it is written.</summary>
     public Action<string>? Listener { get; set; }
 
-    /// <summary>Told of each event of the product's log.</summary>
+    /// <summary>
+    /// Raised for each log event of an agent, with the node name, the event id and a message formatter.
+    /// </summary>
     public event Action<string, int, Func<string>>? EventHappened;
 
     public string Text => _text.ToString();
 
     public void Write(string who, string what) => Write(who, what, mix: true);
 
-    /// <summary>For whoever reads along; the run is the same without it.</summary>
+    /// <summary>Writes a diagnostic line if there is a listener. The line does not affect the hash.</summary>
     public void Remark(string who, Func<string> what)
     {
         if (Listener is not null)
@@ -59,7 +66,7 @@ internal sealed class Journal(SimWorld world)
         }
     }
 
-    /// <summary>An event of the product's log. Its id counts, its sentence does not.</summary>
+    /// <summary>Writes a log event of an agent. The hash includes the event id but not the message.</summary>
     public void Event(string who, int id, Func<string> sentence)
     {
         EventHappened?.Invoke(who, id, sentence);
@@ -76,16 +83,19 @@ internal sealed class Journal(SimWorld world)
         }
     }
 
-    /// <summary>The lines about a decision. What was decided shows in what happens next, so two builds can be compared that explain themselves differently.</summary>
+    /// <summary>
+    /// Identifies the events that only explain a decision. The hash excludes them, so that two builds that log their
+    /// decisions differently can still be compared.
+    /// </summary>
     private static bool SaysOnlyWhy(int id) => id is 1001 or 2001;
 
     private void Mix(string text)
     {
         foreach (var letter in text)
         {
-            _hash = (_hash ^ letter) * 1099511628211UL;
+            _hash = (_hash ^ letter) * FnvPrime;
         }
     }
 
-    private void Mix(long value) => _hash = (_hash ^ (ulong)value) * 1099511628211UL;
+    private void Mix(long value) => _hash = (_hash ^ (ulong)value) * FnvPrime;
 }

@@ -1,6 +1,6 @@
 namespace HaAgent.Simulation.Kernel;
 
-/// <summary>CLOCK_BOOTTIME and timers, as one process has them.</summary>
+/// <summary><c>CLOCK_BOOTTIME</c>, the wall clock and the timers of one simulated process.</summary>
 internal sealed class SimClock(SimProcess process) : TimeProvider
 {
     private static readonly DateTimeOffset Epoch = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
@@ -50,7 +50,7 @@ internal sealed class SimClock(SimProcess process) : TimeProvider
         {
             var generation = _generation;
 
-            // Never early by its own clock: what is rounded is rounded up.
+            // Round up, so that the timer never fires early by the host's clock.
             var delay = process.Host.ToRun(due) + TimeSpan.FromTicks(1);
             _next = process.Host.World.Time.After(delay, () => process.Deliver(() => Fire(generation)));
         }

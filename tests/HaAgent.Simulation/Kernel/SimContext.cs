@@ -2,26 +2,25 @@ using HaAgent.Core.Pump;
 
 namespace HaAgent.Simulation.Kernel;
 
-/// <summary>The product's own pump, run step by step in virtual time, as part of one process.</summary>
+/// <summary>Runs the agent's real event loop step by step in virtual time, as part of one simulated process.</summary>
 /// <remarks>
-/// Between any two steps, which is at any await, the process may be stopped or killed. A post from any thread but the
-/// run's would make the run impossible to replay: it is remembered, and fails the run.
+/// The process can be frozen or killed between any two steps, that is, at any await. A post from another thread would
+/// make the run nondeterministic, so it fails the run.
 /// </remarks>
 internal sealed class SimContext(SimProcess process) : LoopContext
 {
-    /// <summary>More steps than this at one instant: the product is in a circle.</summary>
+    /// <summary>More steps than this at one instant indicate an infinite loop.</summary>
     private const int Circle = 50_000;
 
     private bool _isDraining;
     private bool _isDue;
 
-    /// <summary>Steps so far.</summary>
     public long Steps { get; private set; }
 
-    /// <summary>Called between any two steps; may stop or kill the process.</summary>
+    /// <summary>Called between any two steps. The callback may freeze or kill the process.</summary>
     public Action? BetweenSteps { get; set; }
 
-    /// <summary>Set when something was posted from a foreign thread.</summary>
+    /// <summary>The stack trace of the first post from another thread, or null if there was none.</summary>
     public volatile string? ForeignPost;
 
     public override void Post(SendOrPostCallback d, object? state)
@@ -36,11 +35,11 @@ internal sealed class SimContext(SimProcess process) : LoopContext
         if (!_isDraining && !_isDue)
         {
             _isDue = true;
-            process.After(TimeSpan.FromTicks(20), Drain); // two microseconds: what a thread needs to be woken
+            process.After(TimeSpan.FromTicks(20), Drain); // Waking a thread takes about two microseconds.
         }
     }
 
-    /// <summary>Runs <paramref name="first"/> as a step of its own.</summary>
+    /// <summary>Runs <paramref name="first"/> as a separate step of the event loop.</summary>
     public void Begin(Action first) => Post(static state => ((Action)state!)(), first);
 
     private void Drain()
@@ -56,7 +55,7 @@ internal sealed class SimContext(SimProcess process) : LoopContext
             {
                 if (process.IsFrozen)
                 {
-                    // What is left is taken up when the process goes on.
+                    // Run the remaining steps when the process is thawed.
                     _isDue = true;
                     process.Deliver(Drain);
                     return;
@@ -65,7 +64,7 @@ internal sealed class SimContext(SimProcess process) : LoopContext
                 if (ForeignPost is { } stack)
                 {
                     throw new InvalidOperationException(
-                        $"something was posted to the pump of {process} from a foreign thread: {stack}"
+                        $"Another thread posted to the event loop of {process}: {stack}"
                     );
                 }
 
@@ -78,7 +77,7 @@ internal sealed class SimContext(SimProcess process) : LoopContext
                 if (++steps > Circle)
                 {
                     throw new InvalidOperationException(
-                        $"{process} made {Circle} steps at one instant: it goes round in a circle"
+                        $"{process} is in an infinite loop: it ran {Circle} steps at one instant."
                     );
                 }
 

@@ -1,7 +1,7 @@
 namespace HaAgent.Simulation.Kernel;
 
-/// <summary>A machine: a name on the network, a clock that runs a little fast or slow, and processes.</summary>
-/// <param name="rate">Seconds of its clock per second of the run; within a thousandth of one.</param>
+/// <summary>A simulated machine with a network name, a slightly drifting clock, and processes.</summary>
+/// <param name="rate">The seconds on this host's clock per second of simulation time, within 0.1% of 1.</param>
 internal sealed class SimHost(SimWorld world, string name, double rate = 1)
 {
     private readonly List<SimProcess> _processes = [];
@@ -11,24 +11,24 @@ internal sealed class SimHost(SimWorld world, string name, double rate = 1)
     public string Name { get; } = name;
     public double Rate { get; } = rate;
 
-    /// <summary>Stopped as a whole, as by its hypervisor. Its clock goes on.</summary>
+    /// <summary>True while the whole host is suspended, as by a hypervisor. Its clock keeps running.</summary>
     public bool IsFrozen { get; private set; }
 
-    /// <summary>When it was last thawed; null: never.</summary>
+    /// <summary>The time of the last thaw, or null if the host was never thawed.</summary>
     public TimeSpan? ThawedAt { get; private set; }
 
-    /// <summary>By how much its wall clock is wrong.</summary>
+    /// <summary>The error of the host's wall clock.</summary>
     public TimeSpan WallOffset { get; set; }
 
-    /// <summary>The certificate of its REST API has run out: no member can ask it anything.</summary>
+    /// <summary>If true, the certificate of the REST API has expired, and requests from other members fail.</summary>
     public bool HasOldCertificate { get; set; }
 
-    /// <summary>CLOCK_BOOTTIME, in ticks of 100 ns. Says nothing on another host.</summary>
+    /// <summary><c>CLOCK_BOOTTIME</c> in ticks of 100 ns. Values from different hosts are not comparable.</summary>
     public long Boottime => _upFor.Ticks + (long)(World.Time.Now.Ticks * Rate);
 
     public IReadOnlyList<SimProcess> Processes => _processes;
 
-    /// <summary>A span of this host's clock as one of the run's.</summary>
+    /// <summary>Converts a duration on this host's clock to simulation time.</summary>
     public TimeSpan ToRun(TimeSpan own) => own / Rate;
 
     public SimProcess Start(string process)

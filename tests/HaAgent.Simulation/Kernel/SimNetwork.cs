@@ -1,16 +1,18 @@
 namespace HaAgent.Simulation.Kernel;
 
-/// <summary>Who reaches whom, how fast, and what is lost on the way. Names are those of hosts.</summary>
-/// <remarks>A message is an action at its receiver. What is cut or lost is never told to the sender.</remarks>
+/// <summary>
+/// The network between the hosts, with partitions, latency and packet loss. Hosts are identified by name.
+/// </summary>
+/// <remarks>A message is an action that runs at the receiver. The sending process is not notified of a loss.</remarks>
 internal sealed class SimNetwork(VirtualTime time, Chance chance)
 {
     private readonly HashSet<(string From, string To)> _cut = [];
     private readonly Dictionary<(string From, string To), LinkTrouble> _trouble = [];
 
-    /// <summary>How many messages a cut or a loss has swallowed.</summary>
+    /// <summary>The number of messages that partitions and packet loss have dropped.</summary>
     public long Swallowed { get; private set; }
 
-    /// <summary>One way.</summary>
+    /// <summary>Cuts the link in one direction.</summary>
     public void Cut(string from, string to) => _cut.Add((from, to));
 
     public void CutBoth(string a, string b)
@@ -31,16 +33,16 @@ internal sealed class SimNetwork(VirtualTime time, Chance chance)
         _trouble.Clear();
     }
 
-    /// <summary>One way, now.</summary>
+    /// <summary>Returns true if the link is not cut in this direction.</summary>
     public bool Reaches(string from, string to) => from == to || !_cut.Contains((from, to));
 
-    /// <summary>One way: nothing is cut, lost or late.</summary>
+    /// <summary>Returns true if the link is neither cut nor degraded in this direction.</summary>
     public bool IsCalm(string from, string to) => Reaches(from, to) && !_trouble.ContainsKey((from, to));
 
     public bool ReachBoth(string a, string b) => Reaches(a, b) && Reaches(b, a);
 
-    /// <summary>A message under way: it arrives after its latency unless the link is cut by then, or loses it.</summary>
-    /// <param name="swallowed">Told when it is lost after all, for a transport that sends again; null: nobody.</param>
+    /// <summary>Delivers a message after a random latency, unless it is lost or the link is cut by then.</summary>
+    /// <param name="swallowed">Called if the message is dropped, so that a transport can retransmit it.</param>
     public void Send(string from, string to, Action arrive, Action? swallowed = null)
     {
         var latency = from == to ? chance.Milliseconds(0.01, 0.05) : chance.Milliseconds(0.1, 0.6);
@@ -71,6 +73,7 @@ internal sealed class SimNetwork(VirtualTime time, Chance chance)
     }
 }
 
-/// <param name="Delay">Up to so much is added to each message, so that they overtake each other.</param>
-/// <param name="Loss">Of each message, 0 to 1.</param>
+/// <summary>The extra delay and the packet loss of a link.</summary>
+/// <param name="Delay">The maximum extra delay per message. Messages can be reordered as a result.</param>
+/// <param name="Loss">The probability that a message is lost, from 0 to 1.</param>
 internal sealed record LinkTrouble(TimeSpan Delay, double Loss);

@@ -1,9 +1,9 @@
 namespace HaAgent.Simulation.Kernel;
 
-/// <summary>Something that runs on a host, can be stopped where it stands, and dies.</summary>
+/// <summary>A simulated process, which can be frozen, thawed and killed.</summary>
 internal sealed class SimProcess(SimHost host, string name)
 {
-    /// <summary>What a machine needs at the most to run a process again that was stopped.</summary>
+    /// <summary>The maximum delay until the scheduler runs a thawed process.</summary>
     private static readonly TimeSpan LongestWake = TimeSpan.FromMilliseconds(90);
 
     private readonly List<Action> _held = [];
@@ -14,13 +14,15 @@ internal sealed class SimProcess(SimHost host, string name)
     public string Name { get; } = name;
     public bool IsDead { get; private set; }
 
-    /// <summary>By SIGSTOP, or with its host.</summary>
+    /// <summary>True if the process was stopped with SIGSTOP or its host is frozen.</summary>
     public bool IsFrozen => _frozen || Host.IsFrozen;
 
-    /// <summary>Raised once, at its end.</summary>
+    /// <summary>Raised once, when the process is killed.</summary>
     public event Action? Died;
 
-    /// <summary>Something reaches the process: now, when it is thawed, or never.</summary>
+    /// <summary>
+    /// Runs an action in the process: immediately, after the thaw if it is frozen, or never if it is dead.
+    /// </summary>
     public void Deliver(Action action)
     {
         if (IsDead)
@@ -38,7 +40,7 @@ internal sealed class SimProcess(SimHost host, string name)
         }
     }
 
-    /// <summary>Later, by the run's time, if it still lives then.</summary>
+    /// <summary>Delivers an action to the process after a delay in simulation time.</summary>
     public Scheduled After(TimeSpan delay, Action action) => Host.World.Time.After(delay, () => Deliver(action));
 
     public void Freeze() => _frozen = true;
@@ -61,7 +63,7 @@ internal sealed class SimProcess(SimHost host, string name)
         Died?.Invoke();
     }
 
-    /// <summary>What came meanwhile is found in no order that anybody promised.</summary>
+    /// <summary>Runs the actions that arrived during a freeze, in random order.</summary>
     internal void ReleaseHeld()
     {
         if (IsFrozen || _held.Count == 0)

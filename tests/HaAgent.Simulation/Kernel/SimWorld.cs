@@ -1,6 +1,6 @@
 namespace HaAgent.Simulation.Kernel;
 
-/// <summary>One run: its time, its chance, its network, its journal.</summary>
+/// <summary>The shared state of one simulation run: virtual time, random streams, network and log.</summary>
 internal sealed class SimWorld
 {
     public SimWorld(ulong seed)
@@ -15,13 +15,13 @@ internal sealed class SimWorld
     public SimNetwork Network { get; }
     public Journal Journal { get; }
 
-    /// <summary>How often each thing happened that a run is to cover, by name.</summary>
+    /// <summary>The coverage counters, by name.</summary>
     public SortedDictionary<string, int> Coverage { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>The thread of this run: nothing may be posted from another.</summary>
+    /// <summary>The thread that executes this run. No other thread may schedule work.</summary>
     public int Thread { get; } = Environment.CurrentManagedThreadId;
 
-    /// <summary>A source of chance of its own for whoever asks by this name.</summary>
+    /// <summary>Creates an independent random stream. The name is part of its seed.</summary>
     public Chance Stream(string name) => Chance.Of(Seed, name);
 
     public void Count(string what) => Coverage[what] = Coverage.GetValueOrDefault(what) + 1;

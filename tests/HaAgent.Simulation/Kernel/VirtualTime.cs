@@ -1,9 +1,9 @@
 namespace HaAgent.Simulation.Kernel;
 
-/// <summary>The one clock of a run, and everything that is to happen on it, in order.</summary>
+/// <summary>The clock and the event queue of a simulation run.</summary>
 /// <remarks>
-/// Nothing waits: time jumps to the next event. Events of one instant happen in the order they were scheduled. All of
-/// it runs on the thread that calls <see cref="RunNext"/>, without a synchronization context.
+/// Time jumps directly to the next event. Events at the same instant run in the order in which they were scheduled. All
+/// events run on the thread that calls <see cref="RunNext"/>, without a synchronization context.
 /// </remarks>
 internal sealed class VirtualTime
 {
@@ -11,17 +11,17 @@ internal sealed class VirtualTime
     private readonly int _thread = Environment.CurrentManagedThreadId;
     private long _order;
 
-    /// <summary>Since the beginning of the run.</summary>
+    /// <summary>The time since the start of the run.</summary>
     public TimeSpan Now { get; private set; }
 
-    /// <summary>How many events have happened.</summary>
+    /// <summary>The number of events that have run.</summary>
     public long Happened { get; private set; }
 
     public Scheduled After(TimeSpan delay, Action action)
     {
         if (Environment.CurrentManagedThreadId != _thread)
         {
-            throw new InvalidOperationException("scheduled from a foreign thread: the run could not be replayed");
+            throw new InvalidOperationException("Another thread scheduled an event, so the run is not deterministic.");
         }
 
         var scheduled = new Scheduled(action);
@@ -32,8 +32,10 @@ internal sealed class VirtualTime
 
     public Scheduled At(TimeSpan at, Action action) => After(at - Now, action);
 
-    /// <summary>The next event, if it comes by <paramref name="until"/>; else time moves there.</summary>
-    /// <returns>False when nothing is left until then.</returns>
+    /// <summary>
+    /// Runs the next event if it is due by <paramref name="until"/>; otherwise advances the time to that point.
+    /// </summary>
+    /// <returns>False if no event was due.</returns>
     public bool RunNext(TimeSpan until)
     {
         while (_queue.TryPeek(out var next, out var when) && when.At <= until.Ticks)
@@ -54,15 +56,15 @@ internal sealed class VirtualTime
         return false;
     }
 
-    /// <summary>The queue spends its time comparing.</summary>
+    /// <summary>Faster than the default tuple comparer. Comparisons dominate the cost of the queue.</summary>
     private sealed class ByTime : IComparer<(long At, long Order)>
     {
         public int Compare((long At, long Order) x, (long At, long Order) y) =>
-            x.At != y.At ? (x.At < y.At ? -1 : 1) : x.Order.CompareTo(y.Order);
+            x.At != y.At ? x.At.CompareTo(y.At) : x.Order.CompareTo(y.Order);
     }
 }
 
-/// <summary>Something that is to happen, unless it is called off.</summary>
+/// <summary>An event in the queue that can be canceled.</summary>
 internal sealed class Scheduled(Action action)
 {
     private Action? _action = action;
@@ -71,7 +73,7 @@ internal sealed class Scheduled(Action action)
 
     public void Cancel() => _action = null;
 
-    /// <summary>Null when it was called off.</summary>
+    /// <summary>Removes and returns the action, or returns null if the event was canceled.</summary>
     internal Action? Take()
     {
         var action = _action;

@@ -5,11 +5,18 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Postgres;
 
-/// <summary>What the port of one agent process has of its process: time, threads of its own, and an eye on the server.</summary>
+/// <summary>
+/// The state that the parts of <see cref="SimPostgres"/> share: the agent's process and clock, the monitored
+/// postmaster, and the primitives for waiting in virtual time.
+/// </summary>
 /// <remarks>
-/// Whatever is awaited here is completed by an event of the run that was delivered to the process, outside of its pump: a
-/// frozen agent goes on when it is thawed, a dead one never. Every await says <c>ConfigureAwait(false)</c>, so that the
-/// rest runs right there, as it does on a thread of the pool; and no task has two who await it, for then it would not.
+/// Each task is completed by a simulation event that is delivered to the agent's process outside its event loop. A
+/// frozen agent therefore continues after the thaw, and a dead agent never continues.
+/// <para>
+/// Every await in this folder must use <c>ConfigureAwait(false)</c>, so that the continuation runs inline, as it would
+/// on a thread pool thread. No task may have two awaiters, because .NET would queue one of them to the real thread
+/// pool.
+/// </para>
 /// </remarks>
 internal sealed class AgentSide
 {
@@ -36,20 +43,23 @@ internal sealed class AgentSide
     public TimeProvider Clock { get; }
     public Chance Chance { get; }
 
-    /// <summary>The postmaster as this agent knows it.</summary>
+    /// <summary>The state of the postmaster as this agent knows it.</summary>
     public ServerProcess Process { get; private set; }
 
-    /// <summary>Its life, while it is known to run.</summary>
+    /// <summary>The server instance that the agent knows to be running, or null.</summary>
     public ServerRun? Held => _held;
 
     public int Kills { get; private set; }
 
-    /// <summary>The process came or went.</summary>
+    /// <summary>Raised when <see cref="Process"/> changes.</summary>
     public event Action? ProcessChanged;
 
     public Instant Now => Instant.Now(Clock);
 
-    /// <summary>The product's last look at the clock before an effect, and a look at whether it looked.</summary>
+    /// <summary>
+    /// Runs the real deadline check that precedes an action, and reports a violation if that check misses an expired
+    /// deadline.
+    /// </summary>
     public bool HasPassed(Instant notAfter)
     {
         var hasPassed = LastMoment.HasPassed(Clock, notAfter);
@@ -63,10 +73,11 @@ internal sealed class AgentSide
 
     public SimDirectory Directory => Server.Directory;
 
-    /// <summary>Off the pump, onto a thread of the pool.</summary>
+    /// <summary>Simulates a switch from the event loop to a thread pool thread.</summary>
     public Task Hop() => Pause(TimeSpan.FromTicks(100));
 
-    /// <param name="own">By the host's clock.</param>
+    /// <summary>Waits without support for cancellation.</summary>
+    /// <param name="own">The duration on the host's clock.</param>
     public Task Pause(TimeSpan own)
     {
         var over = new TaskCompletionSource();
@@ -76,7 +87,9 @@ internal sealed class AgentSide
 
     public Task Milliseconds(double from, double to) => Pause(Chance.Milliseconds(from, to));
 
-    /// <summary>At once; when the process stands still, at its thaw; when it is dead, never.</summary>
+    /// <summary>
+    /// Completes immediately if the agent is running, after the thaw if it is frozen, and never if it is dead.
+    /// </summary>
     public Task Here()
     {
         if (!Agent.IsFrozen && !Agent.IsDead)
@@ -89,7 +102,7 @@ internal sealed class AgentSide
         return thawed.Task;
     }
 
-    /// <summary>A hanging disk holds up whoever touches it.</summary>
+    /// <summary>Blocks while the disk hangs.</summary>
     public Task Disk()
     {
         if (!Server.Faults.DiskHangs)
@@ -102,9 +115,11 @@ internal sealed class AgentSide
         return answered.Task;
     }
 
-    /// <summary>Looks again at each piece of news of the server, until it is decided or too late.</summary>
-    /// <param name="look">Null: not decided.</param>
-    /// <returns>What was decided; false at the limit.</returns>
+    /// <summary>
+    /// Evaluates a condition after each change of the server, until it has a result or the deadline passes.
+    /// </summary>
+    /// <param name="look">Returns the result, or null to keep waiting.</param>
+    /// <returns>The result, or false if the deadline passed.</returns>
     public async Task<bool> UntilAsync(Func<bool?> look, Instant notAfter, CancellationToken stop)
     {
         while (true)
@@ -124,11 +139,12 @@ internal sealed class AgentSide
         }
     }
 
-    /// <summary>Until a pause is over, or the job is called off.</summary>
     public async Task PauseAsync(TimeSpan own, CancellationToken stop) =>
         await UntilAsync(() => null, Now + own, stop).ConfigureAwait(false);
 
-    /// <summary>Takes a running postmaster for the server, if it knows of none.</summary>
+    /// <summary>
+    /// Starts to monitor a running postmaster or single-user server, unless one is already monitored.
+    /// </summary>
     public void Adopt()
     {
         if (_held is null && _single is null)
@@ -139,7 +155,8 @@ internal sealed class AgentSide
             }
             else if (Server.Run is { IsAlive: true } left)
             {
-                Server.KillEverything(); // what a postmaster has left that died while no agent watched
+                // These backends belong to a postmaster that died while no agent was running.
+                Server.KillEverything();
                 EndOrphans(left);
             }
             else if (Server.Tool is { Process: { IsDead: false, Name: Rewinding.SingleUser } } single)
@@ -162,7 +179,9 @@ internal sealed class AgentSide
         ProcessChanged?.Invoke();
     }
 
-    /// <summary>What a dead postmaster has left is killed; the server has ended when all of it has.</summary>
+    /// <summary>
+    /// Kills the backends of a dead postmaster. The server counts as stopped only when all have exited.
+    /// </summary>
     private void EndOrphans(ServerRun run)
     {
         if (run.IsAlive)
@@ -237,7 +256,10 @@ internal sealed class AgentSide
         }
     }
 
-    /// <summary>As if outside of any pump: from within one, the rest would go to the thread pool.</summary>
+    /// <summary>
+    /// Completes a task without a synchronization context. With one, .NET would queue the continuation to the real
+    /// thread pool.
+    /// </summary>
     private static void Complete(TaskCompletionSource source)
     {
         var pump = SynchronizationContext.Current;

@@ -4,10 +4,13 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Simulation.Postgres;
 
-/// <summary>A stretch of WAL that one server wrote. Its number is a label: two servers may give the same one.</summary>
-/// <param name="id">Of the run; for journals and for nobody to compare.</param>
-/// <param name="parent">What it goes on from; null for the first of a cluster.</param>
-/// <param name="from">Where it leaves its parent: everything of the parent before this is part of it.</param>
+/// <summary>
+/// A range of WAL that one server wrote. Unlike a PostgreSQL timeline ID, a branch is unique: two branches can have the
+/// same timeline ID.
+/// </summary>
+/// <param name="id">A number that is unique within the run, used only in log messages.</param>
+/// <param name="parent">The branch that this one continues, or null for the first branch of a cluster.</param>
+/// <param name="from">The fork point. The parent's WAL before this LSN is part of this branch's history.</param>
 internal sealed class Branch(int id, Timeline number, Branch? parent, Lsn from, SimServer writer)
 {
     private readonly List<CheckpointRecord> _checkpoints = [];
@@ -18,20 +21,25 @@ internal sealed class Branch(int id, Timeline number, Branch? parent, Lsn from, 
     public Lsn From { get; } = from;
     public SimServer Writer { get; } = writer;
 
-    /// <summary>What the promotion began; a crash may have cut it off since, and it went on under its number.</summary>
+    /// <summary>
+    /// The branch with which this timeline started. Crash recovery can fork a new branch that keeps the timeline ID.
+    /// </summary>
     public Branch Beginning => Parent is { } parent && parent.Number == Number ? parent.Beginning : this;
 
-    /// <summary>By the run's time.</summary>
+    /// <summary>The simulation time at which the branch was created.</summary>
     public TimeSpan CreatedAt { get; } = writer.World.Time.Now;
 
-    /// <summary>How far its writer has ever brought it to disk.</summary>
+    /// <summary>The highest LSN that the writer has ever flushed on this branch.</summary>
     public Lsn End { get; private set; } = from;
 
     public void Extend(Lsn end) => End = Lsn.Max(End, end);
 
     public void Add(CheckpointRecord checkpoint) => _checkpoints.Add(checkpoint);
 
-    /// <summary>Whether WAL of this branch up to <paramref name="upTo"/> has all of the other's up to a position.</summary>
+    /// <summary>
+    /// Returns true if this branch's history up to <paramref name="upTo"/> contains all WAL of <paramref name="other"/>
+    /// up to <paramref name="position"/>.
+    /// </summary>
     public bool Includes(Branch other, Lsn position, Lsn upTo)
     {
         for (Branch? at = this; at is not null; at = at.Parent)
@@ -47,7 +55,7 @@ internal sealed class Branch(int id, Timeline number, Branch? parent, Lsn from, 
         return false;
     }
 
-    /// <summary>The branch that a position of this history lies on: an ancestor up to where it was left.</summary>
+    /// <summary>Returns this branch or the ancestor that contains the given LSN.</summary>
     public Branch Owner(Lsn position)
     {
         var at = this;
@@ -59,7 +67,9 @@ internal sealed class Branch(int id, Timeline number, Branch? parent, Lsn from, 
         return at;
     }
 
-    /// <summary>Where this, read up to <paramref name="end"/>, and the other part: the end of what both have.</summary>
+    /// <summary>
+    /// Returns the end of the WAL that two histories have in common, or null if they have no common ancestor.
+    /// </summary>
     public (Branch Branch, Lsn At)? Fork(Lsn end, Branch other, Lsn otherEnd)
     {
         for (Branch? at = this; at is not null; at = at.Parent)
@@ -81,7 +91,7 @@ internal sealed class Branch(int id, Timeline number, Branch? parent, Lsn from, 
         return null;
     }
 
-    /// <summary>The last checkpoint record that WAL up to <paramref name="end"/> has.</summary>
+    /// <summary>Returns the last checkpoint record that ends at or before <paramref name="end"/>.</summary>
     public CheckpointRecord LastCheckpoint(Lsn end)
     {
         for (Branch? at = this; at is not null; at = at.Parent)
@@ -97,10 +107,12 @@ internal sealed class Branch(int id, Timeline number, Branch? parent, Lsn from, 
             end = at.From < end ? at.From : end;
         }
 
-        throw new InvalidOperationException("a branch without a checkpoint");
+        throw new InvalidOperationException("The branch has no checkpoint.");
     }
 
-    /// <summary>The lines of its history file, oldest first. A fork that kept its number has none of its own.</summary>
+    /// <summary>
+    /// Returns the lines of the timeline history file, oldest first. A fork that kept its timeline ID has no line.
+    /// </summary>
     public ImmutableArray<HistoryLine> History()
     {
         var lines = new List<HistoryLine>();
@@ -118,9 +130,9 @@ internal sealed class Branch(int id, Timeline number, Branch? parent, Lsn from, 
     public override string ToString() => $"{Number}#{Id}";
 }
 
-/// <summary>A checkpoint in the WAL.</summary>
-/// <param name="At">Where the record begins: what the control file names.</param>
-/// <param name="End">Where the next record would begin.</param>
+/// <summary>A checkpoint record in the WAL.</summary>
+/// <param name="At">The start of the record, which pg_control stores.</param>
+/// <param name="End">The start of the next record.</param>
 internal sealed record CheckpointRecord(Branch Branch, Lsn At, Lsn Redo, Lsn End)
 {
     public const ulong Length = 120;

@@ -2,24 +2,29 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Postgres;
 
-/// <summary><c>synchronous_standby_names</c> in the processes of one server. Each of them learns of a reload in its own time.</summary>
+/// <summary>
+/// The value of <c>synchronous_standby_names</c> in the processes of one server. Each process applies a reload at a
+/// different time.
+/// </summary>
 internal sealed class CommitRule(ServerRun run)
 {
     private readonly Chance _chance = run.Server.World.Stream($"names {run.Server.Name} {run.Pid}");
 
-    /// <summary>As the postmaster has it: a new process gets it, and a query shows it.</summary>
+    /// <summary>The postmaster's value. New processes inherit it, and queries return it.</summary>
     public string Names { get; private set; } = run.Server.Directory.CommitNames;
 
-    /// <summary>What <see cref="Names"/> mean.</summary>
+    /// <summary>The parsed form of <see cref="Names"/>.</summary>
     public SyncStandbys Standbys { get; private set; } = SyncStandbys.Parse(run.Server.Directory.CommitNames);
 
-    /// <summary>Commits wait at all. The checkpointer says so.</summary>
+    /// <summary>True if commits wait for standbys. In PostgreSQL, the checkpointer sets this flag.</summary>
     public bool IsOn { get; private set; } = run.Server.Directory.CommitNames.Length > 0;
 
-    /// <summary>No checkpoint keeps it from reading its files.</summary>
+    /// <summary>False while a checkpoint keeps the checkpointer from reloading the configuration.</summary>
     public bool CheckpointerWaits { get; private set; } = true;
 
-    /// <summary>How many standbys have confirmed a position, if that is enough; null: a commit waits.</summary>
+    /// <summary>
+    /// Returns the number of standbys that have confirmed an LSN, or null if the commit must still wait.
+    /// </summary>
     public int? Confirmed(Core.Model.Lsn lsn)
     {
         if (!IsOn)
@@ -38,7 +43,7 @@ internal sealed class CommitRule(ServerRun run)
         return null;
     }
 
-    /// <summary>The postmaster reads its files again, and tells the others.</summary>
+    /// <summary>Reloads the configuration in the postmaster, which then signals its child processes.</summary>
     public void Reload()
     {
         Names = run.Server.Directory.CommitNames;
@@ -53,7 +58,7 @@ internal sealed class CommitRule(ServerRun run)
         }
     }
 
-    /// <summary>Where a checkpoint is being written it hears of it after that.</summary>
+    /// <summary>A checkpointer that is writing a checkpoint applies the reload only afterwards.</summary>
     private void TellCheckpointer()
     {
         if (CheckpointerWaits)

@@ -4,26 +4,29 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Postgres;
 
-/// <summary>The transactions of one life of a primary: written, flushed, waiting for standbys, acknowledged.</summary>
+/// <summary>
+/// The client transactions of one primary instance. A commit is written, flushed, confirmed by the synchronous
+/// standbys, and then acknowledged.
+/// </summary>
 internal sealed class Commits(ServerRun run)
 {
     private readonly Chance _chance = run.Server.World.Stream($"commits {run.Server.Name} {run.Pid}");
     private readonly List<Waiting> _waiting = [];
 
-    /// <summary>Changes when all sessions are ended: who was let in before is out.</summary>
+    /// <summary>Incremented when all sessions are terminated. A session of an earlier generation is closed.</summary>
     public int Generation { get; private set; }
 
-    /// <summary>Where the next record goes.</summary>
+    /// <summary>The LSN at which the next WAL record is inserted.</summary>
     public Lsn Insert { get; set; }
 
     public int OpenSessions { get; private set; }
 
-    /// <summary>Transactions under way that may yet be acknowledged.</summary>
+    /// <summary>The number of transactions that may still be acknowledged.</summary>
     public int UnderWay { get; private set; }
 
     private SimServer Server => run.Server;
 
-    /// <summary>Someone who is in already has something to write.</summary>
+    /// <summary>Starts a write transaction for a connected client.</summary>
     public void Write(string from, Action<Ack> acknowledged)
     {
         if (run.IsInRecovery || !run.HasClients)
@@ -54,7 +57,7 @@ internal sealed class Commits(ServerRun run)
 
     public bool IsOpen(int generation) => generation == Generation && run.HasClients;
 
-    /// <summary>Everybody is thrown out: nobody of them is answered any more.</summary>
+    /// <summary>Terminates all sessions. Their pending commits are never acknowledged.</summary>
     public void EndSessions()
     {
         Generation++;
@@ -62,7 +65,10 @@ internal sealed class Commits(ServerRun run)
         _waiting.Clear();
     }
 
-    /// <summary>A standby has flushed more, or is gone, or the rule has changed.</summary>
+    /// <summary>
+    /// Acknowledges the commits that have enough confirmations. Called when a standby flushes WAL or disconnects, and
+    /// after a reload.
+    /// </summary>
     public void CheckWaiting()
     {
         for (var i = 0; i < _waiting.Count; )
@@ -97,13 +103,13 @@ internal sealed class Commits(ServerRun run)
         if (lsn > directory.Flushed)
         {
             directory.Written = directory.Flushed = lsn;
-            directory.Branch!.Extend(lsn); // a server runs
+            directory.Branch!.Extend(lsn);
             run.Senders.Nudge();
         }
 
         if (generation != Generation)
         {
-            return; // its session was ended in between
+            return; // The session was terminated in the meantime.
         }
 
         if (run.Rule.Confirmed(lsn) is { } count)
@@ -120,7 +126,7 @@ internal sealed class Commits(ServerRun run)
     private void Acknowledge(Lsn lsn, string from, Action<Ack> acknowledged, int standbys)
     {
         UnderWay--;
-        var ack = new Ack(Server, Server.Directory.Branch!, lsn, Server.World.Time.Now, standbys); // a server runs
+        var ack = new Ack(Server, Server.Directory.Branch!, lsn, Server.World.Time.Now, standbys);
         Server.History.RaiseAcked(ack);
         Server.World.Network.Send(Server.Host.Name, from, () => acknowledged(ack));
     }
@@ -128,14 +134,14 @@ internal sealed class Commits(ServerRun run)
     private readonly record struct Waiting(Lsn Lsn, string From, Action<Ack> Acknowledged);
 }
 
-/// <summary>A client's open connection: it outlives a postmaster that hangs.</summary>
+/// <summary>An open client connection. It keeps working while the postmaster hangs.</summary>
 internal sealed class SimSession(ServerRun run, string from, int generation)
 {
     private bool _closed;
 
     public bool IsOpen => !_closed && run.Commits.IsOpen(generation) && !run.Backends.IsDead;
 
-    /// <summary>False when the session is known to be over.</summary>
+    /// <summary>Sends a write. Returns false if the session is already closed.</summary>
     public bool TryWrite(Action<Ack> acknowledged)
     {
         if (!IsOpen)

@@ -3,12 +3,14 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Simulation.Postgres;
 
-/// <summary>initdb and pg_basebackup.</summary>
+/// <summary>
+/// Simulates the commands that create a data directory: initdb, pg_basebackup and a restore from a backup.
+/// </summary>
 internal static class Creation
 {
     private static readonly Lsn FirstCheckpoint = new(0x1500028);
 
-    /// <param name="ended">What failed; null: done.</param>
+    /// <param name="ended">Receives the error message, or null on success.</param>
     public static SimTool InitDb(SimServer server, Action<string?> ended)
     {
         var tool = new SimTool(server, "initdb", ended);
@@ -35,7 +37,7 @@ internal static class Creation
                     directory.Written = directory.Flushed = end;
                     directory.Checkpoint = branch.LastCheckpoint(end);
                     directory.State = ControlState.ShutDown;
-                    server.Write($"initdb made system {directory.SystemIdentifier}");
+                    server.Write($"initdb created system {directory.SystemIdentifier}");
                     server.World.Count("initdb");
                     tool.End(null);
                 })
@@ -50,9 +52,7 @@ internal static class Creation
         tool.Process.After(copy.Chance.Milliseconds(5, 50), () =>
         {
             if (
-                copy.History.Find(sourceUrl) is not { Run: { Accepts: true, Backends.IsFrozen: false } run } source
-                || run.Postmaster.IsDead
-                || run.Postmaster.IsFrozen
+                copy.History.Find(sourceUrl) is not { Run: { CanServeNewConnections: true } run } source
                 || !copy.World.Network.ReachBoth(copy.Host.Name, source.Host.Name)
             )
             {
@@ -62,18 +62,15 @@ internal static class Creation
 
             copy.Write($"base backup from {source.Name} begins");
 
-            // Its first step is a checkpoint there.
-            var from = source.Directory.Checkpoint!; // it runs
+            // A base backup starts with a checkpoint on the source.
+            var from = source.Directory.Checkpoint!;
             run.Checkpoint(() => from = source.Directory.Checkpoint!);
             var takes = copy.Chance.Seconds(1, 20);
             var fails = copy.Faults.FailNextBackup;
             copy.Faults.FailNextBackup = false;
             new SourceWatch(copy, source, tool).Work(fails ? takes / 2 : takes, problem =>
             {
-                problem ??=
-                    fails ? "could not read a file"
-                    : copy.Faults.DiskIsFull ? "no space left on device"
-                    : null;
+                problem ??= fails ? "could not read a file" : copy.Faults.DiskFullError;
                 if (problem is not null)
                 {
                     Fail(copy, tool, problem);
@@ -87,7 +84,7 @@ internal static class Creation
         return tool;
     }
 
-    /// <summary>A replica creation method that restores an old backup.</summary>
+    /// <summary>Simulates a replica creation method that restores an old backup.</summary>
     public static SimTool Restore(SimServer server, SimDirectory backup, Action<string?> ended)
     {
         var tool = new SimTool(server, "restore", ended);
@@ -95,7 +92,7 @@ internal static class Creation
         tool.Process.After(server.Chance.Seconds(0.5, 5), () =>
         {
             server.RestoreBackup(backup);
-            server.Directory.IsMarked = true; // the agent removes its marker when the method has ended
+            server.Directory.IsMarked = true; // The agent removes its marker file after the method has exited.
             tool.End(null);
         });
         return tool;
@@ -116,9 +113,9 @@ internal static class Creation
         directory.Checkpoint = from;
         directory.HasBackupLabel = true;
         directory.HasStandbySignal = there.HasStandbySignal;
-        directory.MinimumRecoveryEnd = there.HasStandbySignal ? (there.Branch!, there.Flushed) : null; // it runs
+        directory.MinimumRecoveryEnd = there.HasStandbySignal ? (there.Branch!, there.Flushed) : null;
         directory.State = there.State;
-        copy.Write($"is a copy of {source.Name} at {there.Branch}:{there.Flushed}");
+        copy.Write($"is a base backup of {source.Name} at {there.Branch}:{there.Flushed}");
         copy.World.Count("base backup done");
         copy.History.RaiseCloned(copy, source);
     }

@@ -2,7 +2,7 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Postgres;
 
-/// <summary>What is done to a server from outside: kills, hangs, power, its disk and its mount.</summary>
+/// <summary>Applies external failures to a server: kills, hangs, power loss, and an unmounted volume.</summary>
 internal sealed class Outages(SimServer server)
 {
     private readonly List<Action> _awaitDisk = [];
@@ -18,7 +18,8 @@ internal sealed class Outages(SimServer server)
     {
         if (server.Faults.DiskHangs)
         {
-            _killPending ??= "killed"; // uninterruptible: when the disk answers
+            // The processes are in uninterruptible sleep and die when the disk responds.
+            _killPending ??= "killed";
         }
         else
         {
@@ -64,7 +65,7 @@ internal sealed class Outages(SimServer server)
 
     public void Resume()
     {
-        server.Write("goes on");
+        server.Write("resumes");
         server.Faults.DiskHangs = false;
         if (_killPending is { } how)
         {
@@ -121,7 +122,6 @@ internal sealed class Outages(SimServer server)
         }
     }
 
-    /// <summary>Who waited for the disk goes on.</summary>
     private void Go()
     {
         var waiting = _awaitDisk.ToArray();

@@ -3,10 +3,10 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Simulation.Postgres;
 
-/// <summary>The startup process: from the start to the first connection, and from a standby to a primary.</summary>
+/// <summary>Simulates PostgreSQL's startup process: crash recovery, standby recovery and promotion.</summary>
 internal sealed class Recovery(ServerRun run)
 {
-    /// <summary>XLOG_END_OF_RECOVERY.</summary>
+    /// <summary>The size of an <c>XLOG_END_OF_RECOVERY</c> record in bytes.</summary>
     private const ulong EndOfRecovery = 48;
 
     private bool _promoting;
@@ -15,12 +15,14 @@ internal sealed class Recovery(ServerRun run)
 
     private SimDirectory Directory => run.Server.Directory;
 
-    /// <summary>Local WAL is replayed: from here on what is missing comes from others.</summary>
+    /// <summary>
+    /// True once all local WAL has been replayed. Further WAL comes from the upstream server or the archive.
+    /// </summary>
     public bool HasReplayedLocalWal { get; private set; }
 
     public void Begin()
     {
-        Directory.HasPromoteFile = false; // a postmaster removes it when it starts
+        Directory.HasPromoteFile = false; // The postmaster removes the file at startup.
         run.Later(Server.Faults.Launch(), () =>
         {
             if (Directory.Content != DirectoryContent.Initialized || Directory.IsBroken)
@@ -34,7 +36,7 @@ internal sealed class Recovery(ServerRun run)
         });
     }
 
-    /// <summary>The postmaster goes on with new processes, and the same number.</summary>
+    /// <summary>Restarts recovery after a backend crash. The postmaster keeps its PID.</summary>
     public void AfterPanic()
     {
         HasReplayedLocalWal = false;
@@ -44,12 +46,14 @@ internal sealed class Recovery(ServerRun run)
         run.Later(Server.Faults.Launch(), Recover);
     }
 
-    /// <summary>SIGUSR1 has told the postmaster to look for the file.</summary>
+    /// <summary>Starts a promotion if the <c>promote</c> signal file exists.</summary>
     public void Promote()
     {
-        if (!run.IsInRecovery || _promoting || !Directory.HasPromoteFile || run.Stop.IsAsked || !HasReplayedLocalWal)
+        // If local WAL is still being replayed, the file is checked again afterwards.
+        var canPromote = run.IsInRecovery && HasReplayedLocalWal && !_promoting;
+        if (!canPromote || !Directory.HasPromoteFile || run.Stop.IsAsked)
         {
-            return; // a file that is there when local WAL is replayed is seen then
+            return;
         }
 
         Directory.HasPromoteFile = false;
@@ -64,7 +68,7 @@ internal sealed class Recovery(ServerRun run)
         run.Later(takes, EndRecovery);
     }
 
-    /// <summary>More WAL is there: a standby that was not consistent may be now.</summary>
+    /// <summary>Opens a standby for connections if newly received WAL has made it consistent.</summary>
     public void CheckConsistency()
     {
         if (!HasReplayedLocalWal || run.Accepts || !IsConsistent)
@@ -83,19 +87,19 @@ internal sealed class Recovery(ServerRun run)
 
     private bool IsConsistent =>
         Directory.MinimumRecoveryEnd is not { } minimum
-        || Directory.Branch!.Includes(minimum.Branch, minimum.At, Directory.Written); // a server runs
+        || Directory.Branch!.Includes(minimum.Branch, minimum.At, Directory.Written);
 
     private void Recover()
     {
         if (run.Stop.IsAsked)
         {
-            return; // told to stop meanwhile
+            return;
         }
 
         if (Directory.HasStandbySignal)
         {
             Directory.State = ControlState.InArchiveRecovery;
-            if (Directory.MinimumRecoveryEnd is not { } minimum || minimum.At < Directory.Checkpoint!.Redo) // there is a control file
+            if (Directory.MinimumRecoveryEnd is not { } minimum || minimum.At < Directory.Checkpoint!.Redo)
             {
                 Directory.MinimumRecoveryEnd = (Directory.Checkpoint!.Branch, Directory.Checkpoint.Redo);
             }
@@ -117,17 +121,16 @@ internal sealed class Recovery(ServerRun run)
         }
     }
 
-    /// <summary>A standby takes connections as soon as it is consistent, and tells how far it has replayed: not what it has on its disk.</summary>
+    /// <summary>
+    /// A standby accepts connections as soon as it is consistent. Until it has replayed its local WAL, it reports an
+    /// LSN that is lower than the end of the WAL on its disk.
+    /// </summary>
     private void AnswerEarly()
     {
-        if (
-            !Directory.HasBackupLabel
-            && Directory.MinimumRecoveryEnd is { } minimum
-            && IsConsistent
-            && minimum.At < Directory.Written
-        )
+        var canBeConsistent = !Directory.HasBackupLabel && IsConsistent;
+        if (canBeConsistent && Directory.MinimumRecoveryEnd is { } minimum && minimum.At < Directory.Written)
         {
-            Server.World.Count("a standby answers while it replays its own WAL");
+            Server.World.Count("standby accepted connections while replaying local WAL");
             run.Receiver.ReplayOwn(minimum.At);
             run.OpenAsStandby();
         }
@@ -171,13 +174,15 @@ internal sealed class Recovery(ServerRun run)
         run.WriteCheckpoint();
     }
 
-    /// <summary>Goes on with the timeline as it is, whoever else has done so.</summary>
+    /// <summary>
+    /// Opens as a primary without a new timeline ID, even if another server has also continued this timeline.
+    /// </summary>
     private void OpenOnOwnTimeline(Lsn end)
     {
-        var branch = Directory.Branch!; // a server runs
+        var branch = Directory.Branch!;
         if (branch.Writer != Server || branch.End != end)
         {
-            Server.World.Count("a timeline went on in two places");
+            Server.World.Count("timeline continued on two servers");
             branch = Server.History.NewBranch(branch.Number, branch, end, Server);
             Directory.Branch = branch;
         }

@@ -3,13 +3,15 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Simulation.Postgres;
 
-/// <summary>pg_rewind, and the single-user server that brings a crashed directory to an end that it can read.</summary>
+/// <summary>
+/// Simulates pg_rewind and the single-user crash recovery that must precede it after an unclean shutdown.
+/// </summary>
 internal static class Rewinding
 {
     public const string SingleUser = "postgres --single";
     public const string NotNeeded = "no rewind required";
 
-    /// <summary>Recovers a directory that was not shut down, as its own timeline goes; then it is shut down.</summary>
+    /// <summary>Runs crash recovery in single-user mode on the current timeline, and then shuts down cleanly.</summary>
     public static SimTool Recover(SimServer server, Action<string?> ended)
     {
         var tool = new SimTool(server, SingleUser, ended);
@@ -19,18 +21,18 @@ internal static class Rewinding
         server.World.Count("single-user recovery");
         tool.Process.After(server.Faults.CrashRecovery(), () =>
         {
-            if (
-                server.Faults.DiskIsFull
-                || directory.IsBroken
-                || (
-                    directory.MinimumRecoveryEnd is { } minimum
-                    && !directory.Branch!.Includes(minimum.Branch, minimum.At, directory.Written)
-                )
-            ) // only called on a directory
+            if (server.Faults.DiskFullError is { } diskError)
             {
-                tool.End(
-                    server.Faults.DiskIsFull ? "no space left on device" : "WAL ends before consistent recovery point"
-                );
+                tool.End(diskError);
+                return;
+            }
+
+            var isConsistent =
+                directory.MinimumRecoveryEnd is not { } minimum
+                || directory.Branch!.Includes(minimum.Branch, minimum.At, directory.Written);
+            if (directory.IsBroken || !isConsistent)
+            {
+                tool.End("WAL ends before consistent recovery point");
                 return;
             }
 
@@ -55,7 +57,9 @@ internal static class Rewinding
         return tool;
     }
 
-    /// <param name="ended">Null: done. <see cref="NotNeeded"/>: nothing to do. Else what failed.</param>
+    /// <param name="ended">
+    /// Receives null on success, <see cref="NotNeeded"/> if there was nothing to do, or an error message.
+    /// </param>
     public static SimTool Rewind(SimServer target, string sourceUrl, Action<string?> ended)
     {
         var tool = new SimTool(target, "pg_rewind", ended);
@@ -63,9 +67,7 @@ internal static class Rewinding
         {
             if (
                 target.History.Find(sourceUrl)
-                    is not { Run: { Accepts: true, IsInRecovery: false, Backends.IsFrozen: false } run } source
-                || run.Postmaster.IsDead
-                || run.Postmaster.IsFrozen
+                    is not { Run: { CanServeNewConnections: true, IsInRecovery: false } } source
                 || !target.World.Network.ReachBoth(target.Host.Name, source.Host.Name)
             )
             {
@@ -91,10 +93,13 @@ internal static class Rewinding
         return tool;
     }
 
-    /// <summary>The timeline that pg_rewind takes a control file to be on.</summary>
+    /// <summary>
+    /// Returns the timeline that pg_rewind derives from pg_control. Since PostgreSQL 16, it also considers the minimum
+    /// recovery point.
+    /// </summary>
     private static Timeline TimelineOf(SimServer server)
     {
-        var timeline = server.Directory.Checkpoint!.Branch.Number; // there is a control file
+        var timeline = server.Directory.Checkpoint!.Branch.Number;
         return
             server.History.MajorVersion >= 16
             && server.Directory.MinimumRecoveryEnd is { } minimum
@@ -121,7 +126,6 @@ internal static class Rewinding
             return NotNeeded;
         }
 
-        // Both are initialized.
         if (
             directory.Branch!.Fork(directory.Flushed, source.Directory.Branch!, source.Directory.Flushed)
             is not { } fork
@@ -130,14 +134,22 @@ internal static class Rewinding
             return "could not find common ancestor";
         }
 
-        return EndOf(directory) <= fork.At ? NotNeeded
-            : fork.Branch.LastCheckpoint(fork.At).Redo < directory.Oldest ? "could not find previous WAL record"
+        if (EndOf(directory) <= fork.At)
+        {
+            return NotNeeded;
+        }
+
+        return fork.Branch.LastCheckpoint(fork.At).Redo < directory.Oldest
+            ? "could not find previous WAL record"
             : null;
     }
 
-    /// <summary>Of the last checkpoint record or, on a standby, of what it must replay: later WAL it does not look at.</summary>
+    /// <summary>
+    /// Returns the end of the last checkpoint record or the minimum recovery point, whichever is later. pg_rewind
+    /// ignores later WAL.
+    /// </summary>
     private static Lsn EndOf(SimDirectory directory) =>
-        Lsn.Max(directory.Checkpoint!.End, directory.MinimumRecoveryEnd is { } minimum ? minimum.At : Lsn.Unknown); // there is one
+        Lsn.Max(directory.Checkpoint!.End, directory.MinimumRecoveryEnd is { } minimum ? minimum.At : Lsn.Unknown);
 
     private static void Copy(SimServer target, SimServer source, SimTool tool)
     {
@@ -145,17 +157,15 @@ internal static class Rewinding
         target.History.RaiseRewindBegun(target, source);
         var directory = target.Directory;
         var there = source.Directory;
-        var fork = directory.Branch!.Fork(directory.Flushed, there.Branch!, there.Flushed)!.Value; // looked at just now
+        // The preconditions guarantee a fork point.
+        var fork = directory.Branch!.Fork(directory.Flushed, there.Branch!, there.Flushed)!.Value;
         var copied = there.Flushed;
         var fails = target.Faults.FailNextRewind || (directory.IsBroken && target.Chance.Happens(0.5));
         target.Faults.FailNextRewind = false;
         directory.IsBroken = true;
         new SourceWatch(target, source, tool).Work(target.Chance.Seconds(0.2, 5), problem =>
         {
-            problem ??=
-                fails ? "could not open a WAL file"
-                : target.Faults.DiskIsFull ? "no space left on device"
-                : null;
+            problem ??= fails ? "could not open a WAL file" : target.Faults.DiskFullError;
             if (problem is not null)
             {
                 Fail(target, tool, problem);
@@ -168,7 +178,7 @@ internal static class Rewinding
             directory.HighestKnown = there.HighestKnown;
             directory.DynamicConfig = there.DynamicConfig;
             directory.Written = directory.Flushed = copied;
-            directory.MinimumRecoveryEnd = (there.Branch!, there.Flushed); // it runs
+            directory.MinimumRecoveryEnd = (there.Branch!, there.Flushed);
             directory.Checkpoint = fork.Branch.LastCheckpoint(fork.At);
             directory.Oldest = Lsn.Max(there.Oldest, directory.Checkpoint.Redo);
             directory.HasBackupLabel = true;

@@ -4,7 +4,7 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Simulation.Postgres;
 
-/// <summary>What the probe query brings from a running server.</summary>
+/// <summary>Builds the result of the agent's status query from the state of a simulated server.</summary>
 internal static class ServerAnswer
 {
     private static readonly DateTimeOffset Epoch = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
@@ -15,7 +15,7 @@ internal static class ServerAnswer
     {
         var directory = run.Server.Directory;
         var receiver = run.Receiver;
-        var branch = directory.Branch!; // a server runs
+        var branch = directory.Branch!;
         var ofControlFile = directory.Checkpoint!.Branch.Number;
         var archive = run.Server.History.Archive is not null;
         return new()
@@ -30,11 +30,7 @@ internal static class ServerAnswer
             ReplayedAt = receiver.LastReplayedAt is { } at ? Epoch + at : null,
             ReplayPaused = run.IsInRecovery && receiver.IsPaused,
             ReplaysOwnWal = run.IsInRecovery && !run.Recovery.HasReplayedLocalWal,
-            ReplicationState =
-                !run.IsInRecovery ? null
-                : receiver.IsStreaming ? "streaming"
-                : archive ? "in archive recovery"
-                : null,
+            ReplicationState = GetReplicationState(run, archive),
             RestoreCommand = archive ? "cp /archive/%f %p" : null,
             PostmasterStartTime = Epoch + run.StartedAt,
             CheckpointOnCurrentTimeline = !run.IsInRecovery && ofControlFile == branch.Number,
@@ -43,6 +39,21 @@ internal static class ServerAnswer
             WalSenders = Senders(run),
             Slots = Slots(directory),
         };
+    }
+
+    private static string? GetReplicationState(ServerRun run, bool archive)
+    {
+        if (!run.IsInRecovery)
+        {
+            return null;
+        }
+
+        if (run.Receiver.IsStreaming)
+        {
+            return "streaming";
+        }
+
+        return archive ? "in archive recovery" : null;
     }
 
     private static Timeline OfStandby(
@@ -57,8 +68,8 @@ internal static class ServerAnswer
             return received;
         }
 
-        // By IDENTIFY_SYSTEM.
-        var replays = replayed.IsKnown ? directory.Branch!.Owner(replayed).Number : Timeline.Unknown; // a server runs
+        // Without a walreceiver, the real agent obtains the timeline with IDENTIFY_SYSTEM.
+        var replays = replayed.IsKnown ? directory.Branch!.Owner(replayed).Number : Timeline.Unknown;
         var minimum = directory.MinimumRecoveryEnd?.Branch.Number ?? Timeline.Unknown;
         return new[] { replays, minimum, ofControlFile }.Max();
     }

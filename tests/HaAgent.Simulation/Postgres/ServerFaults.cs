@@ -2,18 +2,20 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Postgres;
 
-/// <summary>How long things take on one server, and what is to go wrong with the next of them.</summary>
+/// <summary>The injected faults of one server, and the random durations of its operations.</summary>
 internal sealed class ServerFaults(Chance chance)
 {
     private TimeSpan _slowStop;
-    private TimeSpan _slowBackends;
     private TimeSpan _slowRecovery;
     private TimeSpan _slowPromote;
     private TimeSpan _slowCheckpoint;
 
     public bool DiskIsFull { get; set; }
 
-    /// <summary>Nothing that touches the disk goes on, not even to its death.</summary>
+    /// <summary>The error that a write to the disk returns, or null if the disk has free space.</summary>
+    public string? DiskFullError => DiskIsFull ? "no space left on device" : null;
+
+    /// <summary>While true, every process that uses the disk blocks and cannot even be killed.</summary>
     public bool DiskHangs { get; set; }
 
     public bool FailNextBackup { get; set; }
@@ -22,12 +24,10 @@ internal sealed class ServerFaults(Chance chance)
     /// <summary>The backup that the next replica creation restores instead of running pg_basebackup.</summary>
     public SimDirectory? NextCloneRestores { get; set; }
 
-    /// <summary>The next time that an agent is to remove the directory, something holds on to it.</summary>
+    /// <summary>If true, the agent's next attempt to remove the data directory fails with <c>EBUSY</c>.</summary>
     public bool FailNextRemoval { get; set; }
 
     public void SlowNextStop(TimeSpan more) => _slowStop = more;
-
-    public void SlowNextBackendsEnd(TimeSpan more) => _slowBackends = more;
 
     public void SlowNextRecovery(TimeSpan more) => _slowRecovery = more;
 
@@ -50,16 +50,16 @@ internal sealed class ServerFaults(Chance chance)
     public TimeSpan Checkpoint() =>
         chance.Milliseconds(5, chance.Happens(0.2) ? 3000 : 200) + Take(ref _slowCheckpoint);
 
-    public TimeSpan BackendsEnd() => chance.Milliseconds(1, 15) + Take(ref _slowBackends);
+    public TimeSpan BackendsEnd() => chance.Milliseconds(1, 15);
 
     public TimeSpan ShutdownCheckpoint() => chance.Milliseconds(50, 500) + Take(ref _slowStop);
 
     public TimeSpan ShutdownRestartpoint() => chance.Milliseconds(10, 200) + Take(ref _slowStop);
 
-    /// <summary>From SIGQUIT to the last process.</summary>
+    /// <summary>Returns the time from SIGQUIT until the last process has exited.</summary>
     public TimeSpan ImmediateEnd() => chance.Milliseconds(1, 10);
 
-    /// <summary>What a backend needs to see that its postmaster is gone.</summary>
+    /// <summary>Returns the time that a backend needs to notice that the postmaster has died.</summary>
     public TimeSpan Orphaned() => chance.Milliseconds(1, 30);
 
     private static TimeSpan Take(ref TimeSpan once)
@@ -72,12 +72,14 @@ internal sealed class ServerFaults(Chance chance)
 
 internal enum HangKind
 {
-    /// <summary>All processes stopped where they stand (SIGSTOP, a frozen cgroup).</summary>
+    /// <summary>All processes are stopped, as by SIGSTOP or a frozen cgroup.</summary>
     Everything,
 
-    /// <summary>Nobody new gets in and no signal but SIGKILL counts; who is in goes on working.</summary>
+    /// <summary>
+    /// The postmaster accepts no connections and reacts only to SIGKILL. Existing sessions keep working.
+    /// </summary>
     PostmasterOnly,
 
-    /// <summary>The disk does not answer: as <see cref="Everything"/>, and nobody dies before it does.</summary>
+    /// <summary>The disk does not respond. All processes block, and none can be killed until it responds.</summary>
     Disk,
 }

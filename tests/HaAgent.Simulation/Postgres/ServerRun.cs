@@ -4,10 +4,10 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Postgres;
 
-/// <summary>One life of a postmaster and of its processes, from the start to the last process's end.</summary>
+/// <summary>One run of a PostgreSQL server, from the start of the postmaster until its last process exits.</summary>
 /// <remarks>
-/// Two processes: the postmaster, and all others as one. Whatever they do is delivered to them, so that a stopped one does
-/// nothing and a dead one never; what belongs to another life cannot reach this one.
+/// The model has two processes: the postmaster, and one that represents all its children. All work is delivered to one
+/// of them, so a frozen process defers the work and a dead process drops it.
 /// </remarks>
 internal sealed class ServerRun
 {
@@ -35,10 +35,10 @@ internal sealed class ServerRun
     public int Pid { get; }
     public TimeSpan StartedAt { get; }
 
-    /// <summary>Takes new connections and signals; its end is what an agent sees as the server's.</summary>
+    /// <summary>Accepts connections and signals. The agent monitors this process.</summary>
     public SimProcess Postmaster { get; }
 
-    /// <summary>All others: who serves clients, sends and receives WAL, recovers.</summary>
+    /// <summary>Represents the client backends, the walsenders, the walreceiver and the startup process.</summary>
     public SimProcess Backends { get; }
     public Commits Commits { get; }
     public WalSenders Senders { get; }
@@ -47,26 +47,30 @@ internal sealed class ServerRun
     public Recovery Recovery { get; }
     public CommitRule Rule { get; }
 
-    /// <summary>From the start until the end of recovery; a primary's is over before it takes connections.</summary>
+    /// <summary>True from startup until recovery ends. A primary ends recovery before it accepts connections.</summary>
     public bool IsInRecovery { get; set; } = true;
 
-    /// <summary>New connections are let in; otherwise 57P03.</summary>
+    /// <summary>If false, new connections fail with SQLSTATE 57P03.</summary>
     public bool Accepts { get; set; }
 
-    /// <summary>Backends of clients are there, or may come.</summary>
+    /// <summary>True if a new connection would be accepted and served now.</summary>
+    public bool CanServeNewConnections =>
+        this is { Accepts: true, Postmaster: { IsDead: false, IsFrozen: false }, Backends.IsFrozen: false };
+
+    /// <summary>True if client backends exist or can be started.</summary>
     public bool HasClients { get; set; }
 
     public bool IsAlive => !Postmaster.IsDead || !Backends.IsDead;
 
     private SimDirectory Directory => Server.Directory;
 
-    /// <summary>Where recovery is.</summary>
+    /// <summary>The replay LSN.</summary>
     public Lsn Replayed => Receiver.Replayed;
 
-    /// <summary>Up to where WAL may be sent to others.</summary>
+    /// <summary>The LSN up to which the walsenders may send WAL.</summary>
     public Lsn SendLimit => Directory.Flushed;
 
-    /// <summary>Done by one of its processes, unless those of now are gone by then.</summary>
+    /// <summary>Schedules work in a child process. The work is dropped if the children crash or exit first.</summary>
     public void Later(TimeSpan after, Action action)
     {
         var epoch = _epoch;
@@ -79,7 +83,7 @@ internal sealed class ServerRun
         });
     }
 
-    /// <summary>Takes writes: all that a primary does before it answers.</summary>
+    /// <summary>Ends recovery and starts to accept writes.</summary>
     public void OpenAsPrimary(Lsn insert)
     {
         IsInRecovery = false;
@@ -87,7 +91,7 @@ internal sealed class ServerRun
         Accepts = !Stop.IsAsked;
         HasClients = Accepts;
         Directory.State = ControlState.InProduction;
-        Server.Write($"takes writes on timeline {Directory.Branch} from {insert}");
+        Server.Write($"accepts writes on timeline {Directory.Branch} from {insert}");
         if (Accepts)
         {
             Server.History.RaiseBecameWritable(Server);
@@ -106,16 +110,16 @@ internal sealed class ServerRun
 
         Accepts = true;
         HasClients = true;
-        Server.Write($"answers as a standby at {Directory.Branch}:{Directory.Written}");
+        Server.Write($"accepts connections as a standby at {Directory.Branch}:{Directory.Written}");
         Server.RaiseChanged();
     }
 
-    /// <summary>A checkpoint on a primary, a restartpoint on a standby.</summary>
+    /// <summary>Runs a checkpoint on a primary or a restartpoint on a standby.</summary>
     public void Checkpoint(Action? done = null) => Later(Server.Faults.Checkpoint(), () =>
         {
             if (Server.Faults.DiskIsFull && !IsInRecovery)
             {
-                Panic("the checkpoint finds the disk full");
+                Panic("the disk is full during a checkpoint");
             }
             else if (IsInRecovery)
             {
@@ -129,10 +133,10 @@ internal sealed class ServerRun
             }
         });
 
-    /// <summary>The record, the control file, and what may be recycled.</summary>
+    /// <summary>Writes the checkpoint record, updates pg_control and recycles old WAL.</summary>
     public void WriteCheckpoint()
     {
-        var branch = Directory.Branch!; // a server runs
+        var branch = Directory.Branch!;
         var at = Commits.Insert;
         var record = new CheckpointRecord(branch, at, at, new(at.Value + CheckpointRecord.Length));
         Commits.Insert = record.End;
@@ -154,13 +158,15 @@ internal sealed class ServerRun
             return;
         }
 
-        var last = branch.LastCheckpoint(Lsn.Max(Replayed, Directory.Checkpoint!.End)); // a server runs
+        var last = branch.LastCheckpoint(Lsn.Max(Replayed, Directory.Checkpoint!.End));
         Directory.Checkpoint = last.End >= Directory.Checkpoint.End ? last : Directory.Checkpoint;
         Receiver.NoteMinimum();
         Senders.Recycle(Directory.Checkpoint.Redo);
     }
 
-    /// <summary>All backends go down at once; the postmaster recovers, or ends when it cannot.</summary>
+    /// <summary>
+    /// Terminates all backends. The postmaster then starts crash recovery, unless it is shutting down.
+    /// </summary>
     public void Panic(string why)
     {
         if (Postmaster.IsDead)
@@ -172,7 +178,7 @@ internal sealed class ServerRun
         Server.World.Count("panic");
         if (Stop.Mode is not null)
         {
-            End("abnormal shutdown"); // one that was told to stop does not begin a recovery
+            End("abnormal shutdown");
             return;
         }
 
@@ -185,16 +191,13 @@ internal sealed class ServerRun
         Recovery.AfterPanic();
     }
 
-    /// <summary>The last of both, for a reason of their own.</summary>
+    /// <summary>Terminates the postmaster and its children, and records the reason.</summary>
     public void End(string how)
     {
         _endsAs ??= how;
         Postmaster.Kill();
         Backends.Kill();
     }
-
-    /// <summary>By a signal from outside that nobody can refuse.</summary>
-    public void KillBoth() => End("killed");
 
     private void ScheduleCheckpoints() => Later(Server.CheckpointEvery, () =>
         {
@@ -211,7 +214,8 @@ internal sealed class ServerRun
         Server.RaiseChanged();
         if (!Backends.IsDead && _endsAs is null)
         {
-            // Each backend notices when it next waits for something; what it is at, it may finish and acknowledge.
+            // A backend notices the death of the postmaster only when it next waits, so it may still acknowledge a
+            // commit.
             Backends.After(Server.Faults.Orphaned(), Backends.Kill);
         }
 
@@ -228,10 +232,10 @@ internal sealed class ServerRun
         {
             if (IsInRecovery && Recovery.HasReplayedLocalWal && Server.Chance.Happens(0.5))
             {
-                Receiver.NoteMinimum(); // with a page that was written just before
+                Receiver.NoteMinimum(); // A recent page write may have advanced the minimum recovery point.
             }
 
-            // The processes' own buffers are lost, not the machine's.
+            // Written WAL survives in the kernel's page cache when only the processes die.
             Directory.Flushed = Directory.Written;
         }
 

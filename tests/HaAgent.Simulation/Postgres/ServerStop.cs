@@ -3,29 +3,29 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Simulation.Postgres;
 
-/// <summary>How a server is stopped, once the signal has reached its postmaster.</summary>
+/// <summary>Simulates the shutdown of a server after the signal has reached the postmaster.</summary>
 /// <remarks>
-/// PostgreSQL's order: clients end, then the shutdown checkpoint and with it the control file, then each walsender waits
-/// until its standby has flushed all of it, then the postmaster goes.
+/// As in PostgreSQL, the client backends exit first. Then the shutdown checkpoint is written and pg_control is updated.
+/// Each walsender then waits until its standby has flushed all WAL, and finally the postmaster exits.
 /// </remarks>
 internal sealed class ServerStop(ServerRun run)
 {
     private bool _checkpointed;
     private bool _clientsEnded;
 
-    /// <summary>The hardest asked for so far; null: none.</summary>
+    /// <summary>The most forceful shutdown mode requested so far, or null.</summary>
     public StopMode? Mode { get; private set; }
 
     /// <summary>
-    /// The signal is there, though the postmaster may not have run since: what it does first when it runs is to look at it. It opens for
-    /// nobody from here on.
+    /// True once a shutdown signal is pending. The postmaster handles it before anything else, so the server no longer
+    /// opens for connections.
     /// </summary>
     public bool IsAsked { get; private set; }
 
     public void Ask() => IsAsked = true;
 
-    /// <summary>What it waits for, for the operator.</summary>
-    public string WaitsFor { get; private set; } = "its last processes to end";
+    /// <summary>A description of what the shutdown is waiting for.</summary>
+    public string WaitsFor { get; private set; } = "the remaining processes to exit";
 
     private SimServer Server => run.Server;
 
@@ -51,17 +51,19 @@ internal sealed class ServerStop(ServerRun run)
                 run.HasClients = false;
                 break;
             case StopMode.Fast:
-                WaitsFor = "client backends to end";
+                WaitsFor = "client backends to exit";
                 run.Later(Server.Faults.BackendsEnd(), ClientsEnded);
                 break;
             case StopMode.Smart when first:
-                WaitsFor = "client backends to end";
+                WaitsFor = "client backends to exit";
                 AwaitClients();
                 break;
         }
     }
 
-    /// <summary>A standby has flushed more, or is gone.</summary>
+    /// <summary>
+    /// Completes the shutdown if all standbys have the WAL. Called when a standby flushes WAL or disconnects.
+    /// </summary>
     public void CheckSenders()
     {
         if (_checkpointed && run.Senders.AllHave(Directory.Flushed))
@@ -130,10 +132,11 @@ internal sealed class ServerStop(ServerRun run)
         Server.ShutdownSwitch = Lsn.Unknown;
         if (Server.History.Archive is { } archive)
         {
-            // The last file is switched so that it can be archived; the checkpoint is alone in the next.
+            // PostgreSQL switches the WAL segment so that it can be archived. The shutdown checkpoint starts the next
+            // segment.
             Server.ShutdownSwitch = run.Commits.Insert;
             run.Commits.Insert = new(run.Commits.Insert.Value + 24);
-            archive.Take(Directory.Branch!, run.Commits.Insert, switched: true); // a server runs
+            archive.Take(Directory.Branch!, run.Commits.Insert, switched: true);
         }
 
         run.WriteCheckpoint();
@@ -155,8 +158,8 @@ internal sealed class ServerStop(ServerRun run)
     private void Down(ControlState state)
     {
         Directory.State = state;
-        Server.Write($"is down at {Directory.Branch}:{Directory.Checkpoint!.At} ({state})"); // just written
-        WaitsFor = "walsenders to send what is left";
+        Server.Write($"is down at {Directory.Branch}:{Directory.Checkpoint!.At} ({state})");
+        WaitsFor = "walsenders to send the remaining WAL";
         _checkpointed = true;
         CheckSenders();
     }

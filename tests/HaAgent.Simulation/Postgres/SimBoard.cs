@@ -3,7 +3,10 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Simulation.Postgres;
 
-/// <summary>The newest reading of one agent. News is what differs in more than dates and positions, as in the product.</summary>
+/// <summary>
+/// Holds an agent's latest reading of its server. As in the real adapter, a change of only timestamps or LSNs does not
+/// raise <see cref="Changed"/>.
+/// </summary>
 internal sealed class SimBoard
 {
     public PostgresReading Latest { get; private set; } = PostgresReading.Nothing;
@@ -25,7 +28,7 @@ internal sealed class SimBoard
         var before = Latest;
         if (!before.IsRunning || (Dated(sql) is { } asked && Dated(before.Sql) is { } known && asked < known))
         {
-            return; // of a server that has ended meanwhile, or overtaken by a later answer
+            return; // The server has stopped, or a newer result has already arrived.
         }
 
         Post(before with { Sql = sql, ServerVersion = version == 0 ? before.ServerVersion : version });
@@ -64,7 +67,7 @@ internal sealed class SimBoard
             || SlotsDiffer(a, b);
     }
 
-    /// <remarks>Both come in the same order from the same server.</remarks>
+    /// <remarks>The server returns its walsenders in a stable order.</remarks>
     private static bool SendersDiffer(SqlReading.Answered a, SqlReading.Answered b)
     {
         if (a.WalSenders.Length != b.WalSenders.Length)

@@ -3,7 +3,10 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Simulation.Postgres;
 
-/// <summary>How an agent fills and empties its data directory, with the marker that says whose work it is.</summary>
+/// <summary>
+/// The agent's jobs that create and remove the data directory. A marker file identifies an incomplete directory as
+/// created by the agent.
+/// </summary>
 internal sealed class SimCreation(AgentSide side, SqlWork sql)
 {
     private const int Tries = 2;
@@ -28,7 +31,7 @@ internal sealed class SimCreation(AgentSide side, SqlWork sql)
                 UsersWithin,
                 (run, done) =>
                 {
-                    // With synchronous_commit = local: no standby is waited for.
+                    // The real agent uses synchronous_commit = local here, so it does not wait for a standby.
                     run.Commits.Write(Server.Host.Name, _ => { });
                     done();
                 },
@@ -93,7 +96,8 @@ internal sealed class SimCreation(AgentSide side, SqlWork sql)
         return null;
     }
 
-    /// <summary>Runs a tool to its end; when the job is called off it is killed.</summary>
+    /// <summary>Runs a command until it exits, and kills it on cancellation.</summary>
+    /// <returns>The error message, or null on success.</returns>
     public async Task<string?> RunAsync(Func<Action<string?>, SimTool> begin, CancellationToken stop)
     {
         stop.ThrowIfCancellationRequested();
@@ -146,7 +150,8 @@ internal sealed class SimCreation(AgentSide side, SqlWork sql)
         }
     }
 
-    /// <returns>What stands in the way; null: the directory is empty, and marked.</returns>
+    /// <summary>Verifies that the directory is empty and creates the marker file.</summary>
+    /// <returns>An error message, or null on success.</returns>
     private string? Prepare()
     {
         if (side.Process is not ServerProcess.None)
@@ -178,10 +183,10 @@ internal sealed class SimCreation(AgentSide side, SqlWork sql)
     {
         if (Directory.Content == DirectoryContent.Unreadable)
         {
-            return; // an I/O error: what lies there stays, and the marker says whose it is
+            return; // After an I/O error, keep the files and the marker that identifies them.
         }
 
-        Server.Discard("its creation did not end well", Directory.HasServed);
+        Server.Discard("its creation failed", Directory.HasServed);
         RemoveMarker();
     }
 

@@ -3,21 +3,23 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Simulation.Postgres;
 
-/// <summary>What lies on the disk of one server: it outlives the server, the agent and the boot.</summary>
+/// <summary>The contents of a data directory. They survive restarts of the server, the agent and the host.</summary>
 internal sealed class SimDirectory
 {
     private ControlState _state;
 
-    /// <summary>Differs from that of any other directory of this host.</summary>
+    /// <summary>The inode number, which is unique among the directories of this host.</summary>
     public ulong Inode { get; init; } = 1;
 
-    /// <summary>Raised when the control file's state was written.</summary>
+    /// <summary>Called when the cluster state in pg_control is written.</summary>
     public Action? ControlWritten { get; set; }
 
     public DirectoryContent Content { get; set; }
     public string SystemIdentifier { get; set; } = "";
 
-    /// <summary>New in each copy and file-level restore; a rewind or a block-level snapshot keeps it.</summary>
+    /// <summary>
+    /// Changes with each base backup and file-level restore. A rewind or a block-level snapshot keeps it.
+    /// </summary>
     public string CopyId { get; set; } = "";
 
     public ControlState State
@@ -30,79 +32,90 @@ internal sealed class SimDirectory
         }
     }
 
-    /// <summary>Of the control file; null until there is one.</summary>
+    /// <summary>The latest checkpoint in pg_control, or null if there is no control file.</summary>
     public CheckpointRecord? Checkpoint { get; set; }
 
-    /// <summary>How far recovery must get before the content is consistent; null: no matter.</summary>
+    /// <summary>
+    /// The minimum recovery point, which recovery must reach to be consistent. Null if there is none.
+    /// </summary>
     public (Branch Branch, Lsn At)? MinimumRecoveryEnd { get; set; }
 
     public bool HasStandbySignal { get; set; }
     public bool HasBackupLabel { get; set; }
     public bool HasPromoteFile { get; set; }
 
-    /// <summary>A rewind was broken off: no server will run on it.</summary>
+    /// <summary>True after an interrupted pg_rewind. The server cannot start from such a directory.</summary>
     public bool IsBroken { get; set; }
 
-    /// <summary>The branch that its WAL ends on; null when empty.</summary>
+    /// <summary>The branch on which the WAL ends, or null if the directory is empty.</summary>
     public Branch? Branch { get; set; }
 
-    /// <summary>Where its WAL on disk ends: what no crash takes away.</summary>
+    /// <summary>The end of the WAL that has been flushed to disk and survives any crash.</summary>
     public Lsn Flushed { get; set; }
 
-    /// <summary>What is written but may be in the machine's memory only: lost with the machine, not with a process.</summary>
+    /// <summary>The end of the written WAL. The unflushed part survives a process crash but not a power loss.</summary>
     public Lsn Written { get; set; }
 
     public WalPosition WalEnd => Branch is null ? WalPosition.Unknown : new(Branch.Number, Written);
 
-    /// <summary>WAL before this was recycled.</summary>
+    /// <summary>The oldest LSN that has not been recycled.</summary>
     public Lsn Oldest { get; set; }
 
-    /// <summary>The highest timeline of which it has a history file.</summary>
+    /// <summary>The highest timeline for which the directory has a history file.</summary>
     public Timeline HighestKnown { get; set; }
 
-    /// <summary>History files without a history keep the numbers up to this one from being used; the next start removes them.</summary>
+    /// <summary>
+    /// Placeholder history files make a promotion skip the timeline IDs up to this one. The next start removes them.
+    /// </summary>
     public Timeline PassedOver { get; set; }
 
-    /// <summary>patroni.dynamic.json: what an agent starts with before the store has answered; null: no such file.</summary>
+    /// <summary>
+    /// The contents of <c>patroni.dynamic.json</c>, which the agent uses until it has read the DCS. Null if the file
+    /// does not exist.
+    /// </summary>
     public string? DynamicConfig { get; set; }
 
-    /// <summary>The configuration that the agent here knew last had a synchronous mode; null: it knew none.</summary>
+    /// <summary>Whether synchronous mode was on in the agent's last known configuration. Null if unknown.</summary>
     public bool? IsSynchronous { get; set; }
 
-    /// <summary>primary_conninfo; null: none.</summary>
+    /// <summary>The server that <c>primary_conninfo</c> points to, or null.</summary>
     public string? UpstreamUrl { get; set; }
 
-    /// <summary>primary_slot_name; null: none.</summary>
+    /// <summary><c>primary_slot_name</c>, or null.</summary>
     public string? SlotName { get; set; }
 
-    /// <summary>synchronous_standby_names, as the files have it.</summary>
+    /// <summary><c>synchronous_standby_names</c> in the configuration files.</summary>
     public string CommitNames { get; set; } = "";
 
     public SortedDictionary<string, SimSlot> Slots { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>The agent's file beside the directory: its creation was begun and not completed.</summary>
+    /// <summary>
+    /// True if the agent's marker file exists, which means that the creation of the directory is incomplete.
+    /// </summary>
     public bool IsMarked { get; set; }
 
-    /// <summary>The marker's second line: a server in it has accepted connections.</summary>
+    /// <summary>True if the marker file records that a server has accepted connections in this directory.</summary>
     public bool HasServed { get; set; }
 
-    /// <summary>It was gone with its volume, and came back as it had been left.</summary>
+    /// <summary>True if the volume was unmounted and later mounted again with its old contents.</summary>
     public bool CameBack { get; set; }
 
-    /// <summary>Somebody has moved it away under the server, which goes on with the files that it has open.</summary>
+    /// <summary>
+    /// True if the directory was moved while the server was running. The server keeps using its open files.
+    /// </summary>
     public bool IsMovedAway { get; set; }
 
     /// <summary>
-    /// It was reverted or restored from a backup, and has not acknowledged or received the latest commit since.
+    /// True from a revert or a restore until the server has caught up with the latest acknowledged commit.
     /// </summary>
     public bool WentBack { get; set; }
 
-    /// <summary>At some time a directory that held data here was lost, replaced, reverted or rewound.</summary>
+    /// <summary>True if this node's data was ever lost, replaced, reverted or rewound.</summary>
     public bool WasReplaced { get; set; }
 
     public bool Contains(Ack ack) => Branch is { } branch && branch.Includes(ack.Branch, ack.Lsn, Written);
 
-    /// <summary>Takes over what the other directory has on disk, as a block-level snapshot would.</summary>
+    /// <summary>Copies the flushed contents of another directory, as a block-level snapshot would.</summary>
     public void CopyFrom(SimDirectory other)
     {
         Clear();
@@ -140,7 +153,8 @@ internal sealed class SimDirectory
         Slots.Clear();
     }
 
-    /// <param name="withWalEnd">No process writes WAL, so its end can be read.</param>
+    /// <summary>Returns the directory as the agent sees it.</summary>
+    /// <param name="withWalEnd">True if no process is writing WAL, so that the end of the WAL can be read.</param>
     public DataDirectory Read(bool withWalEnd = false) =>
         Content switch
         {
@@ -170,17 +184,17 @@ internal enum DirectoryContent
 {
     Empty,
 
-    /// <summary>Being created, or left so: no control file yet.</summary>
+    /// <summary>The directory has files but no control file, because its creation is incomplete.</summary>
     Partial,
     Initialized,
 
-    /// <summary>An I/O error, or a wrong owner.</summary>
+    /// <summary>Reading fails because of an I/O error or wrong ownership.</summary>
     Unreadable,
 }
 
 /// <summary>A replication slot.</summary>
-/// <param name="database">Of a logical slot; null: it is physical.</param>
-/// <param name="plugin">Likewise.</param>
+/// <param name="database">The database of a logical slot, or null for a physical slot.</param>
+/// <param name="plugin">The output plugin of a logical slot, or null for a physical slot.</param>
 internal sealed class SimSlot(string name, string? database = null, string? plugin = null)
 {
     public string Name { get; } = name;
@@ -189,14 +203,14 @@ internal sealed class SimSlot(string name, string? database = null, string? plug
 
     public bool IsPhysical => Plugin is null;
 
-    /// <summary>Logical: a subscriber gets what comes after this.</summary>
+    /// <summary><c>confirmed_flush_lsn</c> of a logical slot.</summary>
     public Lsn Confirmed { get; set; }
 
-    /// <summary>WAL from here on is kept; unknown when lost.</summary>
+    /// <summary><c>restart_lsn</c>. Unknown if the slot is invalidated.</summary>
     public Lsn Restart { get; set; }
     public bool IsLost { get; set; }
 
-    /// <summary>The walsender that uses it; null: none.</summary>
+    /// <summary>The replication connection that uses the slot, or null.</summary>
     public WalStream? User { get; set; }
 
     public SimSlot Copy() =>

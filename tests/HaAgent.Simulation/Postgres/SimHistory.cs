@@ -4,7 +4,10 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Postgres;
 
-/// <summary>What the servers of a run share: the tree of their timelines, who is where, the archive; and their events.</summary>
+/// <summary>
+/// The state that all PostgreSQL servers of a run share: settings, the address registry, the WAL archive, and the
+/// events that the checkers observe.
+/// </summary>
 internal sealed class SimHistory(SimWorld world)
 {
     private readonly SortedDictionary<string, SimServer> _servers = new(StringComparer.Ordinal);
@@ -15,56 +18,58 @@ internal sealed class SimHistory(SimWorld world)
 
     public SimWorld World { get; } = world;
 
-    /// <summary>Of all servers, e.g. 15.</summary>
+    /// <summary>The major version of all servers.</summary>
     public int MajorVersion { get; set; } = 15;
 
-    /// <summary>How much WAL a server keeps behind its last checkpoint for whoever has no slot, in bytes.</summary>
+    /// <summary><c>wal_keep_size</c> in bytes.</summary>
     public ulong WalKeep { get; set; } = 128UL << 20;
 
-    /// <summary>How many logical slots were made, and not copied.</summary>
+    /// <summary>The number of logical slots that were created, excluding copies.</summary>
     public int LogicalSlots { get; set; }
 
-    /// <summary>What a slot may hold back at the most, in bytes; beyond, it is lost.</summary>
+    /// <summary><c>max_slot_wal_keep_size</c> in bytes.</summary>
     public ulong MaxSlotWalKeep { get; set; } = ulong.MaxValue;
 
-    /// <summary>Null: nothing is archived.</summary>
+    /// <summary>The WAL archive, or null if archiving is off.</summary>
     public WalArchive? Archive { get; set; }
 
     public IReadOnlyCollection<SimServer> Servers => _servers.Values;
 
-    /// <summary>It takes writes from now on.</summary>
+    /// <summary>Raised when a server starts to accept writes.</summary>
     public event Action<SimServer>? BecameWritable;
 
-    /// <summary>By whom: <c>agent</c>, <c>operator</c>.</summary>
+    /// <summary>
+    /// Raised when the promote file is written, with the originator: <c>agent</c> or <c>operator</c>.
+    /// </summary>
     public event Action<SimServer, string>? PromoteIssued;
 
-    /// <summary>Raised when an agent goes on to make a server writable after the last moment for it.</summary>
+    /// <summary>Raised when an agent proceeds to make a server writable after the deadline for doing so.</summary>
     public event Action<SimServer>? TooLate;
 
     internal void NoteTooLate(SimServer server) => TooLate?.Invoke(server);
 
-    /// <summary>The server has sent an acknowledgement; it may not arrive.</summary>
+    /// <summary>Raised when a server sends a commit acknowledgement. The client may never receive it.</summary>
     public event Action<Ack>? Acked;
 
-    /// <summary>Target and source.</summary>
+    /// <summary>Raised when pg_rewind starts to copy, with the target and the source.</summary>
     public event Action<SimServer, SimServer>? RewindBegun;
 
-    /// <summary>Its content is gone or moved aside, and why.</summary>
+    /// <summary>Raised when a data directory is removed or moved aside, with the reason.</summary>
     public event Action<SimServer, string>? Discarded;
 
-    /// <summary>Copy and source: a base backup has ended well.</summary>
+    /// <summary>Raised when a base backup succeeds, with the target and the source.</summary>
     public event Action<SimServer, SimServer>? Cloned;
 
-    /// <summary>Its directory was filled from an old backup.</summary>
+    /// <summary>Raised when an old backup is restored into a data directory.</summary>
     public event Action<SimServer>? BackupRestored;
 
-    /// <summary>Before it has any effect, and by whom.</summary>
+    /// <summary>Raised before a shutdown signal takes effect, with the mode and the originator.</summary>
     public event Action<SimServer, StopMode, string>? StopRequested;
 
-    /// <summary>No process is left, and how it came to that.</summary>
+    /// <summary>Raised when the last process of a server exits, with the reason.</summary>
     public event Action<SimServer, string>? Ended;
 
-    /// <summary>Null when nobody listens at this address.</summary>
+    /// <summary>Returns the server with this address, or null if there is none.</summary>
     public SimServer? Find(string connUrl) => _servers.GetValueOrDefault(connUrl);
 
     public void Add(SimServer server) => _servers.Add(server.ConnUrl, server);
@@ -98,8 +103,8 @@ internal sealed class SimHistory(SimWorld world)
     public void RaiseEnded(SimServer server, string how) => Ended?.Invoke(server, how);
 }
 
-/// <summary>An acknowledged write.</summary>
-/// <param name="Lsn">Where its commit record ends.</param>
-/// <param name="At">When the server sent the acknowledgement, by the run's time.</param>
-/// <param name="Durable">How many standbys had flushed it as the server knew; 0 without synchronous replication.</param>
+/// <summary>An acknowledged commit.</summary>
+/// <param name="Lsn">The end of the commit record.</param>
+/// <param name="At">The simulation time at which the server sent the acknowledgement.</param>
+/// <param name="Durable">The number of standbys that had confirmed the commit; 0 with asynchronous replication.</param>
 internal sealed record Ack(SimServer Server, Branch Branch, Lsn Lsn, TimeSpan At, int Durable);

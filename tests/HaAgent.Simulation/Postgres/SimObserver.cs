@@ -3,7 +3,10 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Simulation.Postgres;
 
-/// <summary>Looks at the server and posts what it sees, in the product's cadence: directory, process, probe.</summary>
+/// <summary>
+/// Polls the data directory, the postmaster and the status query with the timing of the real adapter, and publishes the
+/// results.
+/// </summary>
 internal sealed class SimObserver
 {
     private static readonly TimeSpan DiskAnswersWithin = TimeSpan.FromSeconds(2);
@@ -18,7 +21,7 @@ internal sealed class SimObserver
     private ServerRun? _pidFile;
     private bool _isLooking;
     private bool _lookAgain;
-    private Measurement _measurement = new() { Answer = new SqlReading.Unknown("not asked yet") };
+    private Measurement _measurement = new() { Answer = new SqlReading.Unknown("not queried yet") };
     private Measurement? _nextMeasurement;
     private Instant _lastAnswer;
 
@@ -31,7 +34,7 @@ internal sealed class SimObserver
         side.ProcessChanged += OnProcessChanged;
     }
 
-    /// <summary>What an agent has seen before its loop begins.</summary>
+    /// <summary>Takes the first reading synchronously, before the HA loop starts.</summary>
     public void LookAtFirst()
     {
         _side.Adopt();
@@ -53,7 +56,7 @@ internal sealed class SimObserver
         LookSoon();
     }
 
-    /// <summary>Unless one is under way.</summary>
+    /// <summary>Starts a poll unless one is in progress.</summary>
     public void LookSoon()
     {
         if (!_isLooking)
@@ -63,14 +66,14 @@ internal sealed class SimObserver
         }
     }
 
-    /// <summary>A look under way may have missed what just happened: another follows it.</summary>
+    /// <summary>Starts a poll, or schedules another one if a poll in progress may have missed a change.</summary>
     public void LookAgain()
     {
         _lookAgain |= _isLooking;
         LookSoon();
     }
 
-    /// <summary>The latest reading with an SQL part measured after the call.</summary>
+    /// <summary>Returns the latest reading with the result of a status query that started after this call.</summary>
     public async Task<PostgresReading> AnswerAsync(Instant notAfter, CancellationToken stop)
     {
         if (_nextMeasurement is null)
@@ -81,24 +84,26 @@ internal sealed class SimObserver
 
         var reading = _nextMeasurement;
         await _side.UntilAsync(() => reading.Answer is not null ? true : null, notAfter, stop).ConfigureAwait(false);
-        return _board.Latest with { Sql = reading.Answer ?? new SqlReading.Unknown("no answer in time") };
+        return _board.Latest with { Sql = reading.Answer ?? new SqlReading.Unknown("the query timed out") };
     }
 
     private void OnProcessChanged()
     {
+        // The end of the WAL is out of date once a server has started.
+        var latestDirectory = _board.Latest.Directory;
+        if (latestDirectory is DataDirectory.Initialized initialized)
+        {
+            latestDirectory = initialized with { WalEnd = null };
+        }
+
         _board.Post(
             _board.Latest with
             {
                 Process = _side.Process,
-                Directory = _board.Latest.Directory is DataDirectory.Initialized directory
-                    ? directory with
-                    {
-                        WalEnd = null,
-                    } // stale once a server has started
-                    : _board.Latest.Directory,
+                Directory = latestDirectory,
                 Sql =
                     _side.Process is ServerProcess.Running
-                        ? new SqlReading.Unknown("not asked yet")
+                        ? new SqlReading.Unknown("not queried yet")
                         : new SqlReading.Unknown("PostgreSQL is not running"),
             }
         );
@@ -121,7 +126,8 @@ internal sealed class SimObserver
         var disk = LookAtDiskAsync();
         if (_side.Held is null || _pidFile != _side.Held)
         {
-            await disk.ConfigureAwait(false); // it may find a server, and knows where it listens
+            // The directory poll may find a postmaster, and provides its address.
+            await disk.ConfigureAwait(false);
         }
 
         if (_side.Held is { } run)
@@ -137,7 +143,9 @@ internal sealed class SimObserver
         await disk.ConfigureAwait(false);
     }
 
-    /// <summary>Posts what the data directory is now, or that its disk does not answer.</summary>
+    /// <summary>
+    /// Publishes the state of the data directory, or reports it as unreadable if the disk does not respond.
+    /// </summary>
     public async Task LookAtDiskAsync()
     {
         if (_side.Server.Faults.DiskHangs)
@@ -167,7 +175,7 @@ internal sealed class SimObserver
         _side.Directory.Read(withWalEnd: _side.Server is { Run: null, Tool: null or { Process.IsDead: true } });
 
     private static DataDirectory.Unreadable Unreadable() =>
-        new($"the disk has not answered for {DiskAnswersWithin.TotalSeconds:0} s");
+        new($"the disk has not responded for {DiskAnswersWithin.TotalSeconds:0} s");
 
     private async Task MeasureAfterAsync(Measurement previous, Measurement reading)
     {
@@ -181,7 +189,7 @@ internal sealed class SimObserver
             await _side.Pause(pause).ConfigureAwait(false);
         }
 
-        // From here on the measurement is under way: who asks now wants a later one.
+        // The query starts now, so later callers need a new one.
         _measurement = reading;
         _nextMeasurement = null;
         _lastAnswer = _side.Now;
@@ -201,8 +209,10 @@ internal sealed class SimObserver
         return sql;
     }
 
-    /// <summary>Shared by all who asked before it was begun.</summary>
-    /// <remarks>No task: of several who await one task, all but one are sent to the thread pool when it completes.</remarks>
+    /// <summary>A status query whose result is shared by all callers that requested it before it started.</summary>
+    /// <remarks>
+    /// This is not a task, because .NET queues all but one awaiter of a task to the real thread pool.
+    /// </remarks>
     private sealed class Measurement
     {
         public SqlReading? Answer { get; set; }

@@ -6,7 +6,10 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Postgres;
 
-/// <summary>The port of one agent process to the simulated server of its host: what the product's own one would show and do.</summary>
+/// <summary>
+/// Implements <see cref="IPostgresServer"/> for one agent process on top of a simulated server. It mirrors the behavior
+/// and the timing of the real adapter.
+/// </summary>
 internal sealed class SimPostgres : IPostgresServer
 {
     private static readonly TimeSpan CommandWithin = TimeSpan.FromSeconds(10);
@@ -21,13 +24,15 @@ internal sealed class SimPostgres : IPostgresServer
     private readonly SimCreation _creation;
     private readonly SimRejoin _rejoin;
 
-    /// <summary>Ends the tools that a dead agent has left, adopts a server that runs, and has looked once.</summary>
+    /// <summary>
+    /// Kills the commands that a previous agent left running, adopts a running server, and takes the first reading.
+    /// </summary>
     public SimPostgres(SimServer server, SimProcess agent, TimeProvider clock)
     {
         if (server.Tool is { Process.Name: not Rewinding.SingleUser } orphan)
         {
-            server.Write($"{orphan.Process.Name}, which an agent has left, is ended");
-            server.World.Count("orphaned tool ended");
+            server.Write($"{orphan.Process.Name}, left by a previous agent, is killed");
+            server.World.Count("orphaned tool killed");
             server.EndTools();
         }
 
@@ -48,8 +53,14 @@ internal sealed class SimPostgres : IPostgresServer
         remove => _board.Changed -= value;
     }
 
-    /// <summary>Called with the effect's name between the last look at the clock and an effect that could make it writable.</summary>
-    /// <remarks>It may freeze the agent, then the effect comes at its thaw, or kill it, then it never comes.</remarks>
+    /// <summary>
+    /// A test hook that runs between the final deadline check and an action that can make the server writable. It
+    /// receives the name of the action.
+    /// </summary>
+    /// <remarks>
+    /// If the hook freezes the agent, the action happens after the thaw. If it kills the agent, the action never
+    /// happens.
+    /// </remarks>
     public Action<string>? BeforeEffect
     {
         get => _start.BeforeEffect;
@@ -105,13 +116,18 @@ internal sealed class SimPostgres : IPostgresServer
             }
 
             var directory = _side.Directory;
-            return directory.Content == DirectoryContent.Initialized && states.Contains(directory.State) ? true
-                : _side.Process is ServerProcess.Running ? null
-                : false;
+            if (directory.Content == DirectoryContent.Initialized && states.Contains(directory.State))
+            {
+                return true;
+            }
+
+            return _side.Process is ServerProcess.Running ? null : false;
         }
     }
 
-    /// <remarks>Nothing to end: a simulated stop waits for its standbys only after the shutdown checkpoint.</remarks>
+    /// <remarks>
+    /// This does nothing, because a simulated shutdown waits for standbys only after the shutdown checkpoint.
+    /// </remarks>
     public async Task EndHungWalSendersAsync(CancellationToken stop) => await _side.Hop().ConfigureAwait(false);
 
     public async Task<string> WhatKeepsAStopAsync(Instant notAfter, CancellationToken stop)
@@ -125,8 +141,8 @@ internal sealed class SimPostgres : IPostgresServer
         }
 
         return _side.Server.Faults.DiskHangs
-            ? "the disk of the data directory, which does not answer"
-            : _side.Held?.Stop.WaitsFor ?? "its last processes to end";
+            ? "the disk of the data directory, which does not respond"
+            : _side.Held?.Stop.WaitsFor ?? "the remaining processes to exit";
     }
 
     public async Task<ControlFacts?> ReadControlAsync(CancellationToken stop)
@@ -136,42 +152,44 @@ internal sealed class SimPostgres : IPostgresServer
     }
 
     public Task<StepResult> PromoteAsync(Timeline next, Instant notAfter, CancellationToken stop) =>
-        StepAsync(async () =>
+        StepAsync(() => SignalPromotionAsync(next, notAfter, stop));
+
+    private async Task<string?> SignalPromotionAsync(Timeline next, Instant notAfter, CancellationToken stop)
+    {
+        const string TooLate = "the deadline for the promotion had passed";
+        var server = _side.Server;
+        if (_side.Process is not ServerProcess.Running)
         {
-            const string TooLate = "the time to promote had passed";
-            var server = _side.Server;
-            if (_side.Process is not ServerProcess.Running)
-            {
-                return "PostgreSQL is not running";
-            }
+            return "PostgreSQL is not running";
+        }
 
-            await _side.Disk().ConfigureAwait(false);
-            if (_side.Directory.State != ControlState.InArchiveRecovery)
-            {
-                return $"the server is not a standby: its control file says {_side.Directory.State}";
-            }
+        await _side.Disk().ConfigureAwait(false);
+        if (_side.Directory.State != ControlState.InArchiveRecovery)
+        {
+            return $"the server is not a standby: its cluster state is {_side.Directory.State}";
+        }
 
-            _side.Directory.PassedOver = new(Math.Max(next.Value, 1) - 1);
-            stop.ThrowIfCancellationRequested();
-            var kills = _side.Kills;
-            if (_side.HasPassed(notAfter))
-            {
-                return TooLate;
-            }
+        _side.Directory.PassedOver = new Timeline(Math.Max(next.Value, 1) - 1);
+        stop.ThrowIfCancellationRequested();
+        var kills = _side.Kills;
+        if (_side.HasPassed(notAfter))
+        {
+            return TooLate;
+        }
 
-            BeforeEffect?.Invoke("promote");
-            await _side.Here().ConfigureAwait(false);
-            server.WritePromoteFile("agent");
-            if (_side.HasPassed(notAfter) || _side.Kills != kills)
-            {
-                _side.Directory.HasPromoteFile = false;
-                return TooLate;
-            }
+        BeforeEffect?.Invoke("promote");
+        await _side.Here().ConfigureAwait(false);
+        server.WritePromoteFile("agent");
+        if (_side.HasPassed(notAfter) || _side.Kills != kills)
+        {
+            _side.Directory.HasPromoteFile = false;
+            return TooLate;
+        }
 
-            BeforeEffect?.Invoke("signal the promotion");
-            await _side.Here().ConfigureAwait(false);
-            return server.SignalPromotion() ? null : "the server ended";
-        });
+        BeforeEffect?.Invoke("signal the promotion");
+        await _side.Here().ConfigureAwait(false);
+        return server.SignalPromotion() ? null : "the server exited";
+    }
 
     public Task<StepResult> CheckpointAsync(TimeSpan timeout, CancellationToken stop) =>
         StepAsync(() => _sql.LocalAsync(timeout, (run, done) => run.Checkpoint(done), stop));
@@ -180,14 +198,14 @@ internal sealed class SimPostgres : IPostgresServer
         StepAsync(() =>
             plan.Source is { } source
                 ? _creation.CloneAsync(source, stop)
-                : throw new NotSupportedException("no simulated cluster has a backup")
-        ); // so none is configured to copy from one
+                : throw new NotSupportedException("Simulated clusters can clone only from a running server.")
+        );
 
     public Task<DivergenceFacts> CompareAsync(Upstream leader, CancellationToken stop) =>
         _rejoin.CompareAsync(leader, stop);
 
     public Task<SourceSurvey> SurveySourceAsync(Upstream source, CancellationToken stop) =>
-        throw new NotSupportedException("no simulated cluster is a standby cluster");
+        throw new NotSupportedException("Standby clusters are not simulated.");
 
     /// <remarks>Simulated nodes behave as with <c>haagent.diverged_wal.max_size: 0</c>.</remarks>
     public Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, CancellationToken stop) =>
@@ -196,7 +214,9 @@ internal sealed class SimPostgres : IPostgresServer
     public Task<RewindResult?> PrepareRewindAsync(CancellationToken stop) =>
         SeenAsync(_rejoin.PrepareRewindAsync(stop));
 
-    /// <remarks>As in the product, the reading that calls the directory half rewound is replaced before the job ends.</remarks>
+    /// <remarks>
+    /// As in the real adapter, the reading of a partially rewound directory is replaced before the job completes.
+    /// </remarks>
     public async Task<RewindResult> RewindAsync(Upstream leader, CancellationToken stop)
     {
         var result = await SeenAsync(_rejoin.RewindAsync(leader, stop)).ConfigureAwait(false);
@@ -233,7 +253,7 @@ internal sealed class SimPostgres : IPostgresServer
                 await _side.Milliseconds(5, 8).ConfigureAwait(false);
             }
 
-            return "the names are not in force";
+            return "the new synchronous_standby_names is not in effect";
         });
 
     public Task<StepResult> ChangeSlotsAsync(ImmutableArray<SlotChange> changes, CancellationToken stop) =>
@@ -273,7 +293,7 @@ internal sealed class SimPostgres : IPostgresServer
         CancellationToken stop
     ) => StepAsync(() => _rejoin.CopySlotsAsync(leader, slots, stop));
 
-    /// <remarks>A full disk comes as a fault of its own.</remarks>
+    /// <remarks>Free space is not simulated. A full disk is injected as a separate fault.</remarks>
     public Task<ByteCount?> RoomForWalAsync(CancellationToken stop) => Task.FromResult<ByteCount?>(null);
 
     public Task<StepResult> ResumeReplayAsync(CancellationToken stop) =>
@@ -300,14 +320,14 @@ internal sealed class SimPostgres : IPostgresServer
         await _side.Disk().ConfigureAwait(false);
         if (_side.Server.Faults.DiskIsFull)
         {
-            return new(false, false, [], "No space left on device");
+            return new ApplyResult(Done: false, Reloaded: false, [], "No space left on device");
         }
 
         var changed = SimStart.WriteFiles(_side.Server, plan.IsPrimary, plan.Follow);
         _side.Directory.HasStandbySignal |= !plan.IsPrimary;
         if (_side.Process is not ServerProcess.Running)
         {
-            return new(true, false, [], "");
+            return new ApplyResult(Done: true, Reloaded: false, [], "");
         }
 
         var owed = changed || plan.Force;
@@ -318,29 +338,30 @@ internal sealed class SimPostgres : IPostgresServer
                 : await _sql.LocalAsync(ApplyWithin, (_, done) => done(), stop).ConfigureAwait(false);
             if (problem is not null)
             {
-                return new(false, false, [], problem);
+                return new ApplyResult(Done: false, Reloaded: false, [], problem);
             }
 
             if (!owed)
             {
-                return new(true, false, [], "");
+                return new ApplyResult(Done: true, Reloaded: false, [], "");
             }
 
             owed = false;
             _side.Server.Reload(changed);
             await _side.Milliseconds(5, 40).ConfigureAwait(false);
-            return new(true, true, [], "");
+            return new ApplyResult(Done: true, Reloaded: true, [], "");
         }
         finally
         {
             if (owed)
             {
-                _side.Server.Reload(changed); // the next call will find nothing to change
+                _side.Server.Reload(changed); // Reload now, because the next call will find the files unchanged.
             }
         }
     }
 
-    /// <summary>Off the caller's pump, and timed.</summary>
+    /// <summary>Runs a step off the event loop, measures its duration, and polls the server afterwards.</summary>
+    /// <param name="body">Returns an error message, or null on success.</param>
     private async Task<StepResult> StepAsync(Func<Task<string?>> body)
     {
         await _side.Hop().ConfigureAwait(false);

@@ -4,8 +4,8 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Postgres;
 
-/// <summary>The probe query on a connection that is kept open: whatever the server does, the answer comes by its deadline.</summary>
-/// <remarks>An open connection is served by its backend, whatever has become of the postmaster; a new one is not.</remarks>
+/// <summary>Runs the status query on a persistent connection. The query always completes by its deadline.</summary>
+/// <remarks>An open connection needs only its backend. A new connection also needs a working postmaster.</remarks>
 internal sealed class SimProbe(AgentSide side)
 {
     private ServerRun? _open;
@@ -13,25 +13,23 @@ internal sealed class SimProbe(AgentSide side)
     private DateTimeOffset? _remembered;
     private Timeline _newest;
 
-    /// <returns>The reading, and the server's version when it answered.</returns>
+    /// <returns>The reading, and the server version, which is 0 if the query failed.</returns>
     public Task<(SqlReading Reading, int Version)> AskAsync(ServerRun run, Instant deadline)
     {
         var asked = new Question(this, run, side.Now);
         var left = deadline - asked.AskedAt;
         if (left <= TimeSpan.Zero)
         {
-            return Task.FromResult<(SqlReading, int)>((new SqlReading.Unknown("there was no time left to ask"), 0));
+            return Task.FromResult<(SqlReading, int)>((new SqlReading.Unknown("the deadline had passed"), 0));
         }
 
         asked.Begin(left);
         return asked.Answer;
     }
 
-    /// <summary>As <see cref="AskAsync"/> would, without any time going by; null when the server does not answer at once.</summary>
+    /// <summary>Runs the query without advancing time. Returns null if the server cannot respond immediately.</summary>
     public SqlReading? AskNow(ServerRun run) =>
-        run is { Accepts: true, Postmaster: { IsDead: false, IsFrozen: false }, Backends.IsFrozen: false }
-            ? Remember(ServerAnswer.Read(run, side.Now))
-            : null;
+        run.CanServeNewConnections ? Remember(ServerAnswer.Read(run, side.Now)) : null;
 
     private SqlReading.Answered Remember(SqlReading.Answered reading)
     {
@@ -58,7 +56,7 @@ internal sealed class SimProbe(AgentSide side)
         public void Begin(TimeSpan left)
         {
             _limit = Side.Agent.After(Side.Agent.Host.ToRun(left) + TimeSpan.FromTicks(1), () =>
-                Close(new SqlReading.Unknown($"no answer within {left.TotalSeconds:0.0} s"), abandon: true)
+                Close(new SqlReading.Unknown($"no response within {left.TotalSeconds:0.0} s"), abandon: true)
             );
             run.Backends.Died += OnDied;
             Side.Agent.After(Side.Chance.Milliseconds(0.2, 1.5), Send);

@@ -5,7 +5,9 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Simulation.Postgres;
 
-/// <summary>How an agent compares its server with the leader's and rewinds it; and what it reads of its own control file.</summary>
+/// <summary>
+/// The agent's jobs for rejoining the leader: reading pg_control, comparing timelines, copying slots, and rewinding.
+/// </summary>
 internal sealed class SimRejoin(AgentSide side, SimBoard board, SqlWork sql, SimCreation tools)
 {
     private static readonly TimeSpan Within = TimeSpan.FromSeconds(10);
@@ -22,15 +24,14 @@ internal sealed class SimRejoin(AgentSide side, SimBoard board, SqlWork sql, Sim
             return null;
         }
 
-        var checkpoint = Directory.Checkpoint!; // there is a control file
+        var checkpoint = Directory.Checkpoint!;
         var isDown = Directory.State == ControlState.ShutDown;
+        var finalPosition = side.Server.ShutdownSwitch.IsKnown ? side.Server.ShutdownSwitch : checkpoint.At;
         return new(
             Directory.SystemIdentifier,
             Directory.State,
             checkpoint.Position,
-            !isDown ? Lsn.Unknown
-                : side.Server.ShutdownSwitch.IsKnown ? side.Server.ShutdownSwitch
-                : checkpoint.At,
+            isDown ? finalPosition : Lsn.Unknown,
             Directory.MinimumRecoveryEnd is { } minimum ? new(minimum.Branch.Number, minimum.At) : WalPosition.Unknown,
             isDown ? checkpoint.End : Lsn.Unknown,
             ChecksumsOrHints: true
@@ -63,7 +64,7 @@ internal sealed class SimRejoin(AgentSide side, SimBoard board, SqlWork sql, Sim
                 run =>
                 {
                     var there = run.Server.Directory;
-                    var branch = there.Branch!; // it runs
+                    var branch = there.Branch!;
                     facts = run.IsInRecovery
                         ? facts with
                         {
@@ -84,7 +85,7 @@ internal sealed class SimRejoin(AgentSide side, SimBoard board, SqlWork sql, Sim
         return problem is null ? facts : new() { Unknown = problem };
     }
 
-    /// <remarks>A simulated server needs no system tables, so the promise is there as soon as the slot is.</remarks>
+    /// <remarks>Catalog rows are not simulated, so each slot reports a constant <c>catalog_xmin</c>.</remarks>
     public async Task<LeaderSlots> AskSlotsAsync(
         Upstream leader,
         string own,
@@ -97,32 +98,27 @@ internal sealed class SimRejoin(AgentSide side, SimBoard board, SqlWork sql, Sim
         var problem = await sql.RemoteAsync(
                 leader.ConnUrl,
                 Within,
-                run =>
-                    answer = new(
-                        "",
-                        run.IsInRecovery
-                            ? []
-                            :
-                            [
-                                .. slots
-                                    .Where(slot =>
-                                        run.Server.Directory.Slots.GetValueOrDefault(slot.Name)?.IsPhysical == false
-                                    )
-                                    .Select(slot => new LeaderSlot(
-                                        slot.Name,
-                                        1,
-                                        run.Server.Directory.Slots[slot.Name].Restart
-                                        < Lsn.Min(Directory.Oldest, run.Server.Directory.Oldest)
-                                            ? "its WAL is gone"
-                                            : ""
-                                    )),
-                            ],
-                        run.Server.Directory.Slots.ContainsKey(own) ? 1 : null
-                    ),
+                run => answer = ReadLeaderSlots(run, own, slots),
                 stop
             )
             .ConfigureAwait(false);
         return problem is null ? answer : LeaderSlots.Unknown(problem);
+    }
+
+    private LeaderSlots ReadLeaderSlots(ServerRun run, string ownSlotName, ImmutableArray<PermanentSlot> slots)
+    {
+        var there = run.Server.Directory;
+        var oldestAvailable = Lsn.Min(Directory.Oldest, there.Oldest);
+        var logicalSlots = slots
+            .Select(slot => there.Slots.GetValueOrDefault(slot.Name))
+            .OfType<SimSlot>()
+            .Where(slot => !slot.IsPhysical)
+            .Select(slot => new LeaderSlot(slot.Name, 1, slot.Restart < oldestAvailable ? "its WAL was removed" : ""));
+        return new LeaderSlots(
+            "",
+            run.IsInRecovery ? [] : [.. logicalSlots],
+            there.Slots.ContainsKey(ownSlotName) ? 1 : null
+        );
     }
 
     public async Task<SlotWalFetch> FetchSlotWalAsync(Upstream leader, string name, CancellationToken stop)
@@ -147,14 +143,14 @@ internal sealed class SimRejoin(AgentSide side, SimBoard board, SqlWork sql, Sim
 
         if (slot.Restart < Lsn.Min(Directory.Oldest, oldestThere))
         {
-            return new(SlotWalState.Unavailable, "its WAL is gone");
+            return new(SlotWalState.Unavailable, "its WAL was removed");
         }
 
         Directory.Oldest = Lsn.Min(Directory.Oldest, slot.Restart);
         return new(SlotWalState.Complete);
     }
 
-    /// <returns>What failed; null: done.</returns>
+    /// <returns>An error message, or null on success.</returns>
     public async Task<string?> CopySlotsAsync(
         Upstream leader,
         ImmutableArray<PermanentSlot> slots,
@@ -170,17 +166,7 @@ internal sealed class SimRejoin(AgentSide side, SimBoard board, SqlWork sql, Sim
         var problem = await sql.RemoteAsync(
                 leader.ConnUrl,
                 Within,
-                run =>
-                    copied = run.IsInRecovery
-                        ? []
-                        :
-                        [
-                            .. run
-                                .Server.Directory.Slots.Values.Where(slot =>
-                                    slots.Any(wanted => wanted.Name == slot.Name && wanted.Plugin == slot.Plugin)
-                                )
-                                .Select(slot => slot.Copy()),
-                        ],
+                run => copied = run.IsInRecovery ? [] : CopyMatchingSlots(run.Server.Directory, slots),
                 stop
             )
             .ConfigureAwait(false);
@@ -194,7 +180,16 @@ internal sealed class SimRejoin(AgentSide side, SimBoard board, SqlWork sql, Sim
         return problem;
     }
 
-    /// <returns>What stands in the way; null: nothing.</returns>
+    private static SimSlot[] CopyMatchingSlots(SimDirectory source, ImmutableArray<PermanentSlot> slots) =>
+        [
+            .. source
+                .Slots.Values.Where(slot =>
+                    slots.Any(wanted => wanted.Name == slot.Name && wanted.Plugin == slot.Plugin)
+                )
+                .Select(slot => slot.Copy()),
+        ];
+
+    /// <returns>The failure that prevents a rewind, or null if the directory is ready.</returns>
     public async Task<RewindResult?> PrepareRewindAsync(CancellationToken stop)
     {
         await side.Hop().ConfigureAwait(false);
@@ -210,12 +205,12 @@ internal sealed class SimRejoin(AgentSide side, SimBoard board, SqlWork sql, Sim
 
         if (Directory.IsBroken)
         {
-            return new(RewindOutcome.Failed, "an earlier rewind was broken off");
+            return new(RewindOutcome.Failed, "an earlier rewind was interrupted");
         }
 
         if (!TellsItsTimeline(control))
         {
-            // Its failure is pg_rewind's to report.
+            // Ignore a failure here, because pg_rewind will report it.
             await tools.RunAsync(ended => Rewinding.Recover(side.Server, ended), stop).ConfigureAwait(false);
         }
 
@@ -244,7 +239,11 @@ internal sealed class SimRejoin(AgentSide side, SimBoard board, SqlWork sql, Sim
         return new(isWell || !usable ? RewindOutcome.Failed : RewindOutcome.NotBegun, $"pg_rewind: {complaint}");
     }
 
-    /// <summary>As the product tells it: by the history files, by the first record, and by what lies before the local end or before the point where the leader left.</summary>
+    /// <summary>
+    /// Determines whether the leader's timeline with the local ID is the same timeline. Like the real adapter, it
+    /// compares the history files, then the first WAL record, and then the last WAL that both should have.
+    /// </summary>
+    /// <returns>Null if the available WAL does not decide it.</returns>
     private bool? IsSameTimeline(WalPosition local, SimDirectory there)
     {
         var (own, theirs, left) = (Directory.Branch, there.Branch, new Lsn(ulong.MaxValue));
@@ -274,9 +273,12 @@ internal sealed class SimRejoin(AgentSide side, SimBoard board, SqlWork sql, Sim
         }
 
         var end = Lsn.Min(local.Lsn, left);
-        return end > there.Flushed ? false
-            : end.IsKnown && end >= there.Oldest ? there.Branch!.Includes(own.Owner(end), end, there.Flushed)
-            : null;
+        if (end > there.Flushed)
+        {
+            return false;
+        }
+
+        return end.IsKnown && end >= there.Oldest ? there.Branch!.Includes(own.Owner(end), end, there.Flushed) : null;
     }
 
     private static bool TellsItsTimeline(ControlFacts control) =>
@@ -297,14 +299,14 @@ internal sealed class SimRejoin(AgentSide side, SimBoard board, SqlWork sql, Sim
                     (run, done) =>
                     {
                         var position = run.IsInRecovery ? run.Replayed : Directory.Flushed;
-                        var branch = run.IsInRecovery ? Directory.Branch!.Owner(position) : Directory.Branch!; // it runs
+                        var branch = run.IsInRecovery ? Directory.Branch!.Owner(position) : Directory.Branch!;
                         running = new() { Local = new(branch.Number, position), LocalInRecovery = run.IsInRecovery };
                         done();
                     },
                     stop
                 )
                 .ConfigureAwait(false);
-            return running ?? new() { Unknown = problem ?? "no answer" };
+            return running ?? new() { Unknown = problem ?? "no response" };
         }
 
         if (await ReadControlAsync().ConfigureAwait(false) is not { } control)
@@ -328,7 +330,7 @@ internal sealed class SimRejoin(AgentSide side, SimBoard board, SqlWork sql, Sim
             },
             _ => new()
             {
-                Local = new(Directory.Branch!.Number, Lsn.Unknown), // there is a control file
+                Local = new(Directory.Branch!.Number, Lsn.Unknown),
                 Unknown = $"the local server was not shut down cleanly ({control.State})",
             },
         };

@@ -5,8 +5,10 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Postgres;
 
-/// <summary>PostgreSQL on one machine, as it really is: a data directory and, at times, a server that runs from it.</summary>
-/// <remarks>It outlives agents, and knows nothing of them.</remarks>
+/// <summary>
+/// The actual state of PostgreSQL on one host: a data directory and possibly a running server. It is independent of the
+/// agents and survives their restarts.
+/// </summary>
 internal sealed class SimServer : IGuarded
 {
     private readonly Outages _outages;
@@ -34,42 +36,38 @@ internal sealed class SimServer : IGuarded
 
     public string ConnUrl => $"postgres://{Host.Name}:5432/postgres";
 
-    /// <summary>Null while no process of it lives.</summary>
+    /// <summary>The running server, or null if none of its processes is alive.</summary>
     public ServerRun? Run { get; private set; }
 
-    /// <summary>initdb, pg_basebackup or pg_rewind at work on the directory; null: none.</summary>
+    /// <summary>The command that is working on the directory, such as pg_rewind, or null.</summary>
     public SimTool? Tool { get; set; }
 
-    /// <summary>checkpoint_timeout.</summary>
+    /// <summary><c>checkpoint_timeout</c>.</summary>
     public TimeSpan CheckpointEvery { get; set; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>A standby uses a slot of its own name at its upstream.</summary>
+    /// <summary>If true, a standby uses a replication slot with its own name on its upstream server.</summary>
     public bool UsesSlots { get; set; } = true;
 
-    /// <summary>Where the last file was switched before the shutdown checkpoint; unknown: it was not.</summary>
+    /// <summary>The LSN of the WAL switch before the shutdown checkpoint. Unknown if there was no switch.</summary>
     public Lsn ShutdownSwitch { get; set; }
 
-    /// <summary>Something that an agent on this host could notice: a process, the control file, readiness.</summary>
+    /// <summary>Raised on a change that an agent could observe: of a process, of pg_control, or of readiness.</summary>
     public event Action? Changed;
 
-    /// <summary>It could acknowledge a write from some client at this very instant.</summary>
+    /// <summary>True if the server could acknowledge a write from some client at this instant.</summary>
     public bool IsWritable =>
         Run is { IsInRecovery: false, HasClients: true, Backends: { IsDead: false, IsFrozen: false } } run
         && !Faults.DiskIsFull
-        && (
-            (run.Accepts && !run.Postmaster.IsDead && !run.Postmaster.IsFrozen)
-            || run.Commits.OpenSessions > 0
-            || run.Commits.UnderWay > 0
-        );
+        && (run.CanServeNewConnections || run.Commits.OpenSessions > 0 || run.Commits.UnderWay > 0);
 
     public bool HasPostmaster => Run is { Postmaster.IsDead: false };
 
     public bool AnyProcess => Run is not null;
 
-    /// <summary>Backends of clients are there: also those that a killed postmaster has left.</summary>
+    /// <summary>True if client backends exist, including those of a killed postmaster.</summary>
     public bool HasClientBackends => Run is { HasClients: true };
 
-    /// <summary>What was acknowledged is in this server's history.</summary>
+    /// <summary>Returns true if this server's WAL contains the commit.</summary>
     public bool Contains(Ack ack) => Directory.Contains(ack);
 
     public bool IsUnmounted => _outages.IsUnmounted;
@@ -85,8 +83,10 @@ internal sealed class SimServer : IGuarded
         History.RaiseBackupRestored(this);
     }
 
-    /// <summary>A write over a connection of its own.</summary>
-    /// <returns>False when it is refused at once. True: it is under way, and may never be answered.</returns>
+    /// <summary>Sends a write over a new connection.</summary>
+    /// <returns>
+    /// False if the connection is refused immediately. Otherwise the write may or may not be acknowledged.
+    /// </returns>
     public bool TryWrite(string fromHost, Action<Ack> acknowledged)
     {
         if (!HasPostmaster || !World.Network.Reaches(fromHost, Host.Name))
@@ -104,15 +104,15 @@ internal sealed class SimServer : IGuarded
         return true;
     }
 
-    /// <summary>A connection that stays open; null when it is refused.</summary>
+    /// <summary>Opens a persistent connection, or returns null if it is refused.</summary>
     public SimSession? Connect(string fromHost) =>
         Run is { Accepts: true, IsInRecovery: false, Postmaster: { IsDead: false, IsFrozen: false } } run
         && World.Network.ReachBoth(fromHost, Host.Name)
             ? run.Commits.Open(fromHost)
             : null;
 
-    /// <summary>Creates the postmaster on what the directory says now.</summary>
-    /// <returns>Why it ended at once; null: it runs.</returns>
+    /// <summary>Starts the postmaster.</summary>
+    /// <returns>The error if the postmaster exited immediately; otherwise null.</returns>
     public string? Start()
     {
         if (Run is not null)
@@ -135,7 +135,7 @@ internal sealed class SimServer : IGuarded
         return null;
     }
 
-    /// <summary>A signal to the postmaster. False: there is none.</summary>
+    /// <summary>Sends a shutdown signal to the postmaster. Returns false if there is no postmaster.</summary>
     public bool Signal(StopMode mode, string by)
     {
         if (Run is not { Postmaster.IsDead: false } run)
@@ -149,7 +149,7 @@ internal sealed class SimServer : IGuarded
         return true;
     }
 
-    /// <summary>The file is written: from now on the postmaster promotes when anything makes it look.</summary>
+    /// <summary>Writes the <c>promote</c> signal file. The server may notice it even without SIGUSR1.</summary>
     public void WritePromoteFile(string by)
     {
         Directory.HasPromoteFile = true;
@@ -158,14 +158,15 @@ internal sealed class SimServer : IGuarded
             return;
         }
 
-        Write($"is told to promote by the {by}");
+        Write($"the {by} writes the promote file");
         History.RaisePromoteIssued(this, by);
 
-        // Any message of its children does it; a walreceiver that is started anew is one.
+        // Any signal from a child process, such as a request to restart the walreceiver, makes the postmaster check for
+        // the file.
         run.Postmaster.After(Chance.Seconds(0.5, 60), () => run.Backends.Deliver(run.Recovery.Promote));
     }
 
-    /// <summary>SIGUSR1 after the file. False: there is no postmaster.</summary>
+    /// <summary>Sends SIGUSR1 to trigger the promotion. Returns false if there is no postmaster.</summary>
     public bool SignalPromotion()
     {
         if (Run is not { Postmaster.IsDead: false } run)
@@ -177,8 +178,8 @@ internal sealed class SimServer : IGuarded
         return true;
     }
 
-    /// <summary>SIGHUP.</summary>
-    /// <param name="upstreamChanged">primary_conninfo or primary_slot_name has changed.</param>
+    /// <summary>Sends SIGHUP.</summary>
+    /// <param name="upstreamChanged">True if <c>primary_conninfo</c> or <c>primary_slot_name</c> has changed.</param>
     public void Reload(bool upstreamChanged)
     {
         if (Run is { } run && upstreamChanged)
@@ -192,7 +193,7 @@ internal sealed class SimServer : IGuarded
         }
     }
 
-    /// <summary>Writes <c>synchronous_standby_names</c> into its files, and has it read them.</summary>
+    /// <summary>Writes <c>synchronous_standby_names</c> to the configuration files and reloads them.</summary>
     public void SetCommitNames(string names)
     {
         Directory.CommitNames = names;
@@ -203,31 +204,33 @@ internal sealed class SimServer : IGuarded
 
     public void KillEverything() => _outages.KillEverything();
 
-    /// <summary>kill -9 of the postmaster alone.</summary>
+    /// <summary>Sends SIGKILL to the postmaster but not to its children.</summary>
     public void Kill() => _outages.Kill();
 
-    /// <summary>The machine loses power: with it what was not on disk.</summary>
+    /// <summary>Simulates a power loss, which also discards unflushed WAL.</summary>
     public void PowerLoss() => _outages.PowerLoss();
 
     public void Hang(HangKind kind) => _outages.Hang(kind);
 
     public void Resume() => _outages.Resume();
 
-    /// <summary>Now, or when a hanging disk answers again.</summary>
+    /// <summary>Runs an action immediately or, if the disk hangs, when it responds again.</summary>
     public void WhenDiskAnswers(Action action) => _outages.WhenDiskAnswers(action);
 
-    /// <summary>What lay there is gone from sight: a mount that failed, an I/O error. A server that ran from it ends.</summary>
+    /// <summary>
+    /// Makes the directory appear empty or unreadable, as after a failed mount. A running server exits.
+    /// </summary>
     public void UnmountDirectory(bool unreadable) => _outages.Unmount(unreadable);
 
-    /// <summary>It is back; whatever was made in its place meanwhile is hidden again.</summary>
+    /// <summary>Mounts the original volume again, which hides any files that were created in its place.</summary>
     public void MountDirectory() => _outages.Mount();
 
-    /// <summary>One backend dies hard: all others are ended, and the server recovers.</summary>
+    /// <summary>Crashes one backend. The postmaster terminates the others and starts crash recovery.</summary>
     public void CrashBackend() => Run?.Backends.Deliver(() => Run?.Panic("a backend was killed"));
 
     public void DiskFull(bool on)
     {
-        Write(on ? "the disk is full" : "the disk has room again");
+        Write(on ? "the disk is full" : "the disk has free space again");
         Faults.DiskIsFull = on;
     }
 
@@ -239,18 +242,19 @@ internal sealed class SimServer : IGuarded
 
     public void OperatorStop(StopMode mode) => Signal(mode, "operator");
 
-    /// <summary>SIGKILL to every tool that works on the directory.</summary>
+    /// <summary>Sends SIGKILL to the command that is working on the directory.</summary>
     public void EndTools()
     {
         Tool?.Process.Kill();
         Tool = null;
     }
 
-    /// <summary>The content goes, for good or aside: to the cluster it is the same.</summary>
+    /// <summary>Removes the data or moves it aside. Both have the same effect on the cluster.</summary>
     public void Discard(string reason, bool aside)
     {
-        Tool?.End("its files are gone");
-        Run?.End("its files are gone"); // only orphans can be left: whoever asks has looked for a postmaster
+        Tool?.End("its files were removed");
+        // Only orphaned backends can remain, because the caller has checked for a postmaster.
+        Run?.End("its files were removed");
         if (Directory.Content == DirectoryContent.Initialized)
         {
             Write($"the data directory is {(aside ? "moved aside" : "removed")}: {reason}");
@@ -270,16 +274,15 @@ internal sealed class SimServer : IGuarded
         if (Run == run)
         {
             Run = null;
-            Write($"has ended: {how}");
+            Write($"has exited: {how}");
             History.RaiseEnded(this, how);
             RaiseChanged();
         }
     }
 
-    /// <summary>Another directory is in the place of this one.</summary>
     internal void Show(SimDirectory directory)
     {
-        // The marker lies beside it.
+        // The marker file is outside the data directory, so it is not replaced.
         (directory.IsMarked, directory.HasServed) = (Directory.IsMarked, Directory.HasServed);
         Directory.ControlWritten = null;
         Directory = directory;

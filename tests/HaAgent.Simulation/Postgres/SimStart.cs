@@ -4,12 +4,15 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Simulation.Postgres;
 
-/// <summary>How an agent starts its server: files, the last look at the clock, the process, and waiting until it is ready.</summary>
+/// <summary>
+/// The agent's job that starts the server. It writes the configuration, checks the deadline, launches the postmaster,
+/// and waits until it is ready.
+/// </summary>
 internal sealed class SimStart(AgentSide side, SimObserver observer, SqlWork sql)
 {
     private static readonly TimeSpan ProbeAfterStart = TimeSpan.FromSeconds(2);
 
-    /// <summary>Called with the effect's name between the look at the clock and the effect.</summary>
+    /// <summary>A test hook that runs between the deadline check and the launch.</summary>
     public Action<string>? BeforeEffect { get; set; }
 
     public async Task<StartResult> RunAsync(StartPlan plan, Instant notAfter, TimeSpan timeout, CancellationToken stop)
@@ -30,7 +33,7 @@ internal sealed class SimStart(AgentSide side, SimObserver observer, SqlWork sql
             return Failed($"cannot follow {follow.Name}: its conn_url is '{follow.ConnUrl}'");
         }
 
-        // The binary's version; on a standby the control file's values too.
+        // The real adapter reads the version of the executable here and, on a standby, pg_control.
         await side.Milliseconds(1, plan.AsPrimary ? 5 : 25).ConfigureAwait(false);
         await side.Disk().ConfigureAwait(false);
         var result = await LaunchAsync(plan, notAfter, until, kills, stop).ConfigureAwait(false);
@@ -45,12 +48,16 @@ internal sealed class SimStart(AgentSide side, SimObserver observer, SqlWork sql
         return result;
     }
 
-    /// <summary>Whom to follow, as the files will say it. Their being written is not what makes anything writable.</summary>
+    /// <summary>
+    /// Writes the replication settings to the configuration files. This alone never makes a server writable.
+    /// </summary>
+    /// <returns>True if a setting changed.</returns>
     public static bool WriteFiles(SimServer server, bool asPrimary, Upstream? follow)
     {
         var url = asPrimary ? null : follow?.ConnUrl;
         var slot = url is not null && server.UsesSlots ? new NodeName(server.Name).SlotName() : null;
-        var names = server.Directory.IsSynchronous == false ? "" : server.Directory.CommitNames; // the operator has set none of his own
+        // The simulated operator does not set synchronous_standby_names.
+        var names = server.Directory.IsSynchronous == false ? "" : server.Directory.CommitNames;
         var changed =
             server.Directory.UpstreamUrl != url
             || server.Directory.SlotName != slot
@@ -80,34 +87,31 @@ internal sealed class SimStart(AgentSide side, SimObserver observer, SqlWork sql
             return Failed("it is not the directory that PostgreSQL ran from");
         }
 
-        server.Directory.CommitNames = !plan.AsPrimary
-            ? server.Directory.IsSynchronous == true
-                ? SyncNames.Placeholder
-                : ""
-            : plan.CommitNames ?? server.Directory.CommitNames;
+        var standbyNames = server.Directory.IsSynchronous == true ? SyncNames.Placeholder : "";
+        server.Directory.CommitNames = plan.AsPrimary ? plan.CommitNames ?? server.Directory.CommitNames : standbyNames;
         WriteFiles(server, plan.AsPrimary, plan.Follow);
         server.Directory.PassedOver = Timeline.Unknown;
         server.Directory.HasStandbySignal = !plan.AsPrimary && server.Directory.Content == DirectoryContent.Initialized;
         stop.ThrowIfCancellationRequested();
         if (side.HasPassed(notAfter))
         {
-            return new(StartOutcome.TooLate, "the time to start had passed");
+            return new(StartOutcome.TooLate, "the deadline for the start had passed");
         }
 
         BeforeEffect?.Invoke(plan.AsPrimary ? "start as primary" : "start as standby");
         await side.Here().ConfigureAwait(false);
         if (server.Start() is { } problem)
         {
-            return Failed($"the server ended at once: {problem}");
+            return Failed($"the server exited immediately: {problem}");
         }
 
         side.Adopt();
         if (side.Kills != kills)
         {
-            // A fence was in the air while this start was under way, and may have looked before there was anything to see.
+            // A fence ran concurrently with this start and may have missed the new postmaster.
             side.CountKill();
             server.KillEverything();
-            return new(StartOutcome.TooLate, "a fence crossed the start");
+            return new(StartOutcome.TooLate, "the server was fenced during the start");
         }
 
         return await WaitUntilReadyAsync(until, stop).ConfigureAwait(false);
@@ -115,18 +119,26 @@ internal sealed class SimStart(AgentSide side, SimObserver observer, SqlWork sql
 
     private async Task<StartResult> WaitUntilReadyAsync(Instant until, CancellationToken stop)
     {
-        var ready = await side.UntilAsync(
-                () =>
-                    side.Held is not { } run ? false
-                    : run.Accepts ? true
-                    : null,
-                until,
-                stop
-            )
-            .ConfigureAwait(false);
-        return ready ? new(StartOutcome.Running, "")
-            : side.Held is null ? Failed("the server ended while starting")
-            : new(StartOutcome.StillStarting, "the server is still starting up");
+        var ready = await side.UntilAsync(CheckReady, until, stop).ConfigureAwait(false);
+        if (ready)
+        {
+            return new StartResult(StartOutcome.Running, "");
+        }
+
+        return side.Held is null
+            ? Failed("the server exited while starting")
+            : new StartResult(StartOutcome.StillStarting, "the server is still starting up");
+    }
+
+    /// <returns>True if the server is ready, false if it has exited, or null if it is still starting.</returns>
+    private bool? CheckReady()
+    {
+        return side.Held switch
+        {
+            null => false,
+            { Accepts: true } => true,
+            _ => null,
+        };
     }
 
     private static StartResult Failed(string detail) => new(StartOutcome.Failed, detail);

@@ -2,8 +2,12 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Postgres;
 
-/// <summary>A program that works on a data directory; a child of an agent, which it may outlive.</summary>
-/// <remarks>It ends by <paramref name="ended"/>, with what it complains of or null; killed, it says nothing.</remarks>
+/// <summary>
+/// A command that works on a data directory, such as initdb. It is a child process of an agent and can outlive it.
+/// </summary>
+/// <remarks>
+/// The exit callback receives an error message, or null on success. It is not called if the process is killed.
+/// </remarks>
 internal sealed class SimTool
 {
     private readonly SimServer _target;
@@ -15,7 +19,7 @@ internal sealed class SimTool
         _ended = ended;
         if (target.Tool is { } other)
         {
-            target.Write($"{name} begins beside {other.Process.Name}");
+            target.Write($"{name} starts concurrently with {other.Process.Name}");
             target.World.Count("two tools at once");
             other.Process.Kill();
         }
@@ -43,12 +47,14 @@ internal sealed class SimTool
     }
 }
 
-/// <summary>Looks after another server while something is copied from it.</summary>
+/// <summary>
+/// Simulates copying files from another server, and fails if that server stops or becomes unreachable.
+/// </summary>
 internal sealed class SourceWatch(SimServer target, SimServer source, SimTool tool)
 {
     private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>So long a connection outlives a network that is cut.</summary>
+    /// <summary>How long the connection survives a network partition or a frozen source.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
     private readonly ServerRun? _run = source.Run;
@@ -56,20 +62,18 @@ internal sealed class SourceWatch(SimServer target, SimServer source, SimTool to
     private readonly bool _wasInRecovery = source.Run?.IsInRecovery ?? false;
     private TimeSpan _silent;
 
-    /// <summary>Calls back when the time of work is over; time in which the source stood still does not count.</summary>
+    /// <summary>
+    /// Calls back with null when the transfer time has elapsed, or earlier with an error. Time during which the
+    /// transfer is stalled does not count.
+    /// </summary>
     public void Work(TimeSpan left, Action<string?> done)
     {
         var step = left < LookEvery ? left : LookEvery;
         tool.Process.After(step, () =>
         {
-            if (
-                _run is null
-                || source.Run != _run
-                || _run.Commits.Generation != _generation
-                || _run.IsInRecovery != _wasInRecovery
-            )
+            if (!IsSourceUnchanged(_run))
             {
-                done("the source has gone");
+                done("the source closed the connection");
             }
             else if (!target.World.Network.ReachBoth(target.Host.Name, source.Host.Name) || _run.Backends.IsFrozen)
             {
@@ -94,4 +98,10 @@ internal sealed class SourceWatch(SimServer target, SimServer source, SimTool to
             }
         });
     }
+
+    private bool IsSourceUnchanged([System.Diagnostics.CodeAnalysis.NotNullWhen(true)] ServerRun? instance) =>
+        instance is not null
+        && source.Run == instance
+        && instance.Commits.Generation == _generation
+        && instance.IsInRecovery == _wasInRecovery;
 }

@@ -2,17 +2,17 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Postgres;
 
-/// <summary>A connection for one piece of work, to the local server or to another, bounded by one deadline.</summary>
+/// <summary>Runs one SQL operation on a new connection to the local server or a remote one, with a timeout.</summary>
 internal sealed class SqlWork(AgentSide side)
 {
     private static readonly TimeSpan ConnectWithin = TimeSpan.FromSeconds(3);
 
-    /// <param name="work">Done by a backend; it calls back when it is done.</param>
-    /// <returns>What failed; null: done.</returns>
+    /// <param name="work">Runs in a backend, and calls its second argument when it has finished.</param>
+    /// <returns>An error message, or null on success.</returns>
     public Task<string?> LocalAsync(TimeSpan within, Action<ServerRun, Action> work, CancellationToken stop) =>
         side.Server.Run is { } run ? AskAsync(run, within, work, stop) : Task.FromResult<string?>("connection refused");
 
-    /// <returns>What failed; null: <paramref name="work"/> was done there.</returns>
+    /// <returns>An error message, or null if <paramref name="work"/> ran on the remote server.</returns>
     public async Task<string?> RemoteAsync(string url, TimeSpan within, Action<ServerRun> work, CancellationToken stop)
     {
         var connect = within < ConnectWithin ? within : ConnectWithin;
@@ -51,6 +51,7 @@ internal sealed class SqlWork(AgentSide side)
         CancellationToken stop
     )
     {
+        // The empty string means that the operation is still in progress.
         string? problem = "";
         var until = side.Now + within;
         run.Backends.Died += OnBroken;
@@ -59,7 +60,7 @@ internal sealed class SqlWork(AgentSide side)
         try
         {
             var ended = await side.UntilAsync(() => problem is not "" ? true : null, until, stop).ConfigureAwait(false);
-            return ended ? problem : "PostgreSQL did not answer in time";
+            return ended ? problem : "PostgreSQL did not respond in time";
         }
         finally
         {

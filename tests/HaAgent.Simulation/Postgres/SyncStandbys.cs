@@ -4,13 +4,19 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Simulation.Postgres;
 
-/// <summary><c>synchronous_standby_names</c>: whose flush a commit waits for. Read here anew: so it checks what the product writes.</summary>
-/// <param name="Names">Compared without regard to case, as PostgreSQL does.</param>
+/// <summary>
+/// A parsed <c>synchronous_standby_names</c>. It has its own parser, so that it verifies what the agent writes.
+/// </summary>
+/// <param name="Any">True for <c>ANY</c>, false for <c>FIRST</c>.</param>
+/// <param name="Names">The standby names. As in PostgreSQL, they are compared case-insensitively.</param>
 internal sealed record SyncStandbys(bool Any, int Needed, IReadOnlyList<string> Names)
 {
     public static readonly SyncStandbys None = new(Any: false, 0, []);
 
-    /// <summary>Reads <c>a</c>, <c>a, b</c>, <c>2 (a, b)</c>, <c>FIRST 2 (a, b)</c>, <c>ANY 1 (a, "b-1")</c> or nothing.</summary>
+    /// <summary>
+    /// Parses <c>a</c>, <c>a, b</c>, <c>2 (a, b)</c>, <c>FIRST 2 (a, b)</c>, <c>ANY 1 (a, "b-1")</c> or an empty
+    /// string.
+    /// </summary>
     public static SyncStandbys Parse(string text)
     {
         var words = Words(text);
@@ -28,7 +34,7 @@ internal sealed record SyncStandbys(bool Any, int Needed, IReadOnlyList<string> 
         );
     }
 
-    /// <summary>1 for the first of the list; 0 for one that is not listed, or when nobody is.</summary>
+    /// <summary>Returns the one-based position of a standby in the list, or 0 if it is not listed.</summary>
     public int Priority(string name)
     {
         for (var i = 0; i < Names.Count; i++)
@@ -42,8 +48,14 @@ internal sealed record SyncStandbys(bool Any, int Needed, IReadOnlyList<string> 
         return 0;
     }
 
-    /// <summary>How many standbys have flushed a position, if one walsender finds that enough to release a commit; null: it does not.</summary>
-    /// <remarks>It knows its own rule, and of the others the priority that each has found for itself (<c>SyncRepGetSyncRecPtr</c>).</remarks>
+    /// <summary>
+    /// Returns the number of standbys that have flushed an LSN, or null if the walsender <paramref name="by"/> would
+    /// not release the commit yet.
+    /// </summary>
+    /// <remarks>
+    /// As in <c>SyncRepGetSyncRecPtr</c>, a walsender uses its own configuration together with the priorities that the
+    /// other walsenders have published.
+    /// </remarks>
     public int? Count(IReadOnlyList<WalStream> streams, WalStream by, Lsn lsn)
     {
         if (!Counts(streams, by))
@@ -60,14 +72,23 @@ internal sealed record SyncStandbys(bool Any, int Needed, IReadOnlyList<string> 
         return have >= Needed ? have : null;
     }
 
-    /// <summary>As <c>pg_stat_replication</c> tells it.</summary>
-    public string State(IReadOnlyList<WalStream> streams, WalStream of) =>
-        of.Priority == 0 || Needed == 0 ? "async"
-        : Any ? "quorum"
-        : Counts(streams, of) ? "sync"
-        : "potential";
+    /// <summary>Returns the value of <c>pg_stat_replication.sync_state</c>.</summary>
+    public string State(IReadOnlyList<WalStream> streams, WalStream of)
+    {
+        if (of.Priority == 0 || Needed == 0)
+        {
+            return "async";
+        }
 
-    /// <summary>With FIRST the best of those who stream count, and no others.</summary>
+        if (Any)
+        {
+            return "quorum";
+        }
+
+        return Counts(streams, of) ? "sync" : "potential";
+    }
+
+    /// <summary>With <c>FIRST</c>, only the streaming standbys with the highest priorities are synchronous.</summary>
     private bool Counts(IReadOnlyList<WalStream> streams, WalStream of)
     {
         if (of.Priority == 0 || !of.IsStreaming)
@@ -79,19 +100,18 @@ internal sealed record SyncStandbys(bool Any, int Needed, IReadOnlyList<string> 
         foreach (var stream in streams)
         {
             isAfter |= stream == of;
-            before +=
-                stream != of
-                && stream.IsStreaming
-                && stream.Priority > 0
-                && (stream.Priority < of.Priority || (stream.Priority == of.Priority && !isAfter))
-                    ? 1
-                    : 0;
+            var isCandidate = stream != of && stream.IsStreaming && stream.Priority > 0;
+            var isPreferred = stream.Priority < of.Priority || (stream.Priority == of.Priority && !isAfter);
+            before += isCandidate && isPreferred ? 1 : 0;
         }
 
         return Any || before < Needed;
     }
 
-    /// <summary>Names in quotes come without the second one, so that they differ from what stands between them.</summary>
+    /// <summary>
+    /// Splits the text into tokens. A quoted name keeps its opening quote, so that it cannot be mistaken for
+    /// punctuation.
+    /// </summary>
     private static List<string> Words(string text)
     {
         var words = new List<string>();

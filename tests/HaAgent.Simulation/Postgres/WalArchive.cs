@@ -2,14 +2,14 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Simulation.Postgres;
 
-/// <summary>Where primaries put their finished WAL files, and standbys fetch them.</summary>
-/// <param name="segment">Bytes of a WAL file.</param>
+/// <summary>The WAL archive. Primaries store completed segments in it, and standbys restore them.</summary>
+/// <param name="segment">The size of a WAL segment in bytes.</param>
 internal sealed class WalArchive(ulong segment = 64 << 10)
 {
     private readonly List<(Branch Branch, Lsn End)> _kept = [];
 
     /// <summary>
-    /// Takes what is finished of a branch: its history file, and whole files, or all of it when the last was switched.
+    /// Archives a branch's history file and its completed segments, or all its WAL after a segment switch.
     /// </summary>
     public void Take(Branch branch, Lsn end, bool switched)
     {
@@ -26,7 +26,10 @@ internal sealed class WalArchive(ulong segment = 64 << 10)
         _kept.Add((branch, end));
     }
 
-    /// <summary>The furthest that somebody at a position can read on, on the newest timeline; null: nothing new.</summary>
+    /// <summary>
+    /// Returns the end of the archived WAL that continues from a position on the latest timeline, or null if there is
+    /// none.
+    /// </summary>
     public (Branch Branch, Lsn End)? After(Branch branch, Lsn position)
     {
         (Branch Branch, Lsn End)? best = null;
@@ -45,7 +48,7 @@ internal sealed class WalArchive(ulong segment = 64 << 10)
         return best;
     }
 
-    /// <summary>The highest number for which there is a history file.</summary>
+    /// <summary>The highest timeline for which the archive has a history file.</summary>
     public Timeline Newest
     {
         get

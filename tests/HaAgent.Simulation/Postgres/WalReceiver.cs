@@ -3,13 +3,13 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Postgres;
 
-/// <summary>The receiving side of a standby: whom it follows, what it has received and replayed.</summary>
+/// <summary>The walreceiver and the WAL replay of a standby.</summary>
 internal sealed class WalReceiver(ServerRun run)
 {
-    /// <summary>wal_retrieve_retry_interval.</summary>
+    /// <summary><c>wal_retrieve_retry_interval</c>.</summary>
     private static readonly TimeSpan RetryEvery = TimeSpan.FromSeconds(5);
 
-    /// <summary>Positions before the first are told from the beginning of a WAL file.</summary>
+    /// <summary>Before any WAL arrives, the received LSN is the start of the current segment.</summary>
     private const ulong Segment = 16 << 20;
 
     private readonly Chance _chance = run.Server.World.Stream($"walreceiver {run.Server.Name} {run.Pid}");
@@ -21,27 +21,28 @@ internal sealed class WalReceiver(ServerRun run)
     private bool _runs;
 
     /// <summary>
-    /// The upstream has another timeline of the same number, and PostgreSQL does not see it: WAL comes, and replay finds no record in it.
+    /// True while the upstream is on a different timeline with the same ID. PostgreSQL does not detect this: WAL
+    /// arrives, but replay finds no valid record in it.
     /// </summary>
     private bool _takesForeignWal;
 
-    /// <summary>It has a walreceiver that streams.</summary>
+    /// <summary>True if the walreceiver is streaming.</summary>
     public bool IsStreaming => _stream is not null || _takesForeignWal;
 
-    /// <summary>Since the start of the postmaster; unknown before anything was.</summary>
+    /// <summary>The LSN received since the postmaster started. Unknown before the first connection.</summary>
     public Lsn Received { get; private set; }
 
-    /// <summary>Of the walreceiver; unknown while there is none.</summary>
-    public Timeline Timeline => !IsStreaming ? Timeline.Unknown : Directory.Branch!.Number; // a server runs
+    /// <summary>The timeline of the walreceiver. Unknown while it is not streaming.</summary>
+    public Timeline Timeline => !IsStreaming ? Timeline.Unknown : Directory.Branch!.Number;
 
     public Lsn LatestEnd { get; private set; }
 
-    /// <summary>By the run's time.</summary>
+    /// <summary>The simulation time of the last replay.</summary>
     public TimeSpan? LastReplayedAt { get; private set; }
 
     public bool IsPaused { get; private set; }
 
-    /// <summary>Why it does not stream, as its log would tell.</summary>
+    /// <summary>The reason why the standby is not streaming, as its log would show it.</summary>
     public string Problem { get; private set; } = "";
 
     public Lsn Replayed
@@ -59,10 +60,10 @@ internal sealed class WalReceiver(ServerRun run)
 
     private SimWorld World => run.Server.World;
 
-    /// <summary>Local WAL is replayed up to here, and more is there.</summary>
+    /// <summary>Sets the replay LSN while local WAL is still being replayed.</summary>
     public void ReplayOwn(Lsn reached) => _replayed = _replaying = reached;
 
-    /// <summary>Local WAL is replayed up to here; what comes next must be received.</summary>
+    /// <summary>Starts streaming after local WAL has been replayed up to <paramref name="end"/>.</summary>
     public void BeginAt(Lsn end)
     {
         _replayed = _replaying = end;
@@ -70,13 +71,13 @@ internal sealed class WalReceiver(ServerRun run)
         Connect(TimeSpan.Zero);
     }
 
-    /// <summary>primary_conninfo or primary_slot_name has changed, and the server was told.</summary>
+    /// <summary>Reconnects after a change of <c>primary_conninfo</c> or <c>primary_slot_name</c>.</summary>
     public void Reload()
     {
         if (_runs)
         {
             Drop();
-            Flush(Directory.Written); // a receiver that ends flushes what it has
+            Flush(Directory.Written); // A walreceiver flushes its WAL before it exits.
             Connect(_chance.Milliseconds(5, 200));
         }
     }
@@ -100,7 +101,7 @@ internal sealed class WalReceiver(ServerRun run)
         Replay(Directory.Flushed);
     }
 
-    /// <summary>WAL has come and is in a file. False when it could not be written.</summary>
+    /// <summary>Writes received WAL without flushing it. Returns false if the disk is full.</summary>
     public bool Take(Branch branch, Lsn end)
     {
         if (Server.Faults.DiskIsFull)
@@ -121,22 +122,21 @@ internal sealed class WalReceiver(ServerRun run)
         if (end > Directory.Flushed)
         {
             Directory.Flushed = end < Directory.Written ? end : Directory.Written;
-            Replay(Directory.Flushed); // never what a crash of the machine could take away
+            Replay(Directory.Flushed); // Only flushed WAL is replayed.
             run.Recovery.CheckConsistency();
             run.Senders.Nudge();
         }
     }
 
-    /// <summary>The connection is gone.</summary>
     public void Lost(WalStream stream)
     {
         if (_stream == stream)
         {
             _stream = null;
-            Problem = "the upstream has gone";
+            Problem = "the upstream closed the connection";
             if (!run.Backends.IsDead)
             {
-                Flush(Directory.Written); // as in Reload
+                Flush(Directory.Written); // A walreceiver flushes its WAL before it exits.
             }
 
             Server.RaiseChanged();
@@ -144,7 +144,7 @@ internal sealed class WalReceiver(ServerRun run)
         }
     }
 
-    /// <summary>How far a restart will have to come: written with each restartpoint.</summary>
+    /// <summary>Sets the minimum recovery point to the replay LSN, as each restartpoint does.</summary>
     public void NoteMinimum()
     {
         if (run.IsInRecovery && Directory.Branch is { } branch)
@@ -190,14 +190,14 @@ internal sealed class WalReceiver(ServerRun run)
         ReadArchive();
         if (Directory.UpstreamUrl is not { } url)
         {
-            Again("nobody to follow");
+            Again("primary_conninfo is not set");
             return;
         }
 
         var upstream = Server.History.Find(url);
         if (upstream is null || !World.Network.ReachBoth(Server.Host.Name, upstream.Host.Name))
         {
-            Again($"{url} does not answer");
+            Again($"{url} is unreachable");
             return;
         }
 
@@ -212,22 +212,19 @@ internal sealed class WalReceiver(ServerRun run)
         }
 
         if (
-            upstream.Run is not { Accepts: true } there
+            upstream.Run is not { CanServeNewConnections: true } there
             || there == run
-            || there.Postmaster.IsDead
-            || there.Postmaster.IsFrozen
-            || there.Backends.IsFrozen
             || !World.Network.ReachBoth(Server.Host.Name, upstream.Host.Name)
         )
         {
-            Again($"{upstream.Name} takes no connections");
+            Again($"{upstream.Name} does not accept connections");
             return;
         }
 
-        var branch = Directory.Branch!; // a server runs
+        var branch = Directory.Branch!;
         if (there.Senders.HasTwinOf(Server, branch, Directory.Written))
         {
-            World.Count("streams a timeline of the same number that is another one");
+            World.Count("standby streams a different timeline with the same ID");
             _takesForeignWal = true;
             LatestEnd = there.SendLimit;
             _next = run.Backends.After(RetryEvery, () =>
@@ -261,7 +258,7 @@ internal sealed class WalReceiver(ServerRun run)
 
     private void Note(ServerRun there, Branch branch)
     {
-        var theirs = there.Server.Directory.Branch!; // a server runs
+        var theirs = there.Server.Directory.Branch!;
         if (theirs.Includes(branch, Directory.Written, new(ulong.MaxValue)))
         {
             World.Count(
@@ -276,7 +273,7 @@ internal sealed class WalReceiver(ServerRun run)
 
     private void ReadArchive()
     {
-        if (Server.History.Archive?.After(Directory.Branch!, Directory.Written) is { } more) // a server runs
+        if (Server.History.Archive?.After(Directory.Branch!, Directory.Written) is { } more)
         {
             World.Count("caught up from the archive");
             Directory.Branch = more.Branch;

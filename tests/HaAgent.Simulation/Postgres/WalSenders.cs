@@ -3,7 +3,7 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Simulation.Postgres;
 
-/// <summary>The sending side of a server: who streams from it, and what is kept for them.</summary>
+/// <summary>The walsenders and the replication slots of a server.</summary>
 internal sealed class WalSenders(ServerRun run)
 {
     private readonly List<WalStream> _streams = [];
@@ -12,7 +12,7 @@ internal sealed class WalSenders(ServerRun run)
 
     private SimDirectory Directory => run.Server.Directory;
 
-    /// <summary>There is something new to send.</summary>
+    /// <summary>Notifies all walsenders of new WAL.</summary>
     public void Nudge(bool hurry = false)
     {
         foreach (var stream in _streams)
@@ -23,17 +23,20 @@ internal sealed class WalSenders(ServerRun run)
 
     public bool AllHave(Lsn position) => _streams.TrueForAll(stream => stream.Flushed >= position);
 
-    /// <summary>This server has begun another timeline of that number, and has written as much: PostgreSQL would send it to the standby.</summary>
+    /// <summary>
+    /// Returns true if this server is on a different timeline with the same ID as the standby's and has at least as
+    /// much WAL. PostgreSQL would stream that WAL to the standby.
+    /// </summary>
     public bool HasTwinOf(SimServer standby, Branch branch, Lsn position)
     {
-        var own = Directory.Branch!; // a server runs
+        var own = Directory.Branch!;
         return Directory.SystemIdentifier == standby.Directory.SystemIdentifier
             && own.Number == branch.Number
             && own.Beginning != branch.Beginning
             && position <= run.SendLimit;
     }
 
-    /// <summary>Why a standby that has WAL up to a position cannot stream from here; null: it can.</summary>
+    /// <summary>Returns why a standby at this position cannot stream from this server, or null if it can.</summary>
     public string? Refuses(SimServer standby, Branch branch, Lsn position, string? slotName)
     {
         if (Directory.SystemIdentifier != standby.Directory.SystemIdentifier)
@@ -41,7 +44,7 @@ internal sealed class WalSenders(ServerRun run)
             return "the system identifiers differ";
         }
 
-        if (branch.Number > Directory.Branch!.Number) // a server runs
+        if (branch.Number > Directory.Branch!.Number)
         {
             return $"the highest timeline here is behind timeline {branch.Number}";
         }
@@ -84,13 +87,13 @@ internal sealed class WalSenders(ServerRun run)
         }
     }
 
-    /// <summary>The sending process has ended.</summary>
+    /// <summary>Removes a walsender that has exited.</summary>
     public void Remove(WalStream stream)
     {
         if (_streams.Remove(stream))
         {
             Release(stream);
-            run.Commits.CheckWaiting(); // another may be the first now
+            run.Commits.CheckWaiting(); // Another standby may now be the synchronous one.
             run.Stop.CheckSenders();
         }
     }
@@ -106,7 +109,6 @@ internal sealed class WalSenders(ServerRun run)
         }
     }
 
-    /// <summary>A standby has told how far it is.</summary>
     public void NoteFlushed(WalStream stream)
     {
         if (stream.Slot is { IsLost: false } slot && stream.Flushed > slot.Restart)
@@ -118,7 +120,9 @@ internal sealed class WalSenders(ServerRun run)
         run.Stop.CheckSenders();
     }
 
-    /// <summary>After a checkpoint: WAL that nobody is promised goes.</summary>
+    /// <summary>
+    /// Recycles the WAL that neither <c>wal_keep_size</c> nor a slot retains. Called after a checkpoint.
+    /// </summary>
     public void Recycle(Lsn redo)
     {
         var history = run.Server.History;
@@ -150,7 +154,7 @@ internal sealed class WalSenders(ServerRun run)
         Directory.Oldest = Lsn.Max(Directory.Oldest, new(keep));
     }
 
-    /// <returns>What is wrong; null: done.</returns>
+    /// <returns>An error message, or null on success.</returns>
     public string? Change(SlotChange change)
     {
         Directory.Slots.TryGetValue(change.Name, out var slot);
@@ -176,30 +180,30 @@ internal sealed class WalSenders(ServerRun run)
                 run.Server.History.LogicalSlots++;
                 return null;
             case SlotChange.Drop when slot?.User is not null:
-                return "55006: it is in use";
+                return "55006: the slot is active";
             case SlotChange.Drop:
                 Directory.Slots.Remove(change.Name);
                 return null;
             case SlotChange.Advance or SlotChange.AdvanceLogical when slot is null:
                 return "42704: there is no such slot";
             case SlotChange.Advance or SlotChange.AdvanceLogical when slot.User is not null:
-                return "55006: it is in use";
+                return "55006: the slot is active";
             case SlotChange.Advance or SlotChange.AdvanceLogical when slot.IsLost:
-                return "55000: it has lost its WAL";
+                return "55000: the slot is invalidated";
             case SlotChange.Advance advance when advance.To < slot.Restart:
-                return $"22023: the least position is {slot.Restart}";
+                return $"22023: the minimum position is {slot.Restart}";
             case SlotChange.Advance advance:
                 var limit = run.IsInRecovery ? run.Replayed : run.SendLimit;
                 slot.Restart = advance.To < limit ? advance.To : limit;
                 return null;
             case SlotChange.AdvanceLogical advance when advance.To < slot.Confirmed:
-                return $"22023: the least position is {slot.Confirmed}";
+                return $"22023: the minimum position is {slot.Confirmed}";
             case SlotChange.AdvanceLogical advance:
                 slot.Confirmed = slot.Restart =
                     advance.To < run.Replayed || !run.IsInRecovery ? advance.To : run.Replayed;
                 return null;
             default:
-                return null; // it exists
+                return null; // The slot to create already exists.
         }
     }
 

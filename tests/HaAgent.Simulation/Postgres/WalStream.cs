@@ -3,10 +3,13 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Postgres;
 
-/// <summary>One replication connection: a walsender there, a walreceiver here. Each side notices the other's end for itself.</summary>
+/// <summary>
+/// A replication connection between a walsender and a walreceiver. Each side detects the loss of the other
+/// independently.
+/// </summary>
 internal sealed class WalStream
 {
-    /// <summary>wal_sender_timeout and wal_receiver_timeout.</summary>
+    /// <summary><c>wal_sender_timeout</c> and <c>wal_receiver_timeout</c>.</summary>
     private static readonly TimeSpan SilenceEnds = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(7);
     private static readonly TimeSpan Retransmit = TimeSpan.FromMilliseconds(400);
@@ -38,28 +41,30 @@ internal sealed class WalStream
 
     public int Pid { get; }
 
-    /// <summary>Its application_name.</summary>
+    /// <summary>The standby's <c>application_name</c>.</summary>
     public string Name => _receiver.Server.Name;
     public string ClientAddress => _receiver.Server.Host.Name;
 
-    /// <summary>What the walsender knows that its standby has on disk.</summary>
+    /// <summary>The flush LSN that the standby last reported.</summary>
     public Lsn Flushed { get; private set; }
 
     /// <summary>The replay position in the standby's last reply or keepalive.</summary>
     public Lsn Replayed { get; private set; }
 
-    /// <summary>It has caught up once.</summary>
+    /// <summary>True once the standby has caught up.</summary>
     public bool IsStreaming { get; private set; }
     public SimSlot? Slot { get; set; }
 
-    /// <summary><c>synchronous_standby_names</c>, as the walsender has read it last.</summary>
-    /// <remarks>One that stood still when the signal came reads its files before it hears its standby again, as PostgreSQL's <c>WalSndLoop</c> does.</remarks>
+    /// <summary>The <c>synchronous_standby_names</c> that this walsender last loaded.</summary>
+    /// <remarks>
+    /// A walsender that was frozen during the signal reloads before it processes replies, as <c>WalSndLoop</c> does.
+    /// </remarks>
     public SyncStandbys Rule => World.Time.Now >= _rule.SignalledAt ? _rule.New : _rule.Old;
 
-    /// <summary>Its place among those names, which all other walsenders see.</summary>
+    /// <summary>The standby's <c>sync_priority</c>, which all walsenders can see.</summary>
     public int Priority => Rule.Priority(Name);
 
-    /// <summary>The postmaster's signal to read the files again reaches the walsender after that time.</summary>
+    /// <summary>Delivers the postmaster's SIGHUP to the walsender after a delay.</summary>
     public void Reload(SyncStandbys names, TimeSpan after) => _rule = (Rule, names, World.Time.Now + after);
 
     private SimWorld World => _receiver.Server.World;
@@ -68,10 +73,12 @@ internal sealed class WalStream
 
     private string Here => _receiver.Server.Host.Name;
 
-    /// <summary>Something new may be there to send.</summary>
+    /// <summary>Schedules a send if there is new WAL.</summary>
     public void Nudge(bool hurry)
     {
-        if ((_due && (!hurry || _sendsNow)) || !_senderOpen || (_sender.SendLimit <= _arrived && IsStreaming))
+        var isAlreadyScheduled = _due && (!hurry || _sendsNow);
+        var isCaughtUp = _sender.SendLimit <= _arrived && IsStreaming;
+        if (isAlreadyScheduled || !_senderOpen || isCaughtUp)
         {
             return;
         }
@@ -79,26 +86,25 @@ internal sealed class WalStream
         _due = true;
         _sendsNow = hurry;
         var limit = _sender.SendLimit;
-        var branch = _sender.Server.Directory.Branch!; // a server runs
-        var after = hurry ? _chance.Milliseconds(0.3, 3) : _chance.Milliseconds(1, _chance.Happens(0.1) ? 100 : 25);
+        var branch = _sender.Server.Directory.Branch!;
+        var after = hurry ? _chance.Milliseconds(0.3, 3) : NextRegularSendDelay();
         World.Time.After(after, () => _sender.Backends.Deliver(() => Send(branch, limit)));
     }
 
-    /// <summary>The walsender's process is gone: its end of the connection is closed.</summary>
+    private TimeSpan NextRegularSendDelay() => _chance.Milliseconds(1, _chance.Happens(0.1) ? 100 : 25);
+
     public void SenderEnded()
     {
         _senderOpen = false;
         TellReceiver();
     }
 
-    /// <summary>Ended by the sending server alone.</summary>
     public void EndBySender()
     {
         _sender.Senders.Remove(this);
         SenderEnded();
     }
 
-    /// <summary>The walreceiver is gone.</summary>
     public void ReceiverEnded()
     {
         _receiverOpen = false;
@@ -115,7 +121,7 @@ internal sealed class WalStream
 
         if (!World.Network.Reaches(There, Here))
         {
-            // The kernel sends it again until somebody answers, or the timeout comes.
+            // TCP retransmits until the link recovers or the connection times out.
             _due = true;
             World.Time.After(Retransmit, () =>
                 _sender.Backends.Deliver(() => Send(_sender.Server.Directory.Branch ?? branch, _sender.SendLimit))
@@ -137,13 +143,13 @@ internal sealed class WalStream
         {
             if (!_receiver.Receiver.Take(branch, limit))
             {
-                return; // it could not write
+                return; // The standby's disk is full.
             }
 
             _arrived = limit;
         }
 
-        // Written; to disk a moment later, and only then the other side is told.
+        // The standby replies only after it has flushed the WAL.
         _receiver.Backends.After(_chance.Milliseconds(0.1, 2), () => Reply(limit));
     }
 
@@ -181,7 +187,7 @@ internal sealed class WalStream
         Nudge(_sender.Stop.Mode is not null);
     }
 
-    /// <summary>Keepalives, as far as they matter: who has heard nothing for a minute closes his end.</summary>
+    /// <summary>Simulates keepalives. Each side closes the connection after a minute without a message.</summary>
     private void Look()
     {
         if (!_senderOpen && !_receiverOpen)
@@ -190,7 +196,9 @@ internal sealed class WalStream
         }
 
         var bothWays = World.Network.ReachBoth(Here, There);
-        if (_senderOpen && _receiverOpen && bothWays && !_sender.Backends.IsFrozen && !_receiver.Backends.IsFrozen)
+        var areBothRunning = !_sender.Backends.IsFrozen && !_receiver.Backends.IsFrozen;
+        var isOpen = _senderOpen && _receiverOpen;
+        if (isOpen && bothWays && areBothRunning)
         {
             _heard = World.Time.Now;
             Replayed = Lsn.Min(Flushed, _receiver.Replayed);
@@ -213,14 +221,7 @@ internal sealed class WalStream
         World.Count("replication timed out");
         if (_senderOpen)
         {
-            _sender.Backends.Deliver(() =>
-            {
-                if (_senderOpen)
-                {
-                    _senderOpen = false;
-                    _sender.Senders.Remove(this);
-                }
-            });
+            _sender.Backends.Deliver(CloseSender);
         }
 
         if (_receiverOpen)
@@ -229,7 +230,7 @@ internal sealed class WalStream
         }
     }
 
-    /// <summary>The receiver learns that the sender is gone, if anything can reach it.</summary>
+    /// <summary>Notifies the walreceiver that the walsender has exited, if the network allows it.</summary>
     private void TellReceiver()
     {
         if (!_senderOpen && _receiverOpen && World.Network.Reaches(There, Here))
@@ -242,14 +243,16 @@ internal sealed class WalStream
     {
         if (!_receiverOpen && _senderOpen && World.Network.Reaches(Here, There))
         {
-            World.Time.After(_chance.Milliseconds(0.2, 2), () => _sender.Backends.Deliver(() =>
-                {
-                    if (_senderOpen)
-                    {
-                        _senderOpen = false;
-                        _sender.Senders.Remove(this);
-                    }
-                }));
+            World.Time.After(_chance.Milliseconds(0.2, 2), () => _sender.Backends.Deliver(CloseSender));
+        }
+    }
+
+    private void CloseSender()
+    {
+        if (_senderOpen)
+        {
+            _senderOpen = false;
+            _sender.Senders.Remove(this);
         }
     }
 

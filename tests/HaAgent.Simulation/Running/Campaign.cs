@@ -4,8 +4,10 @@ using HaAgent.Simulation.Checkers;
 
 namespace HaAgent.Simulation.Running;
 
-/// <param name="Hash">Of the journal: the same for the same seed.</param>
-/// <param name="Events">That happened in virtual time.</param>
+/// <summary>The result of one history.</summary>
+/// <param name="Hash">The hash of the log. It is always the same for the same seed and build.</param>
+/// <param name="Events">The number of simulation events.</param>
+/// <param name="Simulated">The simulated duration.</param>
 internal sealed record Outcome(
     ulong Seed,
     ulong Hash,
@@ -23,7 +25,8 @@ internal sealed record Outcome(
         {
             history.Run();
         }
-        catch (Exception broken) // a fault of the simulator, or of product code under it: it belongs to its seed
+        // Report a bug in the simulator or the agent as a violation, together with its seed.
+        catch (Exception broken)
         {
             history.Cluster.Violations.Add("code", broken.ToString());
         }
@@ -33,9 +36,11 @@ internal sealed record Outcome(
     }
 }
 
-/// <summary>Many histories, on as many threads as asked for; each of them on one.</summary>
+/// <summary>Runs many histories in parallel, each on a single thread, and aggregates their results.</summary>
 internal sealed class Campaign
 {
+    private const int StackSizeBytes = 16 << 20;
+
     private readonly SortedDictionary<string, long> _coverage = new(StringComparer.Ordinal);
     private readonly SortedDictionary<ulong, ulong> _hashes = [];
     private readonly SortedDictionary<ulong, DecisionTrace> _traces = [];
@@ -45,10 +50,10 @@ internal sealed class Campaign
     private long _done;
     private long _simulatedTicks;
 
-    /// <summary>Sums over all histories.</summary>
+    /// <summary>The coverage counters, summed over all histories.</summary>
     public IReadOnlyDictionary<string, long> Coverage => _coverage;
 
-    /// <summary>Of the journals, by seed. A change that only puts code elsewhere keeps them.</summary>
+    /// <summary>The log hash of each history, by seed.</summary>
     public IReadOnlyDictionary<ulong, ulong> Hashes => _hashes;
 
     /// <summary>The decisions of each history, by seed.</summary>
@@ -60,15 +65,15 @@ internal sealed class Campaign
     public TimeSpan Simulated => new(_simulatedTicks);
     public TimeSpan Took { get; private set; }
 
-    /// <param name="stopAtFirst">Do not go on once a history has failed.</param>
-    /// <param name="laws">Only violations of these count; null: of any.</param>
+    /// <param name="stopAtFirst">If true, no new history starts after a failure.</param>
+    /// <param name="laws">The ids of the invariants whose violation counts as a failure, or null for all.</param>
     public void Run(ulong from, long count, int threads, bool stopAtFirst, IReadOnlyCollection<string>? laws = null)
     {
         var watch = Stopwatch.StartNew();
         _next = -1;
         var workers = Enumerable
             .Range(0, threads)
-            .Select(_ => new Thread(() => Work(from, count, stopAtFirst, laws), 16 << 20))
+            .Select(_ => new Thread(() => Work(from, count, stopAtFirst, laws), StackSizeBytes))
             .ToArray();
         foreach (var worker in workers)
         {

@@ -6,10 +6,10 @@ using static HaAgent.Core.Node.ReasonId;
 
 namespace HaAgent.Simulation.Running;
 
-/// <summary>All that agents ever decide, by how it is shown that they do.</summary>
+/// <summary>Every kind of decision that an agent can make, grouped by the type of test that must cover it.</summary>
 internal static class Deeds
 {
-    /// <summary>Histories must reach each of them often.</summary>
+    /// <summary>The decisions that the random histories must reach often.</summary>
     public static readonly ImmutableHashSet<Deed> Common =
     [
         .. Each<Decision.Admit>(RequestAdmitted, PromiseAdmitted),
@@ -126,7 +126,7 @@ internal static class Deeds
         .. Each<Decision.Wait>(GateReadsWal, DataBehind, WalStillArrives, AwaitsReclaim),
     ];
 
-    /// <summary>Histories do not reach them, or hardly: each is decided in a transcript, which a test demands.</summary>
+    /// <summary>The decisions that the random histories rarely reach. Each must occur in a scenario.</summary>
     public static readonly ImmutableHashSet<Deed> ByTranscriptOnly =
     [
         .. Each<Decision.AnswerPermit>(PermitRefused),
@@ -186,9 +186,9 @@ internal static class Deeds
     ];
 
     /// <summary>
-    /// No run is known that reaches them: they hold where another rule fails to, or the process around the loop finds what they are
-    /// about (NameTaken), or no simulated cluster is set up for them (UnsupportedSettings, WatchdogUnusable, CloneFromReplica,
-    /// CloneWithoutLeader, standby clusters). Each has an example among the core's tests.
+    /// The decisions that no simulation is required to reach; the core's unit tests cover them. They are fallbacks for
+    /// other rules, depend on code outside the HA loop, or need a configuration that is not simulated, such as a
+    /// standby cluster.
     /// </summary>
     private static readonly ImmutableHashSet<Deed> Unreached =
     [
@@ -213,7 +213,7 @@ internal static class Deeds
         .. Each<JobSpec.StopForDemotion>(NoPrimaryInStandbyCluster),
         .. Each<JobSpec.ReceiveRest>(RemoteMayHaveMore),
         .. Each<JobSpec.Stop>(RewindFailedDiscard),
-        // Further objections of the write gate. Histories may reach them, but nothing demands it.
+        // Further write gate checks. Histories may reach them, but they are not required to.
         .. Each<Decision.Fence>(DataBehind),
         .. Each<Decision.ReleaseLease>(
             DataUnverified,

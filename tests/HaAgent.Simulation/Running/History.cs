@@ -6,36 +6,41 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Running;
 
-/// <summary>One history: a cluster from its foundation, through its faults, to the day after. All of it from one seed.</summary>
+/// <summary>
+/// One seeded history: a cluster bootstraps, suffers random faults, and must then recover and stay healthy.
+/// </summary>
 internal sealed class History
 {
-    /// <summary>Founding, copying, settling.</summary>
+    /// <summary>The time for the bootstrap and the first base backups, before any fault.</summary>
     private static readonly TimeSpan Quiet = TimeSpan.FromSeconds(40);
 
-    /// <summary>Faults begin until then.</summary>
+    /// <summary>The latest time at which a fault starts.</summary>
     private static readonly TimeSpan LastFault = TimeSpan.FromSeconds(200);
 
-    /// <summary>All that lasts is healed then.</summary>
+    /// <summary>The time at which all remaining faults are healed.</summary>
     private static readonly TimeSpan Healing = TimeSpan.FromSeconds(215);
 
-    /// <summary>After the healing, when etcd answers again, and as often from then on.</summary>
+    /// <summary>How often the operator checks for an unintended pause after the faults are healed.</summary>
     private static readonly TimeSpan OperatorLooks = TimeSpan.FromSeconds(20);
 
-    /// <summary>L1: from the healing on, everything is well within so long.</summary>
+    /// <summary>Invariant L1 requires the cluster to recover within this time.</summary>
     private static readonly TimeSpan Recovery = TimeSpan.FromSeconds(150);
 
-    /// <summary>Then it must stay well, for so long after the last effect that a fault may have, and to the end of the fifth minute at least.</summary>
+    /// <summary>How long the cluster must stay healthy after the last possible effect of a fault.</summary>
     private static readonly TimeSpan Afterwards = TimeSpan.FromSeconds(20);
 
     private static readonly TimeSpan Shortest = TimeSpan.FromMinutes(5);
 
-    /// <summary>Ten of the raised ttl after the foundation, short times are in force: faults before that would show nothing new.</summary>
+    /// <summary>
+    /// A short <c>ttl</c> takes effect after ten periods of the minimum <c>ttl</c>. The faults are delayed until then,
+    /// because earlier ones would not test it.
+    /// </summary>
     private static readonly TimeSpan Lowering = TimeSpan.FromSeconds(225);
 
-    /// <summary>More events within a tenth of a second than anything in order makes.</summary>
+    /// <summary>More events than this within 100 ms indicate a busy loop.</summary>
     private const int Flood = 20_000;
 
-    private readonly List<(string What, Action End)> _lasting = [];
+    private readonly List<(string Name, Action Heal)> _lasting = [];
     private readonly Chance _chance;
     private readonly Watch _watch;
     private readonly Backups _backups;
@@ -66,7 +71,7 @@ internal sealed class History
     public ImmutableArray<Violation> Violations => [.. Cluster.Violations.Found];
 
     /// <summary>
-    /// Nothing has been wrong for a while, and the lease is long enough to outlast a restart of etcd.
+    /// True if there has been no recent fault and the lease is long enough to outlast a restart of etcd.
     /// </summary>
     private bool IsCalm =>
         World.Time.Now > _watch.NeedlessStops.CalmFrom
@@ -77,7 +82,7 @@ internal sealed class History
 
     private static TimeSpan Later(ClusterPlan plan) => plan.HasShortTimes ? Lowering : TimeSpan.Zero;
 
-    /// <summary>Runs to the end, or to the first violation.</summary>
+    /// <summary>Runs the history to its end or to the first violation.</summary>
     public void Run()
     {
         Cluster.Start();
@@ -106,18 +111,18 @@ internal sealed class History
 
         if (missing is not null)
         {
-            Cluster.Violations.Add("L1", $"{Recovery.TotalSeconds:0} s after the last fault {missing}");
+            Cluster.Violations.Add("L1", $"{Recovery.TotalSeconds:0} s after the last fault, {missing}");
             return;
         }
 
-        World.Journal.Write("run", "all is well again");
+        World.Journal.Write("run", "the cluster has recovered");
         var end = _watch.NeedlessStops.CalmFrom + Afterwards;
         if (!RunUntil(end > Shortest ? end : Shortest))
         {
             return;
         }
 
-        // A switchover may be under way, with scripts that take long.
+        // A switchover with slow scripts may still be in progress.
         if (!RunUntilWell(out var lost))
         {
             return;
@@ -125,14 +130,14 @@ internal sealed class History
 
         if (lost is not null)
         {
-            Cluster.Violations.Add("L1", $"all was well, and is not any more: {lost}");
+            Cluster.Violations.Add("L1", $"the cluster recovered but failed again: {lost}");
         }
 
         _watch.End();
     }
 
-    /// <param name="missing">What is not well after so long; null: all is.</param>
-    /// <returns>False: the history is over.</returns>
+    /// <param name="missing">Why the cluster did not recover in time, or null if it recovered.</param>
+    /// <returns>False if a violation ended the history.</returns>
     private bool RunUntilWell(out string? missing)
     {
         var deadline = World.Time.Now + Recovery;
@@ -157,15 +162,12 @@ internal sealed class History
         var (at, events) = (World.Time.Now, 0);
         while (World.Time.RunNext(until))
         {
-            // Circles that leave a few microseconds between their rounds show as a flood.
+            // Detect busy loops in which a few microseconds pass per round.
             events = World.Time.Now - at < TimeSpan.FromMilliseconds(100) ? events + 1 : 0;
             at = events == 0 ? World.Time.Now : at;
             if (events > Flood)
             {
-                Cluster.Violations.Add(
-                    "rules",
-                    $"{Flood} events within a tenth of a second: somebody goes round in a circle"
-                );
+                Cluster.Violations.Add("rules", $"busy loop: more than {Flood} events within 100 ms");
             }
 
             if (Cluster.Violations.Found.Count > 0)
@@ -195,10 +197,8 @@ internal sealed class History
             return;
         }
 
-        World.Journal.Write(
-            "FAULT",
-            $"{kind.Name}: {fault.What}{(fault.Lasts > TimeSpan.Zero ? $" for {fault.Lasts.TotalSeconds:0.0} s" : "")}"
-        );
+        var duration = fault.Lasts > TimeSpan.Zero ? $" for {fault.Lasts.TotalSeconds:0.0} s" : "";
+        World.Journal.Write("FAULT", $"{kind.Name}: {fault.What}{duration}");
         if (mustBeHarmless)
         {
             World.Count("DCS rollbacks under a healthy cluster");
@@ -224,13 +224,13 @@ internal sealed class History
         }
     }
 
-    private void End((string What, Action End) lasting)
+    private void End((string Name, Action Heal) lasting)
     {
         if (_lasting.Remove(lasting))
         {
-            World.Journal.Write("FAULT", $"over: {lasting.What}");
+            World.Journal.Write("FAULT", $"healed: {lasting.Name}");
             _watch.NeedlessStops.LastFaultAt = World.Time.Now;
-            lasting.End();
+            lasting.Heal();
         }
     }
 
@@ -258,7 +258,10 @@ internal sealed class History
         _watch.NeedlessStops.LastFaultAt = World.Time.Now;
     }
 
-    /// <summary>Again and again: when etcd has lost its data, a member writes down what it knew last, and that may be minutes old.</summary>
+    /// <summary>
+    /// Repeats indefinitely, because after a DCS wipe an agent may restore a configuration that is minutes old and
+    /// still contains the pause.
+    /// </summary>
     private void LookForPause()
     {
         Cluster.EndBelatedPause();

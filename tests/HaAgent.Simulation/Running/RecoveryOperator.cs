@@ -4,14 +4,19 @@ using HaAgent.Simulation.Cluster;
 
 namespace HaAgent.Simulation.Running;
 
-/// <summary>Does what the operations guide says where the agents wait for the operator on purpose.</summary>
-/// <remarks>It acts only if the data justifies the wait, so an agent that waits without cause still fails L1.</remarks>
+/// <summary>Simulates an operator who follows the operations guide when the agents deliberately wait for one.</summary>
+/// <remarks>
+/// The operator acts only if the state of the data justifies the wait, so an agent that waits without cause still
+/// violates L1.
+/// </remarks>
 internal sealed class RecoveryOperator(SimCluster cluster)
 {
-    /// <summary>What each action is counted under begins with this.</summary>
+    /// <summary>The prefix of the coverage counters for the operator's actions.</summary>
     public const string Counted = "the operator acted";
 
-    /// <summary>Even without faults, a <c>pre_promote</c> script sometimes exceeds its timeout.</summary>
+    /// <summary>
+    /// Several attempts are allowed, because a <c>pre_promote</c> script sometimes times out even without faults.
+    /// </summary>
     private const int MostFailovers = 4;
 
     private readonly HashSet<SimNode> _reinitialized = [];
@@ -19,7 +24,7 @@ internal sealed class RecoveryOperator(SimCluster cluster)
     private int _failovers;
 
     /// <summary>
-    /// Longer than the agents wait by themselves: for a lease to expire, then one ttl after a rollback.
+    /// Longer than the agents' own longest wait: one lease expiry plus one <c>ttl</c> after a rollback.
     /// </summary>
     private TimeSpan ElectionTimeout => TimeSpan.FromSeconds((2 * cluster.LongestTtl) + 20);
 
@@ -75,7 +80,8 @@ internal sealed class RecoveryOperator(SimCluster cluster)
         var running = cluster
             .Nodes.Where(node => node.Agent?.Board.Latest is { Postgres.IsRunning: true, MayNotLead: null })
             .ToList();
-        if (_failovers == MostFailovers || !mayLackCommits || !isReported || running.Count == 0)
+        var isJustified = mayLackCommits && isReported;
+        if (_failovers == MostFailovers || !isJustified || running.Count == 0)
         {
             return false;
         }

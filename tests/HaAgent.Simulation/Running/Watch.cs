@@ -9,13 +9,15 @@ using SimServer = HaAgent.Simulation.Postgres.SimServer;
 
 namespace HaAgent.Simulation.Running;
 
-/// <summary>Brings what happens in a cluster before the checkers that it concerns, and counts it.</summary>
+/// <summary>
+/// Creates all invariant checkers, routes the cluster's events to them, and updates the coverage counters.
+/// </summary>
 internal sealed class Watch
 {
     private const int DidNotSettle = 1006;
     private const int InternalError = 1030;
 
-    /// <summary>As the servers call who acts for the product.</summary>
+    /// <summary>The originator that the servers report for actions of an agent.</summary>
     private const string Agent = "agent";
 
     private readonly SimCluster _cluster;
@@ -127,7 +129,7 @@ internal sealed class Watch
         _clients.Start();
     }
 
-    /// <summary>A checker that had nothing to check has shown nothing.</summary>
+    /// <summary>Runs the final checks. A run in which an essential checker never ran is a failure.</summary>
     public void End()
     {
         Count("histories");
@@ -135,22 +137,21 @@ internal sealed class Watch
         {
             if (node.Agent?.ForeignPost is { } stack)
             {
-                _cluster.Violations.Add(
-                    "code",
-                    $"something was posted to the pump of {node} from a foreign thread: {stack}"
-                );
+                _cluster.Violations.Add("code", $"another thread posted to the event loop of {node}: {stack}");
             }
         }
 
-        if (
-            _oneWriter.Checked == 0
-            || _promotions.Checked == 0
-            || _leases.Checked == 0
-            || _word.Checked == 0
-            || _callbacks.Checked == 0
-        )
+        long[] checkCounts =
+        [
+            _oneWriter.Checked,
+            _promotions.Checked,
+            _leases.Checked,
+            _word.Checked,
+            _callbacks.Checked,
+        ];
+        if (checkCounts.Contains(0))
         {
-            _cluster.Violations.Add("run", "nothing was ever checked");
+            _cluster.Violations.Add("run", "an essential checker never ran");
         }
     }
 
@@ -158,37 +159,11 @@ internal sealed class Watch
     {
         servers.Acked += _handOvers.Acknowledged;
         servers.Acked += _synchronous.Acknowledged;
-        servers.BecameWritable += server =>
-        {
-            var node = Node(server);
-            _oneWriter.Look();
-            _promotions.TookEffect(node);
-            _races.TookEffect(node);
-            _word.BecameWritable(node);
-            _handOvers.BecameWritable(node);
-            _synchronous.BecameWritable(node);
-            _timelines.BecameWritable(server);
-            if (
-                _promotedAt.Remove(node, out var issued)
-                && (_cluster.World.Time.Now - issued).TotalSeconds > _cluster.Times.Ttl
-            )
-            {
-                Count("promotion outlived the ttl");
-            }
-        };
+        servers.BecameWritable += OnBecameWritable;
         servers.PromoteIssued += _timelines.PromoteIssued;
-        servers.PromoteIssued += (server, by) =>
-        {
-            if (by == Agent)
-            {
-                _promotedAt[Node(server)] = _cluster.World.Time.Now;
-                _promotions.Issued(Node(server));
-                _consents.Issued(Node(server));
-                _word.Promoted(Node(server));
-            }
-        };
+        servers.PromoteIssued += OnPromoteIssued;
         servers.TooLate += server =>
-            _cluster.Violations.Add("not-after", $"{server.Name} is made writable after the last moment for it");
+            _cluster.Violations.Add("not-after", $"{server.Name} is made writable after its deadline");
         servers.RewindBegun += (target, _) => _destructive.Touched(Node(target), "rewound");
         servers.Discarded += (server, _) =>
         {
@@ -204,6 +179,39 @@ internal sealed class Watch
                 NeedlessStops.Stopped(Node(server), $"{mode} by the {by}");
             }
         };
+    }
+
+    private void OnBecameWritable(SimServer server)
+    {
+        var node = Node(server);
+        _oneWriter.Look();
+        _promotions.TookEffect(node);
+        _races.TookEffect(node);
+        _word.BecameWritable(node);
+        _handOvers.BecameWritable(node);
+        _synchronous.BecameWritable(node);
+        _timelines.BecameWritable(server);
+        if (
+            _promotedAt.Remove(node, out var issuedAt)
+            && (_cluster.World.Time.Now - issuedAt).TotalSeconds > _cluster.Times.Ttl
+        )
+        {
+            Count("promotion outlived the ttl");
+        }
+    }
+
+    private void OnPromoteIssued(SimServer server, string by)
+    {
+        if (by != Agent)
+        {
+            return;
+        }
+
+        var node = Node(server);
+        _promotedAt[node] = _cluster.World.Time.Now;
+        _promotions.Issued(node);
+        _consents.Issued(node);
+        _word.Promoted(node);
     }
 
     private void FollowRollbacks()
@@ -320,7 +328,7 @@ internal sealed class Watch
         if (!_hadShortTimes && status.Settings.Ttl.TotalSeconds < ClusterPlan.ShortestOfPeers)
         {
             _hadShortTimes = true;
-            Count("short times in force");
+            Count("short ttl in effect");
         }
     }
 

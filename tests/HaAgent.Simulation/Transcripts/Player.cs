@@ -9,16 +9,16 @@ using HaAgent.Simulation.Running;
 
 namespace HaAgent.Simulation.Transcripts;
 
-/// <summary>Plays a transcript against a simulated cluster.</summary>
+/// <summary>Runs a scenario against a simulated cluster. docs/simulation.md describes the scenario language.</summary>
 internal sealed partial class Player
 {
-    /// <summary>Founding and first copies.</summary>
+    /// <summary>The time allowed for the bootstrap and the first base backups.</summary>
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(120);
 
     private readonly Transcript _transcript;
     private readonly Dictionary<string, SimNode> _names = new(StringComparer.Ordinal);
-    private readonly HashSet<(string Node, Deed Deed)> _decided = [];
-    private readonly List<(string Node, string News)> _told = [];
+    private readonly HashSet<(string Node, Deed Kind)> _decided = [];
+    private readonly List<(string Node, string Callback)> _told = [];
     private readonly Dictionary<SimServer, Ack> _lastAck = [];
     private ClusterPlan _plan = new();
     private SimWorld? _world;
@@ -33,20 +33,20 @@ internal sealed partial class Player
 
     public ulong Seed { get; }
 
-    /// <summary>Set before <see cref="Play"/>: receives the journal's lines.</summary>
+    /// <summary>Receives the lines of the log. It must be set before <see cref="Play"/> is called.</summary>
     public Action<string>? Listener { get; set; }
 
-    private SimWorld World => _world ?? throw new TranscriptException("a transcript begins with: given N servers");
+    private SimWorld World => _world ?? throw new TranscriptException("a scenario must start with: given N servers");
 
     private SimCluster Cluster =>
-        _cluster ?? throw new TranscriptException("a transcript begins with: given N servers");
+        _cluster ?? throw new TranscriptException("a scenario must start with: given N servers");
 
-    private Watch Watch => _watch ?? throw new TranscriptException("a transcript begins with: given N servers");
+    private Watch Watch => _watch ?? throw new TranscriptException("a scenario must start with: given N servers");
 
-    /// <summary>All that was decided, by whichever node, since the cluster was as it is given.</summary>
-    public IEnumerable<Deed> Decided => _decided.Select(decided => decided.Deed).Distinct();
+    /// <summary>The decisions that any node has made since the <c>given</c> step completed.</summary>
+    public IEnumerable<Deed> Decided => _decided.Select(decided => decided.Kind).Distinct();
 
-    /// <exception cref="TranscriptException">A step did not come out as written, or a checker found a violation.</exception>
+    /// <exception cref="TranscriptException">A step failed, or an invariant was violated.</exception>
     public void Play()
     {
         foreach (var (line, text) in _transcript.Steps)
@@ -92,27 +92,7 @@ internal sealed partial class Player
         foreach (var word in words.Skip(1))
         {
             isFounded &= word != "empty";
-            _plan = word.Split(' ') switch
-            {
-                ["ttl", var value] => _plan with { Ttl = Number(value) },
-                ["loop_wait", var value] => _plan with { LoopWait = Number(value) },
-                ["retry_timeout", var value] => _plan with { RetryTimeout = Number(value) },
-                ["primary_start_timeout", var value] => _plan with { PrimaryStartTimeout = Number(value) },
-                ["maximum_lag", var value] => _plan with { MaximumLag = Number(value) },
-                ["scripts", "take", var value, "s"] => _plan with { HasScripts = true, ScriptsTake = Seconds(value) },
-                ["no", "pg_rewind"] => _plan with { UsePgRewind = false },
-                ["nothing", "removed"] => _plan with { MayDiscard = false },
-                ["failsafe", "mode"] => _plan with { Failsafe = true },
-                ["synchronous"] => _plan with { SyncMode = "on" },
-                ["strict", "synchronous"] => _plan with { SyncMode = "on", IsStrict = true },
-                ["watchdogs"] => _plan with { WatchdogMargin = 5 },
-                ["login"] => _plan with { HasLogin = true },
-                ["check_timeline"] => _plan with { CheckTimeline = true },
-                ["etcd", "beside", "them"] => _plan with { EtcdApart = false },
-                ["empty"] => _plan, // nothing has run there yet
-                ["one", "etcd"] => _plan with { EtcdMembers = 1 },
-                _ => throw new TranscriptException($"not known: {word}"),
-            };
+            _plan = ApplyOption(_plan, word);
         }
 
         _world = new(Seed);
@@ -123,27 +103,54 @@ internal sealed partial class Player
         Cluster.Turned += (node, status) => _decided.Add((node.Name, Deed.Of(status.Decision)));
         Cluster.Told += (node, news) =>
         {
-            if (news.Kind != CallbackKind.OnReload) // these come when they come
+            if (news.Kind != CallbackKind.OnReload) // The timing of on_reload is not predictable.
             {
                 _told.Add((node.Name, news.ToString()));
             }
         };
         Cluster.Servers.Acked += ack => _lastAck[ack.Server] = ack;
-        Watch.NeedlessStops.LastFaultAt = TimeSpan.MaxValue / 2; // what is needless, a transcript says itself
+        // A scenario states explicitly when a primary must not be stopped.
+        Watch.NeedlessStops.LastFaultAt = TimeSpan.MaxValue / 2;
         Watch.Start();
         Cluster.Start();
         if (isFounded)
         {
-            Await("a cluster in which all is well", Settling, () => Watch.Convergence.WhatIsMissing());
+            Await("the cluster is healthy", Settling, () => Watch.Convergence.WhatIsMissing());
             RunFor(TimeSpan.FromSeconds(_plan.LoopWait));
-            _decided.Clear(); // what it took to get there is not part of the tale
+            _decided.Clear(); // The decisions made during startup are not part of the scenario.
         }
     }
 
-    /// <summary><c>A be the leader, B and C the replicas</c>; while nobody leads yet: <c>A be the founder</c>.</summary>
+    private static ClusterPlan ApplyOption(ClusterPlan plan, string word) =>
+        word.Split(' ') switch
+        {
+            ["ttl", var value] => plan with { Ttl = Number(value) },
+            ["loop_wait", var value] => plan with { LoopWait = Number(value) },
+            ["retry_timeout", var value] => plan with { RetryTimeout = Number(value) },
+            ["primary_start_timeout", var value] => plan with { PrimaryStartTimeout = Number(value) },
+            ["maximum_lag", var value] => plan with { MaximumLag = Number(value) },
+            ["scripts", "take", var value, "s"] => plan with { HasScripts = true, ScriptsTake = Seconds(value) },
+            ["no", "pg_rewind"] => plan with { UsePgRewind = false },
+            ["no", "data", "removal"] => plan with { MayDiscard = false },
+            ["failsafe", "mode"] => plan with { Failsafe = true },
+            ["synchronous"] => plan with { SyncMode = "on" },
+            ["strict", "synchronous"] => plan with { SyncMode = "on", IsStrict = true },
+            ["watchdogs"] => plan with { WatchdogMargin = 5 },
+            ["etcd", "authentication"] => plan with { HasLogin = true },
+            ["check_timeline"] => plan with { CheckTimeline = true },
+            ["colocated", "etcd"] => plan with { EtcdApart = false },
+            ["empty"] => plan, // The caller handles this option by not waiting for the bootstrap.
+            ["one", "etcd"] => plan with { EtcdMembers = 1 },
+            _ => throw new TranscriptException($"unknown option: {word}"),
+        };
+
+    /// <summary>
+    /// Assigns aliases to nodes: <c>A be the leader, B and C the replicas</c>, or in an empty cluster <c>A be the
+    /// bootstrapping node</c>.
+    /// </summary>
     private void Let(string text)
     {
-        if (text.EndsWith(" be the founder", StringComparison.Ordinal))
+        if (text.EndsWith(" be the bootstrapping node", StringComparison.Ordinal))
         {
             AwaitFounder(text.Split(' ')[0]);
             return;
@@ -152,10 +159,10 @@ internal sealed partial class Player
         var match = Names().Match(text);
         if (!match.Success)
         {
-            throw new TranscriptException("write: let A be the leader, B and C the replicas");
+            throw new TranscriptException("expected: let A be the leader, B and C the replicas");
         }
 
-        _names[match.Groups[1].Value] = Cluster.LeaderNode ?? throw new TranscriptException("nobody leads");
+        _names[match.Groups[1].Value] = Cluster.LeaderNode ?? throw new TranscriptException("there is no leader");
         var replicas = Cluster.Nodes.Where(node => node != Cluster.LeaderNode).ToArray();
         foreach (
             var (name, node) in match
@@ -169,7 +176,7 @@ internal sealed partial class Player
     }
 
     private SimNode Node(string name) =>
-        _names.GetValueOrDefault(name) ?? throw new TranscriptException($"nobody is called {name}");
+        _names.GetValueOrDefault(name) ?? throw new TranscriptException($"no node is named {name}");
 
     private void RunFor(TimeSpan span)
     {
@@ -190,7 +197,7 @@ internal sealed partial class Player
         }
     }
 
-    /// <param name="whatIsMissing">Null: it is so.</param>
+    /// <param name="whatIsMissing">Returns why the condition does not hold, or null if it holds.</param>
     private void Await(string what, TimeSpan within, Func<string?> whatIsMissing)
     {
         var until = World.Time.Now + within;
@@ -199,7 +206,7 @@ internal sealed partial class Player
         {
             if (World.Time.Now >= until)
             {
-                throw new TranscriptException($"not so after {within.TotalSeconds:0} s: {what}. {missing}");
+                throw new TranscriptException($"still false after {within.TotalSeconds:0} s: {what}. {missing}");
             }
 
             RunFor(TimeSpan.FromMilliseconds(50));

@@ -4,7 +4,7 @@ using HaAgent.Simulation.Etcd;
 
 namespace HaAgent.Simulation.Transcripts;
 
-/// <summary>Steps that take snapshots of etcd and of disks, and go back to them.</summary>
+/// <summary>The <c>when</c> steps that take and restore snapshots of etcd and of disks.</summary>
 internal sealed partial class Player
 {
     private const long RevisionBump = 1_000_000_000;

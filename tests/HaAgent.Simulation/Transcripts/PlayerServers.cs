@@ -9,7 +9,7 @@ using HaAgent.Simulation.Postgres;
 
 namespace HaAgent.Simulation.Transcripts;
 
-/// <summary>More that happens, for tales of rare decisions: to servers, to what lies on their disks, and to files of agents.</summary>
+/// <summary>The <c>when</c> steps that change servers, data directories and configuration files.</summary>
 internal sealed partial class Player
 {
     private static readonly TimeSpan PausesAgain = TimeSpan.FromMilliseconds(1);
@@ -20,55 +20,55 @@ internal sealed partial class Player
         (@"(\w+) is tagged (\w+) (\d+)", (p, g) =>
             p.Tag(p.Node(g[1].Value), new() { [g[2].Value] = Number(g[3].Value) })
         ),
-        (@"(\w+) is not tagged any more", (p, g) => p.Tag(p.Node(g[1].Value), null)),
-        (@"(\w+)'s certificate has run out", (p, g) => p.Node(g[1].Value).Host.HasOldCertificate = true),
+        (@"(\w+) has no tags", (p, g) => p.Tag(p.Node(g[1].Value), null)),
+        (@"(\w+)'s certificate has expired", (p, g) => p.Node(g[1].Value).Host.HasOldCertificate = true),
         (@"(\w+)'s certificate is renewed", (p, g) => p.Node(g[1].Value).Host.HasOldCertificate = false),
-        (@"the answers to (\w+)'s next (\d+) keepalives are ([\d.]+) s late", (p, g) =>
+        (@"the replies to (\w+)'s next (\d+) keepalives are ([\d.]+) s late", (p, g) =>
             p.DelayKeepalives(p.Node(g[1].Value), Number(g[2].Value), Seconds(g[3].Value))
         ),
-        (@"(\w+)'s replay is paused again and again for ([\d.]+) s", (p, g) =>
+        (@"(\w+)'s replay is kept paused for ([\d.]+) s", (p, g) =>
             p.KeepPaused(p.Node(g[1].Value).Server, p.World.Time.Now + Seconds(g[2].Value))
         ),
-        (@"(\w+)'s PostgreSQL hangs as soon as it takes writes", (p, g) =>
+        (@"(\w+)'s PostgreSQL hangs as soon as it accepts writes", (p, g) =>
             p.HangWhenWritable(p.Node(g[1].Value).Server)
         ),
-        (@"(\w+)'s PostgreSQL is stopped by hand", (p, g) => p.Node(g[1].Value).Server.OperatorStop(StopMode.Fast)),
-        (@"(\w+)'s PostgreSQL is started by hand", (p, g) => p.Node(g[1].Value).Server.Start()),
-        (@"(\w+)'s PostgreSQL is started by hand as a standby", (p, g) => StartAsStandby(p.Node(g[1].Value).Server)),
+        (@"(\w+)'s PostgreSQL is stopped manually", (p, g) => p.Node(g[1].Value).Server.OperatorStop(StopMode.Fast)),
+        (@"(\w+)'s PostgreSQL is started manually", (p, g) => p.Node(g[1].Value).Server.Start()),
+        (@"(\w+)'s PostgreSQL is started manually as a standby", (p, g) => StartAsStandby(p.Node(g[1].Value).Server)),
         (@"(\w+)'s next rewind fails", (p, g) => p.Node(g[1].Value).Server.Faults.FailNextRewind = true),
         (@"(\w+)'s directory cannot be removed at first", (p, g) =>
             p.Node(g[1].Value).Server.Faults.FailNextRemoval = true
         ),
         (@"(\w+)'s directory is moved away under the running server", (p, g) => p.MoveAway(p.Node(g[1].Value).Server)),
-        (@"(\w+)'s PostgreSQL ends and its control file is lost", (p, g) => LoseControlFile(p.Node(g[1].Value).Server)),
-        (@"a backup of another cluster is put in the place of (\w+)'s data", (p, g) =>
-            p.PutForeignData(p.Node(g[1].Value).Server)
+        (@"(\w+)'s PostgreSQL crashes and its control file is lost", (p, g) =>
+            LoseControlFile(p.Node(g[1].Value).Server)
         ),
-        (@"a switchover from (\w+) to (\w+) is written into the store", (p, g) =>
+        (@"a backup of another cluster replaces (\w+)'s data", (p, g) => p.PutForeignData(p.Node(g[1].Value).Server)),
+        (@"a switchover from (\w+) to (\w+) is written to the DCS", (p, g) =>
             p.WriteRequest(p.Node(g[1].Value).Name, p.Node(g[2].Value).Name)
         ),
-        ("the cluster's name is deleted from the store", (p, _) =>
+        ("the initialize key is deleted", (p, _) =>
             p.Excused(() => p.Cluster.Etcd.Faults.Delete(SimCluster.Prefix + "initialize"))
         ),
-        (@"a failover to (\w+) is written into the store", (p, g) => p.WriteRequest("", p.Node(g[1].Value).Name)),
+        (@"a failover to (\w+) is written to the DCS", (p, g) => p.WriteRequest("", p.Node(g[1].Value).Name)),
     ];
 
     private void AwaitFounder(string name)
     {
-        Await("a founder", Settling, () => _decided.Any(Founds) ? null : "nobody founds the cluster");
-        _names[name] = Cluster.Find(_decided.First(Founds).Node)!; // whoever decides is a node
+        Await("a node bootstraps the cluster", Settling, () => _decided.Any(Founds) ? null : "no node has started");
+        _names[name] = Cluster.Find(_decided.First(Founds).Node)!;
 
-        static bool Founds((string Node, Deed Deed) decided) => decided.Deed.Why == ReasonId.WonInitialize;
+        static bool Founds((string Node, Deed Kind) decided) => decided.Kind.Why == ReasonId.WonInitialize;
     }
 
-    /// <summary>The operator changes the configuration file and has it reloaded.</summary>
+    /// <summary>Changes the tags in the configuration file and requests a reload.</summary>
     private void Tag(SimNode node, JsonObject? tags)
     {
         node.Local = node.Local with { Tags = tags };
         Cluster.Ask(node, new OperatorRequest.Reload());
     }
 
-    /// <summary>Agents resume it when they see it.</summary>
+    /// <summary>Pauses WAL replay repeatedly, because the agent resumes it whenever it notices.</summary>
     private void KeepPaused(SimServer server, TimeSpan until)
     {
         if (World.Time.Now < until)
@@ -106,7 +106,7 @@ internal sealed partial class Player
         Cluster.Servers.BecameWritable += OnWritable;
     }
 
-    /// <summary>What its server has open goes with its last process.</summary>
+    /// <summary>Moves the data directory away. The server keeps its open files until its last process exits.</summary>
     private void MoveAway(SimServer target)
     {
         void OnEnded(SimServer server, string how)
@@ -132,17 +132,17 @@ internal sealed partial class Player
         server.RaiseChanged();
     }
 
-    /// <summary>Restored over what lay there, into the same directory.</summary>
+    /// <summary>Restores a backup of another cluster into the existing directory.</summary>
     private void PutForeignData(SimServer server)
     {
         server.KillEverything();
         server.Directory.SystemIdentifier = Cluster.Servers.NewSystemIdentifier();
         server.Directory.CopyId = Cluster.Servers.NewCopyId();
-        server.Write($"the data directory is that of system {server.Directory.SystemIdentifier} now");
+        server.Write($"the data directory now belongs to system {server.Directory.SystemIdentifier}");
         server.RaiseChanged();
     }
 
-    /// <summary>As the peer's tool does it when no member's REST API answers: nobody has looked whether it can be done.</summary>
+    /// <summary>Writes the request without validation, as patronictl does when no REST API is reachable.</summary>
     private void WriteRequest(string leader, string candidate) =>
         Cluster.Etcd.Faults.Put(
             SimCluster.Prefix + "failover",

@@ -8,7 +8,7 @@ using HaAgent.Simulation.Running;
 
 namespace HaAgent.Simulation.Transcripts;
 
-/// <summary>What must be so: the steps that begin with "then".</summary>
+/// <summary>The <c>then</c> steps, which assert conditions.</summary>
 internal sealed partial class Player
 {
     private void Then(string text)
@@ -24,7 +24,7 @@ internal sealed partial class Player
         }
     }
 
-    /// <summary>Null: the condition holds.</summary>
+    /// <summary>Returns why the condition does not hold, or null if it holds.</summary>
     private string? WhatIsMissing(string condition)
     {
         foreach (var (pattern, ask) in Conditions)
@@ -35,40 +35,40 @@ internal sealed partial class Player
             }
         }
 
-        throw new TranscriptException("no such condition is known");
+        throw new TranscriptException("unknown condition");
     }
 
-    private static readonly (string Pattern, Func<Player, GroupCollection, string?> Ask)[] Conditions =
+    private static readonly (string Pattern, Func<Player, GroupCollection, string?> Check)[] Conditions =
     [
-        ("all is well", (p, _) => p.Watch.Convergence.WhatIsMissing()),
-        ("nobody leads", (p, _) => p.Cluster.Leader is { } leader ? $"{leader} leads" : null),
-        (@"(\w+) or (\w+) leads", (p, g) =>
+        ("the cluster is healthy", (p, _) => p.Watch.Convergence.WhatIsMissing()),
+        ("there is no leader", (p, _) => p.Cluster.Leader is { } leader ? $"{leader} is the leader" : null),
+        (@"(\w+) or (\w+) is the leader", (p, g) =>
             p.Cluster.Leader is { } leader && (leader == p.Node(g[1].Value).Name || leader == p.Node(g[2].Value).Name)
                 ? null
-                : $"{p.Cluster.Leader ?? "nobody"} leads"
+                : $"{p.Cluster.Leader ?? "no node"} is the leader"
         ),
-        (@"(\w+) leads", (p, g) =>
-            p.Cluster.Leader == p.Node(g[1].Value).Name ? null : $"{p.Cluster.Leader ?? "nobody"} leads"
+        (@"(\w+) is the leader", (p, g) =>
+            p.Cluster.Leader == p.Node(g[1].Value).Name ? null : $"{p.Cluster.Leader ?? "no node"} is the leader"
         ),
-        ("nobody takes writes", (p, _) =>
+        ("no server accepts writes", (p, _) =>
             p.Cluster.Nodes.FirstOrDefault(node => node.Server.IsWritable) is { } node ? $"{node} does" : null
         ),
-        (@"(\w+) or (\w+) takes writes", (p, g) =>
+        (@"(\w+) or (\w+) accepts writes", (p, g) =>
             p.Node(g[1].Value).Server.IsWritable || p.Node(g[2].Value).Server.IsWritable
                 ? null
                 : $"neither does ({p.Node(g[1].Value).ServerState}; {p.Node(g[2].Value).ServerState})"
         ),
-        (@"(\w+) takes writes", (p, g) =>
+        (@"(\w+) accepts writes", (p, g) =>
             p.Node(g[1].Value).Server.IsWritable ? null : $"it does not ({p.Node(g[1].Value).ServerState})"
         ),
         (@"(\w+)'s host was reset", (p, g) => p.Node(g[1].Value).WasReset ? null : "it was not"),
         (@"(\w+)'s host was not reset", (p, g) => p.Node(g[1].Value).WasReset ? "it was" : null),
-        (@"(\w+) takes no writes", (p, g) => p.Node(g[1].Value).Server.IsWritable ? "it does" : null),
+        (@"(\w+) does not accept writes", (p, g) => p.Node(g[1].Value).Server.IsWritable ? "it does" : null),
         (@"the leader has every write that (\w+) acknowledged", (p, g) => p.WhatTheLeaderLacks(p.Node(g[1].Value))),
-        (@"(\w+)'s PostgreSQL is gone", (p, g) => p.Node(g[1].Value).Server.AnyProcess ? "it runs" : null),
+        (@"(\w+)'s PostgreSQL is stopped", (p, g) => p.Node(g[1].Value).Server.AnyProcess ? "it runs" : null),
         (@"(\w+)'s PostgreSQL runs", (p, g) => p.Node(g[1].Value).Server.AnyProcess ? null : "it does not"),
         (@"(\w+)'s guard has fired", (p, g) =>
-            p.Node(g[1].Value).Guard.State == WordState.Fired ? null : $"its word says {p.Node(g[1].Value).Guard.State}"
+            p.Node(g[1].Value).Guard.State == WordState.Fired ? null : $"its state is {p.Node(g[1].Value).Guard.State}"
         ),
         (@"(\w+)'s guard has not fired", (p, g) => p.Node(g[1].Value).Guard.State != WordState.Fired ? null : "it has"),
         (@"(\w+) has decided (\w+(?: for \w+)?)", (p, g) =>
@@ -77,27 +77,19 @@ internal sealed partial class Player
         (@"(\w+) has not decided (\w+(?: for \w+)?)", (p, g) =>
             p.HasDecided(p.Node(g[1].Value), g[2].Value) ? "it has" : null
         ),
-        (@"the operator is told: (.+)", (p, g) =>
-            p.Refusal() is var told && told == g[1].Value ? null : $"the last answer is: {told ?? "none yet"}"
-        ),
+        (@"the last request is refused with: (.+)", (p, g) => p.CheckLastRefusal(g[1].Value)),
         (@"(\w+) streams from (\w+)", (p, g) =>
             p.Node(g[1].Value).StreamsFrom(p.Node(g[2].Value))
                 ? null
                 : $"it does not ({p.Node(g[1].Value).ServerState})"
         ),
-        (@"(\w+)'s scripts were told (.+)", (p, g) =>
-            string.Join(", ", p._told.Where(told => told.Node == p.Node(g[1].Value).Name).Select(told => told.News))
-                is var told
-            && told.EndsWith(g[2].Value, StringComparison.Ordinal)
-                ? null
-                : $"they were told {told}"
-        ),
+        (@"(\w+)'s last callbacks were (.+)", (p, g) => p.CheckLastCallbacks(p.Node(g[1].Value), g[2].Value)),
         (@"(\w+) is listed as streaming on timeline (\d+)", (p, g) =>
             p.Listed(g[1].Value) is var listed && listed == $"streaming on timeline {g[2].Value}"
                 ? null
                 : $"it is listed as {listed}"
         ),
-        (@"the history tells where timeline (\d+) ended", (p, g) =>
+        (@"the history key records where timeline (\d+) ended", (p, g) =>
             p.Cluster.Etcd.Find(SimCluster.Prefix + "history")?.Value is { } lines
             && lines.Contains($"[{g[1].Value},", StringComparison.Ordinal)
                 ? null
@@ -111,18 +103,32 @@ internal sealed partial class Player
     ];
 
     private bool HasDecided(SimNode node, string deed) =>
-        Meant(deed).Exists(meant => _decided.Contains((node.Name, meant)));
+        Meant(deed).Exists(kind => _decided.Contains((node.Name, kind)));
 
-    /// <param name="deed">The reason, <c>LagTooLarge</c>; where it is one of several decisions, the kind too: <c>Stop for RewindNeeded</c>.</param>
-    private static List<Deed> Meant(string deed) =>
-        Deeds.All.Where(known => deed == known.Why.ToString() || deed == known.ToString()).ToList()
-            is { Count: > 0 } meant
-            ? meant
-            : throw new TranscriptException($"no agent ever decides {deed}");
+    /// <param name="deed">
+    /// A reason, such as <c>LagTooLarge</c>, or a decision type with a reason, such as <c>Stop for RewindNeeded</c>.
+    /// </param>
+    private static List<Deed> Meant(string deed)
+    {
+        var kinds = Deeds.All.Where(kind => deed == kind.Why.ToString() || deed == kind.ToString()).ToList();
+        return kinds.Count > 0 ? kinds : throw new TranscriptException($"unknown decision: {deed}");
+    }
 
-    /// <summary>Of the last request; null while it is not refused.</summary>
+    private string? CheckLastRefusal(string expected)
+    {
+        var actual = Refusal();
+        return actual == expected ? null : $"the last refusal is: {actual ?? "none yet"}";
+    }
+
+    private string? CheckLastCallbacks(SimNode node, string expected)
+    {
+        var actual = string.Join(", ", _told.Where(entry => entry.Node == node.Name).Select(entry => entry.Callback));
+        return actual.EndsWith(expected, StringComparison.Ordinal) ? null : $"the callbacks were {actual}";
+    }
+
+    /// <summary>Returns the error text of the operator's last request, or null if it has not been refused.</summary>
     private string? Refusal() =>
-        Cluster.Asked[^1].Ticket.Judged is { IsCompleted: true, Result: TicketState.Refused refused }
+        Cluster.Asked[^1].Pending.Judged is { IsCompleted: true, Result: TicketState.Refused refused }
             ? refused.Text
             : null;
 
@@ -143,7 +149,7 @@ internal sealed partial class Player
         return value.Contains(text, StringComparison.Ordinal) ? null : $"it holds {value}";
     }
 
-    /// <summary>By its member key.</summary>
+    /// <summary>Returns the state and the timeline in the node's member key.</summary>
     private string Listed(string name)
     {
         using var record = JsonDocument.Parse(

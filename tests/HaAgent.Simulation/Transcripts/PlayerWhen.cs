@@ -7,7 +7,7 @@ using HaAgent.Simulation.Postgres;
 
 namespace HaAgent.Simulation.Transcripts;
 
-/// <summary>What happens: the steps that begin with "when".</summary>
+/// <summary>The <c>when</c> steps for agents, guards, hosts, the network and etcd.</summary>
 internal sealed partial class Player
 {
     private void When(string text)
@@ -21,7 +21,7 @@ internal sealed partial class Player
             }
         }
 
-        throw new TranscriptException("no such step is known");
+        throw new TranscriptException("unknown step");
     }
 
     private static readonly (string Pattern, Action<Player, GroupCollection> Act)[] Acts =
@@ -32,10 +32,10 @@ internal sealed partial class Player
             p.Strike(p.Node(g[1].Value), g[2].Value, node => node.Agent?.Process.Freeze())
         ),
         (@"the first agent that decides (\w+) is frozen", (p, g) =>
-            p.Strike(null, g[1].Value, node => node.Agent?.Process.Freeze())
+            p.Strike(target: null, g[1].Value, node => node.Agent?.Process.Freeze())
         ),
-        (@"the first agent that decides (\w+) hears no answer of etcd", (p, g) =>
-            p.Strike(null, g[1].Value, node => p.CutFromEtcd(node, to: false, from: true))
+        (@"the first agent that decides (\w+) receives no replies from etcd", (p, g) =>
+            p.Strike(target: null, g[1].Value, node => p.CutFromEtcd(node, to: false, from: true))
         ),
         (@"all agents are thawed", (p, _) => p.ThawAgents()),
         (@"(\w+)'s agent is killed as soon as it decides (\w+)", (p, g) =>
@@ -45,10 +45,10 @@ internal sealed partial class Player
         (@"(\w+)'s agent is killed", (p, g) => p.Node(g[1].Value).KillAgent(stay: true)),
         (@"(\w+)'s agent is restarted", (p, g) => p.Node(g[1].Value).KillAgent(stay: false)),
         (@"(\w+)'s agent is started", (p, g) => p.Node(g[1].Value).StartAgent()),
-        (@"(\w+)'s agent is told to end", (p, g) => p.Agent(g).RequestShutdown()),
+        (@"(\w+)'s agent is shut down", (p, g) => p.Agent(g).RequestShutdown()),
         (@"(\w+)'s guard is frozen", (p, g) => p.Node(g[1].Value).Guard.Process?.Freeze()),
         (@"(\w+)'s guard is thawed", (p, g) => p.Node(g[1].Value).Guard.Process?.Thaw()),
-        (@"(\w+)'s guard is killed for good", (p, g) => p.Node(g[1].Value).Guard.LoseForGood()),
+        (@"(\w+)'s guard is killed and cannot restart", (p, g) => p.Node(g[1].Value).Guard.LoseForGood()),
         (@"(\w+)'s guard can be started again", (p, g) => p.Node(g[1].Value).Guard.CannotStart = false),
         (@"(\w+)'s guard is killed", (p, g) => p.Node(g[1].Value).Guard.Process?.Kill()),
         (@"(\w+)'s host is frozen", (p, g) => p.Node(g[1].Value).Host.Freeze()),
@@ -61,12 +61,12 @@ internal sealed partial class Player
         (@"(\w+)'s PostgreSQL is killed", (p, g) => p.Node(g[1].Value).Server.Kill()),
         (@"(\w+)'s PostgreSQL hangs", (p, g) => p.Node(g[1].Value).Server.Hang(HangKind.Everything)),
         (@"(\w+)'s disk hangs", (p, g) => p.Node(g[1].Value).Server.Hang(HangKind.Disk)),
-        (@"(\w+)'s postmaster hangs and its backends live on", (p, g) =>
+        (@"(\w+)'s postmaster hangs and its backends keep running", (p, g) =>
             p.Node(g[1].Value).Server.Hang(HangKind.PostmasterOnly)
         ),
-        (@"(\w+)'s PostgreSQL goes on", (p, g) => p.Node(g[1].Value).Server.Resume()),
-        (@"(\w+)'s disk is full", (p, g) => p.Node(g[1].Value).Server.DiskFull(true)),
-        (@"(\w+)'s disk has space again", (p, g) => p.Node(g[1].Value).Server.DiskFull(false)),
+        (@"(\w+)'s PostgreSQL resumes", (p, g) => p.Node(g[1].Value).Server.Resume()),
+        (@"(\w+)'s disk is full", (p, g) => p.Node(g[1].Value).Server.DiskFull(on: true)),
+        (@"(\w+)'s disk has space again", (p, g) => p.Node(g[1].Value).Server.DiskFull(on: false)),
         (@"(\w+)'s directory is unmounted", (p, g) => p.Node(g[1].Value).Server.UnmountDirectory(unreadable: false)),
         (@"(\w+)'s directory is mounted", (p, g) => p.Node(g[1].Value).Server.MountDirectory()),
         (@"(\w+)'s directory is lost", (p, g) => p.Node(g[1].Value).LoseDirectory()),
@@ -80,19 +80,19 @@ internal sealed partial class Player
             p.Node(g[1].Value).Server.Faults.SlowNextPromote(Seconds(g[2].Value))
         ),
         (@"(\w+)'s next base backup fails", (p, g) => p.Node(g[1].Value).Server.Faults.FailNextBackup = true),
-        (@"(\w+) is promoted by hand", (p, g) => p.Node(g[1].Value).Server.OperatorPromote()),
-        (@"(\w+) is cut from etcd", (p, g) => p.CutFromEtcd(p.Node(g[1].Value), to: true, from: true)),
-        (@"(\w+)'s way to etcd is cut", (p, g) => p.CutFromEtcd(p.Node(g[1].Value), to: true, from: false)),
-        (@"etcd's way to (\w+) is cut", (p, g) => p.CutFromEtcd(p.Node(g[1].Value), to: false, from: true)),
-        (@"(\w+) and (\w+) are cut from each other", (p, g) =>
+        (@"(\w+) is promoted manually", (p, g) => p.Node(g[1].Value).Server.OperatorPromote()),
+        (@"(\w+) is partitioned from etcd", (p, g) => p.CutFromEtcd(p.Node(g[1].Value), to: true, from: true)),
+        (@"(\w+)'s link to etcd is cut", (p, g) => p.CutFromEtcd(p.Node(g[1].Value), to: true, from: false)),
+        (@"etcd's link to (\w+) is cut", (p, g) => p.CutFromEtcd(p.Node(g[1].Value), to: false, from: true)),
+        (@"(\w+) and (\w+) are partitioned", (p, g) =>
             p.World.Network.CutBoth(p.Node(g[1].Value).Name, p.Node(g[2].Value).Name)
         ),
-        (@"(\w+)'s way to (\w+) is cut", (p, g) =>
+        (@"(\w+)'s link to (\w+) is cut", (p, g) =>
             p.World.Network.Cut(p.Node(g[1].Value).Name, p.Node(g[2].Value).Name)
         ),
-        (@"(\w+) is cut from everybody", (p, g) => p.Isolate(g)),
+        (@"(\w+) is isolated", (p, g) => p.Isolate(g)),
         (@"all links are healed", (p, _) => p.World.Network.HealAll()),
-        (@"etcd elects", (p, _) => p.Cluster.Etcd.Faults.ForceElection()),
+        (@"etcd holds an election", (p, _) => p.Cluster.Etcd.Faults.ForceElection()),
         (@"etcd is compacted", (p, _) => p.Cluster.Etcd.Faults.Compact()),
         (@"(.+), as soon as (\w+) decides (\w+)", (p, g) =>
             p.Strike(p.Node(g[2].Value), g[3].Value, _ => p.When(g[1].Value))
@@ -100,47 +100,47 @@ internal sealed partial class Player
         (@"(.+), as soon as a reply to (\w+) is lost", (p, g) =>
             p.OnLostReply(p.Node(g[2].Value), () => p.When(g[1].Value))
         ),
-        (@"etcd is wiped and keeps its name", (p, _) => p.Cluster.Etcd.Faults.Wipe(keepsClusterId: true)),
+        (@"etcd is wiped and keeps its cluster id", (p, _) => p.Cluster.Etcd.Faults.Wipe(keepsClusterId: true)),
         (@"etcd is wiped", (p, _) => p.Cluster.Etcd.Faults.Wipe(keepsClusterId: false)),
         (@"etcd loses its quorum", (p, _) => p.Quorum(kill: true)),
         (@"etcd has its quorum back", (p, _) => p.Quorum(kill: false)),
         (@"etcd is restarted member by member", (p, _) => p.RollEtcd()),
         (@"etcd refuses writes", (p, _) => p.Cluster.Etcd.RefusesWrites = true),
-        (@"etcd takes writes again", (p, _) => p.Cluster.Etcd.RefusesWrites = false),
+        (@"etcd accepts writes again", (p, _) => p.Cluster.Etcd.RefusesWrites = false),
         (@"the leader's lease is revoked early", (p, _) =>
             p.Excused(() => p.Cluster.Etcd.Faults.EarlyRevoke(SimCluster.Prefix + "leader"))
         ),
-        (@"the raft leader is cut from the other members", (p, _) => p.CutRaftLeader()),
+        (@"the raft leader is partitioned from the other members", (p, _) => p.CutRaftLeader()),
         (@"the reply to (\w+)'s next (\w+) is lost", (p, g) =>
             p.Cluster.Etcd.Faults.LoseNextReply(p.Node(g[1].Value).Name, Request(g[2].Value))
         ),
-        (@"the answer to (\w+)'s next (\w+) is ([\d.]+) s late", (p, g) =>
+        (@"the reply to (\w+)'s next (\w+) is ([\d.]+) s late", (p, g) =>
             p.Cluster.Etcd.Faults.DelayNextAnswer(p.Node(g[1].Value).Name, Request(g[2].Value), Seconds(g[3].Value))
         ),
-        (@"the leader key is deleted by hand", (p, _) =>
+        (@"the leader key is deleted manually", (p, _) =>
             p.EditLeaderKey(() => p.Cluster.Etcd.Faults.Delete(SimCluster.Prefix + "leader"))
         ),
-        (@"the leader key is put by hand for (\w+)", (p, g) =>
+        (@"the leader key is set manually to (\w+)", (p, g) =>
             p.EditLeaderKey(() => p.Cluster.Etcd.Faults.Put(SimCluster.Prefix + "leader", p.Node(g[1].Value).Name))
         ),
-        (@"an operator switches over", (p, _) => p.Cluster.Switchover(p.Leader, null)),
+        (@"an operator switches over", (p, _) => p.Cluster.Switchover(p.Leader, candidate: null)),
         (@"an operator switches over to (\w+)", (p, g) => p.Cluster.Switchover(p.Leader, p.Node(g[1].Value))),
         (@"an operator fails over to (\w+)", (p, g) => p.Cluster.Failover(p.Node(g[1].Value))),
         (@"the ttl is set to (\d+)", (p, g) =>
             p.Cluster.ChangeTimes((Number(g[1].Value), p.Cluster.Times.LoopWait, p.Cluster.Times.RetryTimeout))
         ),
-        (@"the cluster is paused", (p, _) => p.Pause(true)),
-        (@"the pause ends", (p, _) => p.Pause(false)),
+        (@"the cluster is paused", (p, _) => p.Pause(on: true)),
+        (@"the pause ends", (p, _) => p.Pause(on: false)),
         (@"all agents are restarted one by one", (p, _) => p.RollAgents()),
     ];
 
-    private SimNode Leader => Cluster.LeaderNode ?? throw new TranscriptException("nobody leads");
+    private SimNode Leader => Cluster.LeaderNode ?? throw new TranscriptException("there is no leader");
 
     private SimAgent Agent(GroupCollection g) =>
         Node(g[1].Value).Agent ?? throw new TranscriptException($"{g[1].Value} has no agent");
 
-    /// <summary>At the first step after this decision, before or within its effect.</summary>
-    /// <param name="target">Null: whoever decides it first.</param>
+    /// <summary>Runs an action once, when an agent publishes the given decision.</summary>
+    /// <param name="target">The node to watch, or null for the first node that makes the decision.</param>
     private void Strike(SimNode? target, string deed, Action<SimNode> strike)
     {
         var meant = Meant(deed);
@@ -149,7 +149,7 @@ internal sealed partial class Player
             if ((target is null || node == target) && meant.Contains(Deed.Of(status.Decision)))
             {
                 Cluster.Turned -= OnTurned;
-                World.Journal.Write("STEP", $"{node} decided {deed}: struck");
+                World.Journal.Write("STEP", $"{node} decided {deed}: triggering the step");
                 strike(node);
             }
         }
@@ -172,7 +172,7 @@ internal sealed partial class Player
             "keepalive" => typeof(LeaseKeepAliveRequest),
             "grant" => typeof(LeaseGrantRequest),
             "read" => typeof(RangeRequest),
-            _ => throw new TranscriptException($"no such request: {name}"),
+            _ => throw new TranscriptException($"unknown request type: {name}"),
         };
 
     private void CutFromEtcd(SimNode node, bool to, bool from)
@@ -252,7 +252,7 @@ internal sealed partial class Player
     {
         if (!on && !Cluster.ShowsPause)
         {
-            throw new TranscriptException("haagentctl resume finds no pause in the store");
+            throw new TranscriptException("the cluster is not paused");
         }
 
         Cluster.PutConfig(on);
@@ -278,7 +278,7 @@ internal sealed partial class Player
         edit();
     }
 
-    /// <summary>At the next answer of etcd to this node that a fault has swallowed.</summary>
+    /// <summary>Runs an action once, when a response from etcd to this node is dropped.</summary>
     private void OnLostReply(SimNode target, Action act)
     {
         void OnLost(Etcd.LostReply lost)
@@ -286,7 +286,7 @@ internal sealed partial class Player
             if (lost.Host == target.Name)
             {
                 Cluster.Etcd.Faults.ReplyLost -= OnLost;
-                World.Journal.Write("STEP", $"a reply to {target} was lost: now");
+                World.Journal.Write("STEP", $"a reply to {target} was lost: triggering the step");
                 act();
             }
         }

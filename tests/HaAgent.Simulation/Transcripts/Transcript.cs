@@ -2,15 +2,20 @@ using System.Collections.Immutable;
 
 namespace HaAgent.Simulation.Transcripts;
 
-/// <summary>A failure that HA tools are known for, told step by step: prose that runs.</summary>
-/// <param name="Title">The first line.</param>
-/// <param name="Steps">Lines that begin with <c>given</c>, <c>let</c>, <c>when</c> or <c>then</c>, with their numbers.</param>
+/// <summary>A scripted failure scenario. docs/simulation.md describes the language.</summary>
+/// <param name="Title">The first comment line.</param>
+/// <param name="Steps">
+/// The lines that start with <c>given</c>, <c>let</c>, <c>when</c> or <c>then</c>, with their line numbers.
+/// </param>
 internal sealed record Transcript(string Title, ImmutableArray<(int Line, string Text)> Steps)
 {
     private static readonly string[] Verbs = ["given ", "let ", "when ", "then "];
 
-    /// <summary>Lines that begin with <c>#</c> are for the reader; an indented line goes on with the one before.</summary>
-    /// <exception cref="FormatException">A line is none of these.</exception>
+    /// <summary>
+    /// Parses a scenario. A line that starts with <c>#</c> is a comment, and an indented line continues the previous
+    /// step.
+    /// </summary>
+    /// <exception cref="FormatException">A line is neither a step, a comment nor empty.</exception>
     public static Transcript Parse(string text)
     {
         var title = "";
@@ -34,7 +39,7 @@ internal sealed record Transcript(string Title, ImmutableArray<(int Line, string
             }
             else if (line.Length > 0)
             {
-                throw new FormatException($"line {number} is no step: {line}");
+                throw new FormatException($"line {number} is not a step: {line}");
             }
         }
 
@@ -42,5 +47,5 @@ internal sealed record Transcript(string Title, ImmutableArray<(int Line, string
     }
 }
 
-/// <summary>A step did not come out as written.</summary>
+/// <summary>A step of a scenario failed or is invalid.</summary>
 internal sealed class TranscriptException(string message) : Exception(message);
