@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Runtime.InteropServices;
 using HaAgent.Build;
+using HaAgent.Build.Common;
 
 // build.sh finds the SDK, installs the Debian packages that a verb needs, and then runs this program.
 using var interruption = new CancellationTokenSource();
@@ -15,7 +16,7 @@ try
         EnableDefaultExceptionHandler = false,
         ProcessTerminationTimeout = null,
     };
-    return await CommandLine
+    return await BuildCommandLine
         .Create(interruption.Token)
         .Parse(args is [] or ["help"] ? ["--help"] : args)
         .InvokeAsync(configuration);

@@ -1,6 +1,9 @@
 using HaAgent.Core.Settings;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Commands;
+using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Execution;
+using HaAgent.Ctl.Interaction;
 using HaAgent.Ctl.Manual;
 using HaAgent.Ctl.Settings;
 
@@ -11,29 +14,29 @@ internal static class CtlProgram
 {
     private const int Success = 0;
     private const int Failure = 1;
-    private const int Misused = 2;
+    private const int UsageError = 2;
 
-    public static async Task<int> RunAsync(string[] words, CtlHost host)
+    public static async Task<int> RunAsync(string[] commandLine, CtlHost host)
     {
         var terminal = host.Terminal;
-        var cancellationToken = host.Interrupts.Stop;
+        var cancellationToken = host.Interrupts.Token;
         try
         {
-            return await DispatchAsync(words, host, cancellationToken);
+            return await DispatchAsync(commandLine, host, cancellationToken);
         }
-        catch (UsageException misuse)
+        catch (UsageException usageError)
         {
-            await terminal.Error.WriteAsync(UsageText.Error(host.Program, misuse));
-            return Misused;
+            await terminal.Error.WriteAsync(UsageText.FormatError(host.ProgramName, usageError));
+            return UsageError;
         }
         catch (Exception exception) when (exception is CtlException or ConfigurationException)
         {
             await terminal.Error.WriteAsync($"Error: {exception.Message}\n");
             return Failure;
         }
-        catch (Exception end)
-            when (end is AbortedException
-                || (end is OperationCanceledException && cancellationToken.IsCancellationRequested)
+        catch (Exception exception)
+            when (exception is AbortedException
+                || (exception is OperationCanceledException && cancellationToken.IsCancellationRequested)
             )
         {
             await terminal.Error.WriteAsync("Aborted!\n");
@@ -41,28 +44,32 @@ internal static class CtlProgram
         }
     }
 
-    private static async Task<int> DispatchAsync(string[] words, CtlHost host, CancellationToken cancellationToken)
+    private static async Task<int> DispatchAsync(
+        string[] commandLine,
+        CtlHost host,
+        CancellationToken cancellationToken
+    )
     {
-        var (globals, left) = WordParser.Global(CommonOptions.Global, words);
-        var isColoured = Colour.IsWanted(host.Terminal, host.Variable);
+        var (globals, remaining) = ArgumentParser.ParseGlobalOptions(CommonOptions.Global, commandLine);
+        var useColor = AnsiColor.IsEnabled(host.Terminal, host.GetVariable);
         if (globals.Has(CommonOptions.Help))
         {
-            await host.Terminal.Out.WriteAsync(RenderGeneralHelp(host, isColoured));
+            await host.Terminal.Out.WriteAsync(RenderGeneralHelp(host, useColor));
             return Success;
         }
 
-        if (left.Length == 0)
+        if (remaining.Length == 0)
         {
-            await host.Terminal.Error.WriteAsync(RenderGeneralHelp(host, isColoured: false));
-            return Misused;
+            await host.Terminal.Error.WriteAsync(RenderGeneralHelp(host, useColor: false));
+            return UsageError;
         }
 
-        var command = CommandTable.Find(left[0])
-            ?? throw new UsageException(command: null, $"No such command '{left[0]}'.");
-        var args = WordParser.Command(command.Spec, left[1..]);
+        var command = CommandRegistry.Find(remaining[0])
+            ?? throw new UsageException(command: null, $"No such command '{remaining[0]}'.");
+        var args = ArgumentParser.ParseCommand(command.Spec, remaining[1..]);
         if (args.Has(CommonOptions.Help))
         {
-            await host.Terminal.Out.WriteAsync(new HelpText(host.Program, isColoured).Render(command.Spec));
+            await host.Terminal.Out.WriteAsync(new HelpText(host.ProgramName, useColor).Render(command.Spec));
             return Success;
         }
 
@@ -72,8 +79,8 @@ internal static class CtlProgram
         }
 
         var options = new GlobalOptions(
-            globals.Text(CommonOptions.ConfigFile),
-            globals.Text(CommonOptions.DcsUrl) ?? NotEmpty(host.Variable("DCS_URL")),
+            globals.GetText(CommonOptions.ConfigFile),
+            globals.GetText(CommonOptions.DcsUrl) ?? NullIfEmpty(host.GetVariable("DCS_URL")),
             globals.Has(CommonOptions.Insecure)
         );
         using var context = new CtlContext(host, options);
@@ -81,11 +88,11 @@ internal static class CtlProgram
         return Success;
     }
 
-    private static string RenderGeneralHelp(CtlHost host, bool isColoured) =>
-        new HelpText(host.Program, isColoured).Render(
+    private static string RenderGeneralHelp(CtlHost host, bool useColor) =>
+        new HelpText(host.ProgramName, useColor).Render(
             CommonOptions.Global,
-            [.. CommandTable.All.Select(command => command.Spec)]
+            [.. CommandRegistry.All.Select(command => command.Spec)]
         );
 
-    private static string? NotEmpty(string? text) => string.IsNullOrEmpty(text) ? null : text;
+    private static string? NullIfEmpty(string? text) => string.IsNullOrEmpty(text) ? null : text;
 }

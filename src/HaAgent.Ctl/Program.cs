@@ -1,5 +1,7 @@
 using System.Runtime.InteropServices;
 using HaAgent.Configuration.Local;
+using HaAgent.Ctl.Execution;
+using HaAgent.Ctl.Interaction;
 using HaAgent.Ctl.Settings;
 using HaAgent.Ctl.Sql;
 
@@ -7,11 +9,11 @@ namespace HaAgent.Ctl;
 
 internal static class Program
 {
-    private const string OwnName = "haagentctl";
+    private const string DefaultName = "haagentctl";
 
     private static async Task<int> Main(string[] args)
     {
-        using var interrupts = new Interrupts();
+        using var interrupts = new InterruptHandler();
         using var signals = PosixSignalRegistration.Create(PosixSignal.SIGINT, signal =>
         {
             signal.Cancel = true;
@@ -22,13 +24,13 @@ internal static class Program
             Console.Out,
             Console.Error,
             outputIsTerminal: !Console.IsOutputRedirected,
-            Console.IsInputRedirected ? null : Keyboard.ReadSecret
+            Console.IsInputRedirected ? null : PasswordReader.ReadSecret
         );
         var environment = ProcessEnvironment.Capture();
         var sources = new ConfiguredSources(environment, TimeProvider.System);
-        var sql = new NpgsqlServers(environment.GetValueOrDefault);
+        var sql = new NpgsqlQueryRunner(environment.GetValueOrDefault);
         var host = new CtlHost(
-            CalledBy(),
+            GetInvokedName(),
             terminal,
             TimeProvider.System,
             environment.GetValueOrDefault,
@@ -43,17 +45,17 @@ internal static class Program
     /// Returns the name under which the program was invoked, which may be a symbolic link such as <c>patronictl</c>.
     /// </summary>
     /// <remarks><see cref="Environment.ProcessPath"/> cannot be used, because it resolves symbolic links.</remarks>
-    private static string CalledBy()
+    private static string GetInvokedName()
     {
         try
         {
-            var called = OperatingSystem.IsLinux() ? File.ReadAllText("/proc/self/cmdline").Split('\0')[0] : "";
-            var name = Path.GetFileName(called);
-            return name is "" or "dotnet" ? OwnName : name;
+            var invokedPath = OperatingSystem.IsLinux() ? File.ReadAllText("/proc/self/cmdline").Split('\0')[0] : "";
+            var name = Path.GetFileName(invokedPath);
+            return name is "" or "dotnet" ? DefaultName : name;
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            return OwnName;
+            return DefaultName;
         }
     }
 }

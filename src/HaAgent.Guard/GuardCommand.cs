@@ -1,4 +1,8 @@
 using System.Text;
+using HaAgent.Guard.Deadlines;
+using HaAgent.Guard.Enforcement;
+using HaAgent.Guard.Linux;
+using HaAgent.Guard.Processes;
 
 namespace HaAgent.Guard;
 
@@ -8,36 +12,36 @@ namespace HaAgent.Guard;
 public static class GuardCommand
 {
     /// <summary>Runs the guard until it is no longer needed.</summary>
-    /// <param name="wordFile">The path of the deadline record to watch.</param>
+    /// <param name="recordPath">The path of the deadline record to watch.</param>
     /// <returns>The exit code: 0 if there is nothing left to guard, 1 if the guard could not start.</returns>
-    public static int Run(string wordFile)
+    public static int Run(string recordPath)
     {
         GuardSetup.Detach();
-        var journal = new GuardJournal();
+        var log = new GuardLogWriter();
         try
         {
-            using var word = DeadlineWord.Watch(wordFile);
-            using var server = new ServerProcesses([word.DataDirectory().ToArray()], () =>
-                word.State == WordState.Fired
+            using var record = DeadlineRecord.OpenForGuard(recordPath);
+            using var server = new ServerProcesses([record.GetDataDirectory().ToArray()], () =>
+                record.State == DeadlineState.Fired
             );
             using var timer = new BoottimeTimer();
-            using var knocks = new KnockListener(wordFile);
-            var loop = new GuardLoop(word, server, timer, knocks, journal);
-            loop.Rehearse();
-            foreach (var notice in GuardSetup.TakePrivileges())
+            using var wakeUps = new WakeUpListener(recordPath);
+            var loop = new GuardLoop(record, server, timer, wakeUps, log);
+            loop.WarmUp();
+            foreach (var warning in GuardSetup.AcquirePrivileges())
             {
-                journal.Notice(notice);
+                log.BufferWarning(warning);
             }
 
-            word.WatchedBy(Environment.ProcessId);
-            journal.Watching(Environment.ProcessId, word.DataDirectory());
+            record.RegisterGuard(Environment.ProcessId);
+            log.BufferStarted(Environment.ProcessId, record.GetDataDirectory());
             loop.Run();
             return 0;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            journal.Notice(e.Message);
-            journal.SayWhatIsLeft(GuardJournal.WriteTimeoutMs);
+            log.BufferWarning(e.Message);
+            log.Flush(GuardLogWriter.WriteTimeoutMs);
             return 1;
         }
     }

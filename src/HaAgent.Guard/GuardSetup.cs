@@ -36,18 +36,18 @@ internal static unsafe partial class GuardSetup
 
     /// <summary>Locks the guard's memory, requests real-time priority and opts out of the OOM killer.</summary>
     /// <returns>One warning for each step that failed, including the fix.</returns>
-    public static List<string> TakePrivileges()
+    public static List<string> AcquirePrivileges()
     {
-        var notices = new List<string>();
+        var warnings = new List<string>();
         if (LockMemory(LockCurrent | LockFuture | LockOnFault) != 0)
         {
-            notices.Add(Refused("could not lock memory", "LimitMEMLOCK=infinity"));
+            warnings.Add(DescribeFailure("could not lock memory", "LimitMEMLOCK=infinity"));
         }
 
         var priority = 1;
         if (SetScheduler(0, SchedulerFifo, &priority) != 0)
         {
-            notices.Add(Refused("could not set real-time priority", "LimitRTPRIO=1"));
+            warnings.Add(DescribeFailure("could not set real-time priority", "LimitRTPRIO=1"));
         }
 
         try
@@ -58,21 +58,21 @@ internal static unsafe partial class GuardSetup
         {
             var score = File.ReadAllText("/proc/self/oom_score_adj").Trim();
             if (
-                !int.TryParse(score, CultureInfo.InvariantCulture, out var adjusted)
-                || adjusted > MaxOomScoreAdjustment
+                !int.TryParse(score, CultureInfo.InvariantCulture, out var adjustment)
+                || adjustment > MaxOomScoreAdjustment
             )
             {
-                notices.Add(
+                warnings.Add(
                     $"the OOM killer may kill it (oom_score_adj {score}): set OOMScoreAdjust=-900 in the systemd unit"
                 );
             }
         }
 
-        return notices;
+        return warnings;
     }
 
-    private static string Refused(string what, string remedy) =>
-        $"{what} ({Marshal.GetLastPInvokeErrorMessage()}): set {remedy} in the systemd unit";
+    private static string DescribeFailure(string problem, string setting) =>
+        $"{problem} ({Marshal.GetLastPInvokeErrorMessage()}): set {setting} in the systemd unit";
 
     [LibraryImport("libc", EntryPoint = "setsid")]
     private static partial int SetSession();

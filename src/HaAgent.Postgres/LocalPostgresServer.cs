@@ -3,11 +3,23 @@ using System.Text.Json.Nodes;
 using HaAgent.Core.Model;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
-using HaAgent.Guard;
-using HaAgent.Postgres.Config;
-using HaAgent.Postgres.Control;
+using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Guard.Linux;
+using HaAgent.Postgres.Bootstrapping;
+using HaAgent.Postgres.ConfigFiles;
 using HaAgent.Postgres.DivergedWal;
-using HaAgent.Postgres.Rejoin;
+using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Lifecycle;
+using HaAgent.Postgres.Processes;
+using HaAgent.Postgres.Provisioning;
+using HaAgent.Postgres.Reconfiguration;
+using HaAgent.Postgres.Replicas;
+using HaAgent.Postgres.Rewind;
+using HaAgent.Postgres.Runtime;
+using HaAgent.Postgres.Settings;
+using HaAgent.Postgres.Slots;
+using HaAgent.Postgres.StandbyClusters;
+using HaAgent.Postgres.Wal;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Postgres;
@@ -28,53 +40,57 @@ namespace HaAgent.Postgres;
 /// </remarks>
 public sealed class LocalPostgresServer : IPostgresServer
 {
-    private static readonly TimeSpan DiskAnswersWithin = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(5);
 
     private readonly ServerContext _context;
-    private readonly ParameterKnowledge _knowledge;
-    private readonly Observer _observer;
-    private readonly PostmasterStart _start;
-    private readonly ConfigurationApply _apply;
-    private readonly CommitNamesChange _commitNames;
-    private readonly ServerWaits _waits;
-    private readonly SqlCommands _commands;
-    private readonly ClusterCreation _creation;
-    private readonly ReplicaCreation _replica;
+    private readonly ParameterCatalogCache _catalogs;
+    private readonly ServerMonitor _observer;
+    private readonly PostmasterStarter _starter;
+    private readonly ConfigurationApplier _applier;
+    private readonly SyncStandbyNamesUpdater _syncStandbyNames;
+    private readonly ServerWaiter _waiter;
+    private readonly ServerCommands _commands;
+    private readonly ClusterBootstrapper _bootstrapper;
+    private readonly ReplicaCreator _replicaCreator;
     private readonly PgRewind _rewind;
-    private readonly LogicalSlotCopy _slotCopy;
-    private readonly Divergence _divergence;
-    private readonly DataDirectoryRemoval _removal;
-    private readonly RemotePrimary _remote;
+    private readonly LogicalSlotCopier _slotCopier;
+    private readonly DivergenceInspector _divergenceInspector;
+    private readonly DataDirectoryManager _directoryManager;
+    private readonly RemotePrimaryLocator _remotePrimary;
     private readonly DivergedWalSaver _divergedWal;
 
     private LocalPostgresServer(ServerContext context)
     {
         _context = context;
-        _knowledge = new ParameterKnowledge(context.Binary, context.DataDirectory);
-        _observer = new Observer(context);
+        _catalogs = new ParameterCatalogCache(context.Binary, context.DataDirectory);
+        _observer = new ServerMonitor(context);
         var planner = new FilePlanner(context);
-        _start = new PostmasterStart(context, _observer, _knowledge, planner);
-        _apply = new ConfigurationApply(context, _knowledge, planner);
-        _commitNames = new CommitNamesChange(context, _observer);
-        _waits = new ServerWaits(context);
-        _commands = new SqlCommands(context);
-        _removal = new DataDirectoryRemoval(context);
-        _creation = new ClusterCreation(context, _removal, new CustomBootstrap(context, _removal, planner, _knowledge));
-        _replica = new ReplicaCreation(context, _removal);
-        _divergence = new Divergence(context);
+        _starter = new PostmasterStarter(context, _observer, _catalogs, planner);
+        _applier = new ConfigurationApplier(context, _catalogs, planner);
+        _syncStandbyNames = new SyncStandbyNamesUpdater(context, _observer);
+        _waiter = new ServerWaiter(context);
+        _commands = new ServerCommands(context);
+        _directoryManager = new DataDirectoryManager(context);
+        _bootstrapper = new ClusterBootstrapper(
+            context,
+            _directoryManager,
+            new CustomBootstrap(context, _directoryManager, planner, _catalogs)
+        );
+        _replicaCreator = new ReplicaCreator(context, _directoryManager);
+        _divergenceInspector = new DivergenceInspector(context);
         _divergedWal = new DivergedWalSaver(context);
         _rewind = new PgRewind(context, SaveDivergedWalAsync);
-        _slotCopy = new LogicalSlotCopy(context);
-        _remote = new RemotePrimary(context);
+        _slotCopier = new LogicalSlotCopier(context);
+        _remotePrimary = new RemotePrimaryLocator(context);
     }
 
-    public PostgresReading Latest => _context.Board.Latest;
+    public PostgresReading Latest => _context.Readings.Latest;
 
     /// <summary>
     /// Whether HaAgent has started a server from this data directory before, as shown by the postmaster log file. Also
     /// true if the disk does not respond within one second.
     /// </summary>
-    public async Task<bool> WasStartedByAnAgentAsync()
+    public async Task<bool> WasStartedByAgentAsync()
     {
         try
         {
@@ -90,15 +106,15 @@ public sealed class LocalPostgresServer : IPostgresServer
 
     public event Action? Changed
     {
-        add => _context.Board.Changed += value;
-        remove => _context.Board.Changed -= value;
+        add => _context.Readings.Changed += value;
+        remove => _context.Readings.Changed -= value;
     }
 
     /// <summary>The current result of merging the local and the dynamic configuration.</summary>
     public PostgresEffectiveConfiguration Configuration => _context.Configuration;
 
     /// <summary>The server's parameter catalog as last read, or null if no server has been queried yet.</summary>
-    public IParameterCatalog? Catalog => _knowledge.Complete;
+    public IParameterCatalog? Catalog => _catalogs.Complete;
 
     /// <summary>
     /// Kills orphaned processes, adopts a running server, and takes the first reading. Performs blocking I/O, so call
@@ -119,19 +135,19 @@ public sealed class LocalPostgresServer : IPostgresServer
         var server = new LocalPostgresServer(
             new ServerContext(options, dynamicConfig, clock, log, postmasterLog ?? log)
         );
-        foreach (var tool in await OrphanedTools.EndAsync(options.DataDirectory, clock))
+        foreach (var tool in await OrphanedTools.KillAllAsync(options.DataDirectory, clock))
         {
-            PgLog.OrphanEnded(log, tool);
+            PgLog.OrphanedToolKilled(log, tool);
         }
 
         server._context.Postmaster.AdoptByScan();
-        if (await server._context.Postmaster.EndLeftoversAsync() is > 0 and var left)
+        if (await server._context.Postmaster.KillOrphanedBackendsAsync() is > 0 and var orphanCount)
         {
-            PgLog.LeftoversEnded(log, left);
+            PgLog.OrphanedBackendsKilled(log, orphanCount);
         }
 
-        await server._knowledge.LoadAsync();
-        await server._observer.LookAsync();
+        await server._catalogs.LoadAsync();
+        await server._observer.PollAsync();
         return server;
     }
 
@@ -142,18 +158,23 @@ public sealed class LocalPostgresServer : IPostgresServer
     public void Configure(PostgresOptions options, JsonObject dynamicConfig) =>
         _context.Configure(options, dynamicConfig);
 
-    public void ProbeSoon() => _observer.LookSoon();
+    public void RequestProbe() => _observer.RequestPoll();
 
-    public Task<PostgresReading> ProbeAsync(Instant notAfter, CancellationToken stop) =>
-        _observer.AnswerAsync(notAfter, stop);
+    public Task<PostgresReading> ProbeAsync(Instant deadline, CancellationToken cancellationToken) =>
+        _observer.ProbeAsync(deadline, cancellationToken);
 
-    public Task<StepResult> InitializeAsync(CancellationToken stop) => JobAsync(() => _creation.InitializeAsync(stop));
+    public Task<StepResult> InitializeAsync(CancellationToken cancellationToken) =>
+        RunJobAsync(() => _bootstrapper.InitializeAsync(cancellationToken));
 
-    public Task<StepResult> FinishInitializeAsync(CancellationToken stop) =>
-        JobAsync(() => _creation.FinishInitializeAsync(stop));
+    public Task<StepResult> FinishInitializeAsync(CancellationToken cancellationToken) =>
+        RunJobAsync(() => _bootstrapper.FinishInitializeAsync(cancellationToken));
 
-    public Task<StartResult> StartAsync(StartPlan plan, Instant notAfter, TimeSpan timeout, CancellationToken stop) =>
-        JobAsync(() => _start.RunAsync(plan, notAfter, timeout, stop));
+    public Task<StartResult> StartAsync(
+        StartPlan plan,
+        Instant deadline,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => RunJobAsync(() => _starter.RunAsync(plan, deadline, timeout, cancellationToken));
 
     public bool Signal(StopMode mode) =>
         _context.Postmaster.Signal(
@@ -172,108 +193,122 @@ public sealed class LocalPostgresServer : IPostgresServer
         _context.Postmaster.Kill();
     }
 
-    public Task<bool> WaitForExitAsync(Instant notAfter, CancellationToken stop) => _waits.ForExitAsync(notAfter, stop);
+    public Task<bool> WaitForExitAsync(Instant deadline, CancellationToken cancellationToken) =>
+        _waiter.WaitForExitAsync(deadline, cancellationToken);
 
-    public Task<bool> WaitForNoClientBackendsAsync(Instant notAfter, CancellationToken stop) =>
-        Task.Run(() => _waits.ForNoClientsAsync(notAfter, stop), CancellationToken.None);
+    public Task<bool> WaitForNoClientBackendsAsync(Instant deadline, CancellationToken cancellationToken) =>
+        Task.Run(() => _waiter.WaitForNoClientsAsync(deadline, cancellationToken), CancellationToken.None);
 
     public Task<bool> WaitForControlStateAsync(
         ImmutableArray<ControlState> states,
-        Instant notAfter,
-        CancellationToken stop
-    ) => Task.Run(() => _waits.ForControlStateAsync(states, notAfter, stop), CancellationToken.None);
+        Instant deadline,
+        CancellationToken cancellationToken
+    ) => Task.Run(() => _waiter.WaitForControlStateAsync(states, deadline, cancellationToken), CancellationToken.None);
 
-    public Task<string> WhatKeepsAStopAsync(Instant notAfter, CancellationToken stop) =>
-        Task.Run(() => _waits.WhatKeepsAStopAsync(notAfter), stop);
+    public Task<string> DescribeShutdownWaitAsync(Instant deadline, CancellationToken cancellationToken) =>
+        Task.Run(() => _waiter.DescribeShutdownBlockerAsync(deadline), cancellationToken);
 
-    public Task EndHungWalSendersAsync(CancellationToken stop) =>
-        Task.Run(() => _waits.EndHungWalSendersAsync(stop), stop);
+    public Task TerminateHungWalSendersAsync(CancellationToken cancellationToken) =>
+        Task.Run(() => _waiter.TerminateHungWalSendersAsync(cancellationToken), cancellationToken);
 
-    public Task<ControlFacts?> ReadControlAsync(CancellationToken stop) =>
-        Task.Run(() => _context.ControlData.FactsAsync(stop), CancellationToken.None);
+    public Task<ControlFacts?> ReadControlAsync(CancellationToken cancellationToken) =>
+        Task.Run(() => _context.ControlData.ReadFactsAsync(cancellationToken), CancellationToken.None);
 
-    public Task<StepResult> PromoteAsync(Timeline next, Instant notAfter, CancellationToken stop) =>
-        JobAsync(async () =>
+    public Task<StepResult> PromoteAsync(Timeline next, Instant deadline, CancellationToken cancellationToken) =>
+        RunJobAsync(async () =>
         {
-            var issued = await _commands.PromoteAsync(next, notAfter, stop);
-            if (issued.Done)
+            var result = await _commands.PromoteAsync(next, deadline, cancellationToken);
+            if (result.Succeeded)
             {
-                await _waits.ForPromotionAsync();
+                await _waiter.WaitForPromotionAsync();
             }
 
-            return issued;
+            return result;
         });
 
-    public Task<StepResult> CheckpointAsync(TimeSpan timeout, CancellationToken stop) =>
-        JobAsync(() => _commands.CheckpointAsync(timeout, stop));
+    public Task<StepResult> CheckpointAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
+        RunJobAsync(() => _commands.CheckpointAsync(timeout, cancellationToken));
 
-    public Task<StepResult> CloneAsync(CopyPlan plan, CancellationToken stop) =>
-        JobAsync(async () =>
+    public Task<StepResult> CreateReplicaAsync(ReplicaCreationPlan plan, CancellationToken cancellationToken) =>
+        RunJobAsync(async () =>
         {
             var resolved = plan.Source is { } source
                 ? plan with
                 {
-                    Source = await _remote.FindAsync(source, stop),
+                    Source = await _remotePrimary.FindAsync(source, cancellationToken),
                 }
                 : plan;
-            return await _replica.CloneAsync(resolved, stop);
+            return await _replicaCreator.CloneAsync(resolved, cancellationToken);
         });
 
-    public Task<DivergenceFacts> CompareAsync(Upstream leader, CancellationToken stop) =>
+    public Task<DivergenceFacts> CollectDivergenceFactsAsync(Upstream leader, CancellationToken cancellationToken) =>
         Task.Run(
-            async () => await _divergence.CompareAsync(await _remote.FindAsync(leader, stop), stop),
+            async () =>
+                await _divergenceInspector.CompareAsync(
+                    await _remotePrimary.FindAsync(leader, cancellationToken),
+                    cancellationToken
+                ),
             CancellationToken.None
         );
 
-    public Task<SourceSurvey> SurveySourceAsync(Upstream source, CancellationToken stop) =>
-        Task.Run(() => new SourceSurveyor(_context, _observer).SurveyAsync(source, stop), CancellationToken.None);
+    public Task<SourceSurvey> SurveySourceAsync(Upstream source, CancellationToken cancellationToken) =>
+        Task.Run(
+            () => new SourceSurveyor(_context, _observer).SurveyAsync(source, cancellationToken),
+            CancellationToken.None
+        );
 
-    public Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, CancellationToken stop) =>
-        Task.Run(() => _divergedWal.SaveAsync(facts, stop), CancellationToken.None);
+    public Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, CancellationToken cancellationToken) =>
+        Task.Run(() => _divergedWal.SaveAsync(facts, cancellationToken), CancellationToken.None);
 
-    public Task<RewindResult?> PrepareRewindAsync(CancellationToken stop) =>
-        SeenJobAsync(() => _rewind.PrepareAsync(stop));
+    public Task<RewindResult?> PrepareRewindAsync(CancellationToken cancellationToken) =>
+        RunJobAndPollAsync(() => _rewind.PrepareAsync(cancellationToken));
 
-    public Task<RewindResult> RewindAsync(Upstream leader, CancellationToken stop) =>
-        SeenJobAsync(async () => await _rewind.RunAsync(await _remote.FindAsync(leader, stop), stop));
+    public Task<RewindResult> RewindAsync(Upstream leader, CancellationToken cancellationToken) =>
+        RunJobAndPollAsync(async () =>
+            await _rewind.RunAsync(await _remotePrimary.FindAsync(leader, cancellationToken), cancellationToken)
+        );
 
-    public Task<StepResult> DiscardDataDirectoryAsync(DiscardReason reason, CancellationToken stop) =>
-        SeenJobAsync(() => _removal.DiscardAsync(reason));
+    public Task<StepResult> DiscardDataDirectoryAsync(DiscardReason reason, CancellationToken cancellationToken) =>
+        RunJobAndPollAsync(() => _directoryManager.DiscardAsync(reason));
 
-    public Task<ApplyResult> ApplyAsync(ApplyPlan plan, CancellationToken stop) =>
-        JobAsync(() => _apply.RunAsync(plan, stop));
+    public Task<ApplyResult> ApplyAsync(ApplyPlan plan, CancellationToken cancellationToken) =>
+        RunJobAsync(() => _applier.RunAsync(plan, cancellationToken));
 
-    public Task<StepResult> SetCommitNamesAsync(string names, CancellationToken stop) =>
-        JobAsync(() => _commitNames.RunAsync(names, stop));
+    public Task<StepResult> SetSyncStandbyNamesAsync(string names, CancellationToken cancellationToken) =>
+        RunJobAsync(() => _syncStandbyNames.RunAsync(names, cancellationToken));
 
-    public Task<StepResult> ChangeSlotsAsync(ImmutableArray<SlotChange> changes, CancellationToken stop) =>
-        JobAsync(() => _commands.ChangeSlotsAsync(changes, stop));
+    public Task<StepResult> ChangeSlotsAsync(ImmutableArray<SlotChange> changes, CancellationToken cancellationToken) =>
+        RunJobAsync(() => _commands.ChangeSlotsAsync(changes, cancellationToken));
 
-    public Task<LeaderSlots> AskSlotsAsync(
+    public Task<LeaderSlots> QueryLeaderSlotsAsync(
         Upstream leader,
-        string own,
+        string physicalSlot,
         ImmutableArray<PermanentSlot> slots,
-        CancellationToken stop
-    ) => Task.Run(() => _slotCopy.AskAsync(leader, own, slots, stop), CancellationToken.None);
+        CancellationToken cancellationToken
+    ) =>
+        Task.Run(
+            () => _slotCopier.QueryLeaderSlotsAsync(leader, physicalSlot, slots, cancellationToken),
+            CancellationToken.None
+        );
 
-    public Task<SlotWalFetch> FetchSlotWalAsync(Upstream leader, string slot, CancellationToken stop) =>
-        Task.Run(() => _slotCopy.FetchWalAsync(leader, slot, stop), CancellationToken.None);
+    public Task<SlotWalFetch> FetchSlotWalAsync(Upstream leader, string slot, CancellationToken cancellationToken) =>
+        Task.Run(() => _slotCopier.FetchWalAsync(leader, slot, cancellationToken), CancellationToken.None);
 
     public Task<StepResult> CopySlotsAsync(
         Upstream leader,
         ImmutableArray<PermanentSlot> slots,
-        CancellationToken stop
-    ) => JobAsync(() => _slotCopy.CopyAsync(leader, slots, stop));
+        CancellationToken cancellationToken
+    ) => RunJobAsync(() => _slotCopier.CopyAsync(leader, slots, cancellationToken));
 
-    public async Task<ByteCount?> RoomForWalAsync(CancellationToken stop)
+    public async Task<ByteCount?> GetFreeWalSpaceAsync(CancellationToken cancellationToken)
     {
         try
         {
             var wal = Path.Combine(_context.DataDirectory, "pg_wal");
             return await _context
-                .Disk.AskAsync(
-                    () => new ByteCount(new DriveInfo(UnixFile.Canonical(wal) ?? wal).AvailableFreeSpace),
-                    DiskAnswersWithin
+                .Disk.RunAsync(
+                    () => new ByteCount(new DriveInfo(UnixFileSystem.GetRealPath(wal) ?? wal).AvailableFreeSpace),
+                    DiskTimeout
                 )
                 .ConfigureAwait(false);
         }
@@ -283,11 +318,11 @@ public sealed class LocalPostgresServer : IPostgresServer
         }
     }
 
-    public Task<StepResult> ResumeReplayAsync(CancellationToken stop) =>
-        JobAsync(() => _commands.ResumeReplayAsync(stop));
+    public Task<StepResult> ResumeReplayAsync(CancellationToken cancellationToken) =>
+        RunJobAsync(() => _commands.ResumeReplayAsync(cancellationToken));
 
-    public Task<HistoryFile?> ReadHistoryAsync(Timeline timeline, CancellationToken stop) =>
-        Task.Run(() => TimelineHistory.ReadFile(_context.DataDirectory, timeline), stop);
+    public Task<HistoryFile?> ReadHistoryAsync(Timeline timeline, CancellationToken cancellationToken) =>
+        Task.Run(() => TimelineHistory.ReadFile(_context.DataDirectory, timeline), cancellationToken);
 
     public async ValueTask DisposeAsync()
     {
@@ -300,15 +335,15 @@ public sealed class LocalPostgresServer : IPostgresServer
     /// Runs a job that changes the data directory, and completes only after the directory has been read again.
     /// Otherwise the next decision would use a stale reading, and a successful rewind would appear to be interrupted.
     /// </summary>
-    private async Task<T> SeenJobAsync<T>(Func<Task<T>> job)
+    private async Task<T> RunJobAndPollAsync<T>(Func<Task<T>> job)
     {
-        var result = await JobAsync(job).ConfigureAwait(false);
-        await _observer.LookAsync().ConfigureAwait(false);
+        var result = await RunJobAsync(job).ConfigureAwait(false);
+        await _observer.PollAsync().ConfigureAwait(false);
         return result;
     }
 
     /// <summary>Runs a job on the thread pool, then requests a new reading.</summary>
-    private async Task<T> JobAsync<T>(Func<Task<T>> job)
+    private async Task<T> RunJobAsync<T>(Func<Task<T>> job)
     {
         try
         {
@@ -316,7 +351,7 @@ public sealed class LocalPostgresServer : IPostgresServer
         }
         finally
         {
-            _observer.LookAgain();
+            _observer.RequestFreshPoll();
         }
     }
 }

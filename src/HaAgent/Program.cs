@@ -1,64 +1,66 @@
 using HaAgent.Configuration.Local;
-using HaAgent.Configuration.Options;
-using HaAgent.Configuration.Rules;
+using HaAgent.Configuration.Validation;
 using HaAgent.Core.Settings;
 using HaAgent.Guard;
 using HaAgent.Logging;
-using HaAgent.Postgres;
+using HaAgent.Postgres.Preflight;
+using HaAgent.ProcessOptions;
 using HaAgent.Runtime;
 using HaAgent.Setup;
+using HaAgent.Systemd;
 
 namespace HaAgent;
 
 internal static class Program
 {
-    private static readonly TimeSpan LogPatience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan LogCloseTimeout = TimeSpan.FromSeconds(2);
 
-    private static async Task<int> Main(string[] words)
+    private static async Task<int> Main(string[] args)
     {
-        if (words is ["guard", var wordFile])
+        if (args is ["guard", var recordPath])
         {
-            return GuardCommand.Run(wordFile);
+            return GuardCommand.Run(recordPath);
         }
 
-        FileSizeLimit.Survive();
-        if (CommandLine.Parse(words, out var error) is not { } line)
+        FileSizeLimit.IgnoreSignal();
+        if (AgentArguments.Parse(args, out var error) is not { } arguments)
         {
-            await Console.Error.WriteLineAsync(CommandLine.Usage + "\nhaagent: error: " + error);
+            await Console.Error.WriteLineAsync(AgentArguments.Usage + "\nhaagent: error: " + error);
             return ExitCodes.UsageError;
         }
 
-        switch (line.Action)
+        switch (arguments.Command)
         {
-            case CommandLine.Mode.Version:
-                Console.WriteLine($"haagent {ProductVersion.Own}");
+            case AgentArguments.AgentCommand.Version:
+                Console.WriteLine($"haagent {ProductVersion.Current}");
                 return 0;
-            case CommandLine.Mode.Help:
-                Console.WriteLine(CommandLine.Usage);
+            case AgentArguments.AgentCommand.Help:
+                Console.WriteLine(AgentArguments.Usage);
                 return 0;
         }
 
         try
         {
-            return line.Action switch
+            return arguments.Command switch
             {
-                CommandLine.Mode.Validate => await ValidateCommand.RunAsync(line),
-                CommandLine.Mode.Generate or CommandLine.Mode.GenerateSample => await GenerateCommand.RunAsync(line),
-                _ => await RunAsync(line),
+                AgentArguments.AgentCommand.Validate => await ValidateCommand.RunAsync(arguments),
+                AgentArguments.AgentCommand.Generate or AgentArguments.AgentCommand.GenerateSample =>
+                    await GenerateCommand.RunAsync(arguments),
+                _ => await RunAsync(arguments),
             };
         }
         catch (ConfigurationException e)
         {
             await Console.Error.WriteLineAsync(e.Message);
-            await RestartPause.WaitAsync();
+            await RestartDelay.WaitAsync();
             return ExitCodes.ConfigurationError;
         }
     }
 
-    private static async Task<int> RunAsync(CommandLine line)
+    private static async Task<int> RunAsync(AgentArguments arguments)
     {
         var environment = ProcessEnvironment.Capture();
-        var local = LocalConfiguration.Load(line.ConfigPath, environment);
+        var local = LocalConfiguration.Load(arguments.ConfigPath, environment);
         var notices = await StartupCheck.RunAsync(local, CancellationToken.None);
         var options = AgentOptions.Load(local, environment);
         var problems = await PostgresPreflight.CheckAsync(
@@ -72,7 +74,7 @@ internal static class Program
             throw first;
         }
 
-        foreach (var variable in local.RecognisedVariables)
+        foreach (var variable in local.RecognizedVariables)
         {
             // Some of these variables hold secrets, which child processes must not inherit.
             Environment.SetEnvironmentVariable(variable, null);
@@ -86,23 +88,23 @@ internal static class Program
 
         try
         {
-            int code;
-            await using (var host = await AgentHost.OpenAsync(options, log))
+            int exitCode;
+            await using (var host = await AgentComposition.OpenAsync(options, log))
             {
-                code = await AgentService.RunAsync(host, log);
+                exitCode = await AgentProcessService.RunAsync(host, log);
             }
 
-            if (code == ExitCodes.ConfigurationError)
+            if (exitCode == ExitCodes.ConfigurationError)
             {
-                await RestartPause.WaitAsync();
+                await RestartDelay.WaitAsync();
             }
 
-            return log.Close(LogPatience) || code != 0 ? code : ExitCodes.LogIncomplete;
+            return log.Close(LogCloseTimeout) || exitCode != 0 ? exitCode : ExitCodes.LogIncomplete;
         }
         catch (ConfigurationException e) when (options.Log.IsJson || options.Log.Directory is not null)
         {
             // Main prints the error to standard error. Record it in the log file or the JSON log as well.
-            HostLog.Refused(log.CreateLogger("HaAgent.Host"), e.Message);
+            HostLog.StartRefused(log.CreateLogger("HaAgent.Host"), e.Message);
             throw;
         }
     }

@@ -5,69 +5,69 @@ internal sealed class IdlePeriod
 {
     private static readonly TimeProvider Clock = TimeProvider.System;
 
-    private readonly Contender _contender;
-    private readonly EtcdCalls _callsBefore;
-    private readonly Dictionary<int, ProcessUse> _before;
-    private readonly long _began = Clock.GetTimestamp();
+    private readonly BenchmarkCluster _cluster;
+    private readonly EtcdCallCounts _callsBefore;
+    private readonly Dictionary<int, ProcessUsage> _before;
+    private readonly long _started = Clock.GetTimestamp();
 
-    private IdlePeriod(Contender contender, EtcdCalls calls)
+    private IdlePeriod(BenchmarkCluster cluster, EtcdCallCounts calls)
     {
-        _contender = contender;
+        _cluster = cluster;
         _callsBefore = calls;
-        _before = contender.Nodes.SelectMany(Contender.ProcessesOf).ToDictionary(pid => pid, ProcessUse.Of);
+        _before = cluster.Nodes.SelectMany(BenchmarkCluster.GetAgentPids).ToDictionary(pid => pid, ProcessUsage.Read);
     }
 
-    public static async Task<IdlePeriod> BeginAsync(Contender contender) =>
-        new(contender, await contender.CallsAsync());
+    public static async Task<IdlePeriod> BeginAsync(BenchmarkCluster cluster) =>
+        new(cluster, await cluster.ReadEtcdCallsAsync());
 
     /// <summary>Ends the measurement and adds its results to the cluster.</summary>
     /// <returns>The etcd calls per minute by method, as text.</returns>
     public async Task<string> EndAsync()
     {
-        var now = _before.Keys.ToDictionary(pid => pid, ProcessUse.Of);
-        var during = Clock.GetElapsedTime(_began);
-        var calls = (await _contender.CallsAsync()).Since(_callsBefore);
-        var leader = Contender.ProcessesOf(_contender.Leader);
+        var now = _before.Keys.ToDictionary(pid => pid, ProcessUsage.Read);
+        var duration = Clock.GetElapsedTime(_started);
+        var calls = (await _cluster.ReadEtcdCallsAsync()).Since(_callsBefore);
+        var leader = BenchmarkCluster.GetAgentPids(_cluster.Leader);
         var guard = leader.Skip(1).ToArray();
-        _contender.Figures.AddRange([
-            .. Memory(leader, guard),
-            Time("CPU time per minute, leader's agent and guard", leader),
-            .. guard.Length > 0 ? [Time("- guard only", guard)] : Array.Empty<Figure>(),
-            Time("CPU time per minute, all three nodes", now.Keys),
-            new Figure(
+        _cluster.Results.AddRange([
+            .. MeasureMemory(leader, guard),
+            MeasureCpuTime("CPU time per minute, leader's agent and guard", leader),
+            .. guard.Length > 0 ? [MeasureCpuTime("- guard only", guard)] : Array.Empty<BenchmarkResult>(),
+            MeasureCpuTime("CPU time per minute, all three nodes", now.Keys),
+            new BenchmarkResult(
                 "Wake-ups per second, leader's agent and guard",
-                leader.Sum(pid => now[pid].WaitsSince(_before[pid])) / during.TotalSeconds,
+                leader.Sum(pid => now[pid].CountWakeUpsSince(_before[pid])) / duration.TotalSeconds,
                 "0.0"
             ),
-            new Figure("Threads, leader's agent and guard", leader.Sum(pid => now[pid].Threads), "0"),
-            new Figure("etcd calls per minute, all three nodes", calls.All / during.TotalMinutes, "0.0"),
+            new BenchmarkResult("Threads, leader's agent and guard", leader.Sum(pid => now[pid].Threads), "0"),
+            new BenchmarkResult("etcd calls per minute, all three nodes", calls.Total / duration.TotalMinutes, "0.0"),
         ]);
-        return calls.PerMinute(during);
+        return calls.FormatPerMinute(duration);
 
-        Figure Time(string what, IEnumerable<int> processes) =>
+        BenchmarkResult MeasureCpuTime(string label, IEnumerable<int> processes) =>
             new(
-                what,
-                processes.Sum(pid => (now[pid].Processor - _before[pid].Processor).TotalMilliseconds)
-                    / during.TotalMinutes,
+                label,
+                processes.Sum(pid => (now[pid].CpuTime - _before[pid].CpuTime).TotalMilliseconds)
+                    / duration.TotalMinutes,
                 "0 ms"
             );
     }
 
-    private IEnumerable<Figure> Memory(IReadOnlyList<int> leader, IReadOnlyList<int> guard)
+    private IEnumerable<BenchmarkResult> MeasureMemory(IReadOnlyList<int> leader, IReadOnlyList<int> guard)
     {
         const string Unit = "0.0 MB";
-        var all = ProcessMemory.Of(leader);
-        yield return new Figure("Resident memory (RSS), leader's agent and guard", all.Resident, Unit);
+        var total = ProcessMemory.Read(leader);
+        yield return new BenchmarkResult("Resident memory (RSS), leader's agent and guard", total.Resident, Unit);
         if (guard.Count > 0)
         {
-            yield return new Figure("- guard only", ProcessMemory.Of(guard).Resident, Unit);
+            yield return new BenchmarkResult("- guard only", ProcessMemory.Read(guard).Resident, Unit);
         }
 
-        yield return new Figure("- proportional set size (PSS)", all.Proportional, Unit);
-        yield return new Figure("- private pages only (USS)", all.Private, Unit);
-        yield return new Figure(
+        yield return new BenchmarkResult("- proportional set size (PSS)", total.Proportional, Unit);
+        yield return new BenchmarkResult("- private pages only (USS)", total.Private, Unit);
+        yield return new BenchmarkResult(
             "Resident memory (RSS), replica's agent and guard",
-            ProcessMemory.Of(Contender.ProcessesOf(_contender.Replica)).Resident,
+            ProcessMemory.Read(BenchmarkCluster.GetAgentPids(_cluster.Replica)).Resident,
             Unit
         );
     }

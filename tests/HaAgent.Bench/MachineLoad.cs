@@ -3,9 +3,9 @@ using System.Globalization;
 namespace HaAgent.Bench;
 
 /// <summary>The time of all CPUs since the machine booted, in the ticks of <c>/proc/stat</c>.</summary>
-internal sealed record MachineLoad(double Busy, double All)
+internal sealed record MachineLoad(double BusyTicks, double TotalTicks)
 {
-    public static MachineLoad Now()
+    public static MachineLoad Read()
     {
         // The columns are: cpu user nice system idle iowait irq softirq steal guest guest_nice. The last two are
         // already included in user and nice.
@@ -19,5 +19,6 @@ internal sealed record MachineLoad(double Busy, double All)
     }
 
     /// <summary>Returns the CPU utilization since an earlier reading, from 0 to 1.</summary>
-    public double Since(MachineLoad before) => (Busy - before.Busy) / (All - before.All);
+    public double GetUtilizationSince(MachineLoad before) =>
+        (BusyTicks - before.BusyTicks) / (TotalTicks - before.TotalTicks);
 }

@@ -10,24 +10,24 @@ internal sealed record ProcessMemory(double Resident, double Proportional, doubl
 {
     private const double KibibytesPerMebibyte = 1024;
 
-    public static ProcessMemory Of(IEnumerable<int> processes)
+    public static ProcessMemory Read(IEnumerable<int> processes)
     {
-        var each = processes.Select(Of).ToArray();
+        var usages = processes.Select(Read).ToArray();
         return new ProcessMemory(
-            each.Sum(one => one.Resident),
-            each.Sum(one => one.Proportional),
-            each.Sum(one => one.Private)
+            usages.Sum(usage => usage.Resident),
+            usages.Sum(usage => usage.Proportional),
+            usages.Sum(usage => usage.Private)
         );
     }
 
-    private static ProcessMemory Of(int pid)
+    private static ProcessMemory Read(int pid)
     {
         var mebibytes = File.ReadLines($"/proc/{pid}/smaps_rollup")
             .Skip(1) // the first line is the address range
             .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
             .ToDictionary(
-                words => words[0],
-                words => double.Parse(words[1], CultureInfo.InvariantCulture) / KibibytesPerMebibyte
+                fields => fields[0],
+                fields => double.Parse(fields[1], CultureInfo.InvariantCulture) / KibibytesPerMebibyte
             );
         return new ProcessMemory(
             mebibytes["Rss:"],

@@ -6,39 +6,47 @@ using HaAgent.Testing.Processes;
 
 // Compares the idle resource usage and the response times of HaAgent and Patroni. The result table is printed and also
 // saved in artifacts/.
-if (Options.Parse(args) is not { } options)
+if (BenchmarkOptions.Parse(args) is not { } options)
 {
-    Console.Error.WriteLine(Options.Usage);
+    Console.Error.WriteLine(BenchmarkOptions.Usage);
     return 2;
 }
 
-if (options.Programs is { } programs)
+if (options.BinDirectory is { } binDirectory)
 {
-    Environment.SetEnvironmentVariable("HAAGENT_BIN", Path.Combine(programs, "haagent"));
-    Environment.SetEnvironmentVariable("HAAGENTCTL_BIN", Path.Combine(programs, "haagentctl"));
+    Environment.SetEnvironmentVariable("HAAGENT_BIN", Path.Combine(binDirectory, "haagent"));
+    Environment.SetEnvironmentVariable("HAAGENTCTL_BIN", Path.Combine(binDirectory, "haagentctl"));
 }
 
-return await Interactive.RunAsync(async stop =>
+return await ConsoleRunner.RunAsync(async cancellationToken =>
 {
-    var repository = AgentBinaries.RepositoryFolder
+    var repository = AgentBinaries.RepositoryDirectory
         ?? throw new InvalidOperationException("The benchmark must be run from a checkout of the repository.");
-    using var folder = TempFolder.Create("patroni");
-    var (patroni, missing) = options.OursAlone
+    using var directory = TempDirectory.Create("patroni");
+    var (patroni, skipMessage) = options.SkipPatroni
         ? (null, "Skipping Patroni because of --ours.")
-        : await Patroni.UnpackAsync(folder, repository).WaitAsync(stop);
-    var version = (await Command.RunAsync(AgentBinaries.Agent, ["--version"], TimeSpan.FromMinutes(1)))
-        .OrThrow()
+        : await PatroniInstallation.UnpackAsync(directory, repository).WaitAsync(cancellationToken);
+    var version = (await CommandRunner.RunAsync(AgentBinaries.Agent, ["--version"], TimeSpan.FromMinutes(1)))
+        .EnsureSuccess()
         .Out.Trim();
     Console.WriteLine($"Starting a three-node cluster with {version}.");
-    await using var ours = await Contender.StartAsync(version, agent: null, AgentBinaries.Ctl, stop);
-    Console.WriteLine(patroni is null ? missing : $"Starting a three-node cluster with {patroni.Name}.");
+    await using var haAgent = await BenchmarkCluster.StartAsync(
+        version,
+        agent: null,
+        AgentBinaries.Ctl,
+        cancellationToken
+    );
+    Console.WriteLine(patroni is null ? skipMessage : $"Starting a three-node cluster with {patroni.Name}.");
     await using var other = patroni is null
         ? null
-        : await Contender.StartAsync(patroni.Name, patroni.Agent, patroni.Ctl, stop);
+        : await BenchmarkCluster.StartAsync(patroni.Name, patroni.Agent, patroni.Ctl, cancellationToken);
 
-    var remarks = await new Footprint(other is null ? [ours] : [ours, other], stop).MeasureAsync(options.Idle);
-    var table = new Comparison(ours, other);
-    Console.WriteLine($"\n{table.Plain()}\n\n{string.Join('\n', remarks)}");
+    var notes = await new FootprintBenchmark(
+        other is null ? [haAgent] : [haAgent, other],
+        cancellationToken
+    ).MeasureAsync(options.IdleTime);
+    var table = new ComparisonTable(haAgent, other);
+    Console.WriteLine($"\n{table.ToPlainText()}\n\n{string.Join('\n', notes)}");
     var file = Path.Combine(
         repository,
         "artifacts",
@@ -47,8 +55,8 @@ return await Interactive.RunAsync(async stop =>
     Directory.CreateDirectory(Path.GetDirectoryName(file)!);
     await File.WriteAllTextAsync(
         file,
-        $"{table.Markdown()}\n\n{string.Concat(remarks.Select(remark => $"- {remark}\n"))}",
-        stop
+        $"{table.ToMarkdown()}\n\n{string.Concat(notes.Select(note => $"- {note}\n"))}",
+        cancellationToken
     );
     Console.WriteLine($"\nSaved as Markdown: {Path.GetRelativePath(repository, file)}");
     return 0;

@@ -6,6 +6,7 @@ using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
+using HaAgent.Core.Requests;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
 
@@ -21,7 +22,7 @@ internal sealed class Given
     public const string SystemId = "7710413840860529352";
     public static readonly Instant Now = new(TimeSpan.FromHours(1).Ticks);
     public static readonly DateTimeOffset Today = new(2026, 11, 21, 3, 0, 0, TimeSpan.Zero);
-    public static readonly Lsn Here = new(0x5000000);
+    public static readonly Lsn DefaultLsn = new(0x5000000);
 
     private NodeView _view;
 
@@ -31,15 +32,15 @@ internal sealed class Given
 
     public NodeView Build() => _view;
 
-    public static Given Of(NodeView view) => new(view);
+    public static Given From(NodeView view) => new(view);
 
     /// <summary>Returns an independent builder for the same view.</summary>
     public Given Copy() => new(_view);
 
     /// <summary>Creates a switchover whose primary has shut down.</summary>
-    public static Switchover Down(
+    public static Switchover StoppedSwitchover(
         NodeName candidate,
-        Lsn final,
+        Lsn finalLsn,
         Timeline timeline,
         Instant downAt,
         bool released,
@@ -47,21 +48,23 @@ internal sealed class Given
         ImmutableArray<NodeName> streamed
     ) =>
         new Switchover(candidate, forShutdown)
-            .At(released ? SwitchoverStep.Released : SwitchoverStep.Confirming)
-            .DownAt(downAt, final, timeline)
-            .StreamedTo(streamed);
+            .WithStep(released ? SwitchoverStep.Released : SwitchoverStep.Confirming)
+            .WithShutdown(downAt, finalLsn, timeline)
+            .WithStreamingMembers(streamed);
 
     /// <summary>Starts with a primary that holds the lock and has just renewed its lease.</summary>
     public static Given Primary(string self = "a") =>
-        new Given(Base(self)).Running(inRecovery: false).WithLease(TimeSpan.Zero).LeadBy(self);
+        new Given(CreateBaseView(self)).Running(inRecovery: false).WithLease(TimeSpan.Zero).WithLeader(self);
 
     /// <summary>Starts with a replica that streams from the leader a.</summary>
-    public static Given Replica(string self = "b") => new Given(Base(self)).Running(inRecovery: true).LeadBy("a");
+    public static Given Replica(string self = "b") =>
+        new Given(CreateBaseView(self)).Running(inRecovery: true).WithLeader("a");
 
     /// <summary>Starts with a stopped server in a cluster that a leads.</summary>
-    public static Given Stopped(string self = "b") => new(Base(self));
+    public static Given Stopped(string self = "b") => new(CreateBaseView(self));
 
-    public static Given EmptyDirectory(string self = "b") => new Given(Base(self)).Directory(new DataDirectory.Empty());
+    public static Given EmptyDirectory(string self = "b") =>
+        new Given(CreateBaseView(self)).WithDirectory(new DataDirectory.Empty());
 
     public Given With(Func<NodeView, NodeView> change)
     {
@@ -69,50 +72,54 @@ internal sealed class Given
         return this;
     }
 
-    public Given State(Func<NodeState, NodeState> change) => With(view => view with { State = change(view.State) });
+    public Given WithState(Func<NodeState, NodeState> change) => With(view => view with { State = change(view.State) });
 
     public Given WithoutWatchdog() =>
-        Guard(g => g with { WatchdogProblem = "/dev/watchdog: No such file or directory" });
+        WithGuard(g => g with { WatchdogProblem = "/dev/watchdog: No such file or directory" });
 
-    public Given Guard(Func<GuardReading, GuardReading> change) =>
+    public Given WithGuard(Func<GuardReading, GuardReading> change) =>
         With(view => view with { Guard = change(view.Guard) });
 
-    public Given Settings(Func<HaSettings, HaSettings> change) =>
+    public Given WithSettings(Func<HaSettings, HaSettings> change) =>
         With(view => view with { Settings = change(view.Settings) });
 
-    public Given Paused() => Settings(s => s with { Pause = true }).State(s => s.With(new() { WasPaused = true }));
+    public Given Paused() =>
+        WithSettings(s => s with { Pause = true }).WithState(s => s.With(new() { WasPaused = true }));
 
-    public Given Store(Func<ClusterState, ClusterState> change) =>
-        With(view => view with { Dcs = new DcsReading.Answered(change(view.Cluster!), view.At) });
+    public Given WithCluster(Func<ClusterState, ClusterState> change) =>
+        With(view => view with { Dcs = new DcsReading.Available(change(view.Cluster!), view.At) });
 
-    public Given StoreSilent() => With(view => view with { Dcs = new DcsReading.Silent(DcsFailure.TimedOut) });
+    public Given WithDcsUnavailable() =>
+        With(view => view with { Dcs = new DcsReading.Unavailable(DcsFailure.TimedOut) });
 
-    public Given OldPrimaryGone() => Store(c => c with { Members = [.. c.Members.Where(m => m.Role != "primary")] });
+    public Given WithoutOldPrimary() =>
+        WithCluster(c => c with { Members = [.. c.Members.Where(m => m.Role != "primary")] });
 
-    public Given LeadBy(string leader) =>
-        Store(c => c with { Leader = new(new(leader), new(10), 77, 10) }).WithStoppedPrimaries(except: leader);
+    public Given WithLeader(string leader) =>
+        WithCluster(c => c with { Leader = new(new(leader), new(10), 77, 10) }).WithStoppedPrimaries(except: leader);
 
-    public Given NobodyLeads() => Store(c => c with { Leader = null }).WithStoppedPrimaries(except: "");
+    public Given WithoutLeader() => WithCluster(c => c with { Leader = null }).WithStoppedPrimaries(except: "");
 
     /// <summary>Adds a response with the default LSN for every other member that has none yet.</summary>
-    public Given Polled()
+    public Given WithAllPeersPolled()
     {
         var others = _view.Cluster!.Members.Select(member => member.Name).Where(name => name != _view.Self);
-        foreach (var name in others.Except(_view.State.Peers.Answers.Keys))
+        foreach (var name in others.Except(_view.State.Peers.Readings.Keys))
         {
-            Says(name.Value, Here.Value);
+            WithPeer(name.Value, DefaultLsn.Value);
         }
 
         return this;
     }
 
     /// <summary>Makes the member key of a show a running primary, regardless of who holds the lock.</summary>
-    public Given OldPrimaryRuns() => Store(c => c with { Members = c.Members.SetItem(0, Member("a", "primary")) });
+    public Given WithOldPrimaryRunning() =>
+        WithCluster(c => c with { Members = c.Members.SetItem(0, CreateMember("a", "primary")) });
 
-    public Given ObtainedBy(LockOrigin origin) => State(s => s.With(new() { Origin = origin }));
+    public Given WithLockOrigin(LockOrigin origin) => WithState(s => s.With(new() { Origin = origin }));
 
     private Given WithStoppedPrimaries(string except) =>
-        Store(c =>
+        WithCluster(c =>
             c with
             {
                 Members =
@@ -124,7 +131,7 @@ internal sealed class Given
             }
         );
 
-    public Given Directory(DataDirectory directory) =>
+    public Given WithDirectory(DataDirectory directory) =>
         With(view => view with { Postgres = view.Postgres with { Directory = directory } });
 
     public Given Running(bool inRecovery, ulong position = 0x5000000) =>
@@ -141,7 +148,7 @@ internal sealed class Given
                     },
                     Sql = new SqlReading.Answered
                     {
-                        AskedAt = view.At,
+                        QueriedAt = view.At,
                         InRecovery = inRecovery,
                         Timeline = new(1),
                         Flushed = inRecovery ? default : new(position),
@@ -167,7 +174,7 @@ internal sealed class Given
                 : view
         );
 
-    public Given NotAnswering() =>
+    public Given NotResponding() =>
         With(view => view with { Postgres = view.Postgres with { Sql = new SqlReading.Unknown("no answer in time") } });
 
     public Given StartingUp() =>
@@ -181,7 +188,7 @@ internal sealed class Given
                 State = view.State.With(
                     new()
                     {
-                        Authority = new NodeAuthority.Lease(
+                        Authority = new WriteAuthority.Lease(
                             LeaseTimes.From(view.At - sentAgo, TimeSpan.FromSeconds(30))
                         ),
                         RenewAt = view.At - sentAgo + TimeSpan.FromSeconds(10),
@@ -193,38 +200,42 @@ internal sealed class Given
 
     /// <summary>Adds a timeline ID that this node has reserved in the DCS.</summary>
     public Given WithReservedTimeline(uint number = 2) =>
-        Store(c => c with { Timelines = c.Timelines with { Highest = new(number) } })
-            .State(s => s.With(new() { ReservedTimeline = new(number) }));
+        WithCluster(c => c with { Timelines = c.Timelines with { Highest = new(number) } })
+            .WithState(s => s.With(new() { ReservedTimeline = new(number) }));
 
     /// <summary>
     /// Adds failsafe acknowledgements for 30 seconds that were requested <paramref name="sentAgo"/> before now.
     /// </summary>
-    public Given WithConsent(TimeSpan sentAgo) =>
-        WithAuthority(new NodeAuthority.Consent(LeaseTimes.From(_view.At - sentAgo, TimeSpan.FromSeconds(30))));
+    public Given WithFailsafeAuthority(TimeSpan sentAgo) =>
+        WithAuthority(
+            new WriteAuthority.FailsafePromises(LeaseTimes.From(_view.At - sentAgo, TimeSpan.FromSeconds(30)))
+        );
 
     /// <summary>Turns on <c>failsafe_mode</c> with the given members in <c>/failsafe</c>.</summary>
-    public Given Failsafe(params string[] listed)
+    public Given WithFailsafeMode(params string[] listed)
     {
         var members = listed.ToImmutableSortedDictionary(
             name => name,
             name => $"http://{name}:8008/patroni",
             StringComparer.Ordinal
         );
-        return Settings(s => s with { Failsafe = true })
-            .State(s => s.With(new() { Listed = members }))
-            .Store(c => c with { Failsafe = members });
+        return WithSettings(s => s with { Failsafe = true })
+            .WithState(s => s.With(new() { FailsafeMembers = members }))
+            .WithCluster(c => c with { Failsafe = members });
     }
 
-    /// <summary>Adds a failsafe promise to the leader a that is valid for another <paramref name="left"/>.</summary>
-    public Given HavingPromised(TimeSpan left) =>
-        State(s => s.With(new() { Promise = new(new("a"), Now - TimeSpan.FromSeconds(1), Now + left) }));
+    /// <summary>
+    /// Adds a failsafe promise to the leader a that is valid for another <paramref name="remaining"/>.
+    /// </summary>
+    public Given WithFailsafePromise(TimeSpan remaining) =>
+        WithState(s => s.With(new() { Promise = new(new("a"), Now - TimeSpan.FromSeconds(1), Now + remaining) }));
 
-    public Given WithAuthority(NodeAuthority authority) => State(m => m.With(new() { Authority = authority }));
+    public Given WithAuthority(WriteAuthority authority) => WithState(m => m.With(new() { Authority = authority }));
 
     /// <summary>Turns the cluster into a standby cluster.</summary>
-    public Given OfStandbyCluster(string address = "10.9.9.9:5432") =>
-        Settings(s => s with { Standby = new(address, Slot: null) })
-            .Store(c =>
+    public Given InStandbyCluster(string address = "10.9.9.9:5432") =>
+        WithSettings(s => s with { Standby = new(address, Slot: null) })
+            .WithCluster(c =>
                 c with
                 {
                     Members =
@@ -235,8 +246,8 @@ internal sealed class Given
             );
 
     /// <summary>Configures a <c>pre_promote</c> script.</summary>
-    public Given AskingBeforeAPromotion() =>
-        Settings(s =>
+    public Given WithPrePromoteScript() =>
+        WithSettings(s =>
             s with
             {
                 Commands = OperatorCommands.Read(new JsonObject { ["pre_promote"] = "ask" }, null, []),
@@ -248,8 +259,8 @@ internal sealed class Given
     /// The quorum in <c>/sync</c>. Zero selects the mode <c>on</c>, and any other value the mode <c>quorum</c>.
     /// </param>
     /// <param name="standbys">The synchronous standbys.</param>
-    public Given Synchronous(int quorum, params string[] standbys) =>
-        Settings(s =>
+    public Given WithSyncStandbys(int quorum, params string[] standbys) =>
+        WithSettings(s =>
                 s with
                 {
                     Sync = new(
@@ -260,25 +271,25 @@ internal sealed class Given
                     ),
                 }
             )
-            .Store(c => c with { Sync = new(new("a"), quorum, [.. standbys], new(98)) });
+            .WithCluster(c => c with { Sync = new(new("a"), quorum, [.. standbys], new(98)) });
 
-    public Given Tags(Func<Tags, Tags> change) => Settings(s => s with { Tags = change(s.Tags) });
+    public Given WithTags(Func<Tags, Tags> change) => WithSettings(s => s with { Tags = change(s.Tags) });
 
-    public Given Requested(string leader, string candidate) =>
-        Store(c => c with { Failover = new(new(leader), new(candidate), null, new(99)) });
+    public Given WithFailoverRequest(string leader, string candidate) =>
+        WithCluster(c => c with { Failover = new(new(leader), new(candidate), null, new(99)) });
 
     /// <summary>Adds the response of a peer that has just been polled.</summary>
-    public Given Says(
+    public Given WithPeer(
         string peer,
         ulong position,
         bool inRecovery = true,
         Func<Tags, Tags>? tags = null,
         uint timeline = 1,
         bool paused = false,
-        Func<PeerAnswer.Answered, PeerAnswer.Answered>? change = null
+        Func<PeerResponse.Answered, PeerResponse.Answered>? change = null
     )
     {
-        var answer = new PeerAnswer.Answered(
+        var response = new PeerResponse.Answered(
             inRecovery,
             new(position),
             new(timeline),
@@ -290,65 +301,66 @@ internal sealed class Given
         {
             ReplayPaused = paused,
         };
-        return Says(peer, change?.Invoke(answer) ?? answer);
+        return WithPeer(peer, change?.Invoke(response) ?? response);
     }
 
-    public Given SaysNothing(string peer, PeerSilence why = PeerSilence.TimedOut) =>
-        Says(peer, new PeerAnswer.Unreachable(why));
+    public Given WithUnreachablePeer(string peer, PeerFailure failure = PeerFailure.TimedOut) =>
+        WithPeer(peer, new PeerResponse.Unreachable(failure));
 
-    public Given Loss(bool? byExpiry = true, bool early = false, string leader = "a") =>
-        NobodyLeads().State(s => s.With(new() { Loss = new(Now, new(leader), byExpiry, early) }));
+    public Given WithLeaderLost(bool? byExpiry = true, bool early = false, string leader = "a") =>
+        WithoutLeader().WithState(s => s.With(new() { Loss = new(Now, new(leader), byExpiry, early) }));
 
-    public Given Job(JobSpec spec, PermitKind? permit = null) =>
+    public Given WithJob(JobSpec spec, PermissionKind? permit = null) =>
         With(view => view with { Job = new(1, spec, view.At, "", permit, false) });
 
-    public Given Asked(OperatorRequest request) =>
+    public Given WithRestRequest(OperatorRequest request) =>
         With(view => view with { Requests = [new RequestView(1, request, view.At, false)] });
 
-    private Given Says(string peer, PeerAnswer answer) => State(m => After.Answer(m, new(new(peer), Now, answer)));
+    private Given WithPeer(string peer, PeerResponse response) =>
+        WithState(m => StateAfter.PeerResponse(m, new(new(peer), Now, response)));
 
-    private static NodeView Base(string self)
+    private static NodeView CreateBaseView(string self)
     {
         var cluster = new ClusterState
         {
             Initialize = SystemId,
             Config = new("""{"ttl":30}""", new(1)),
-            Members = [Member("a", "primary"), Member("b", "replica"), Member("c", "replica")],
-            Status = ClusterStatus.Empty with { Optime = Here },
+            Members = [CreateMember("a", "primary"), CreateMember("b", "replica"), CreateMember("c", "replica")],
+            Status = ClusterStatus.Empty with { Optime = DefaultLsn },
             Leader = new(new("a"), new(10), 77, 10),
         };
         var directory = new DataDirectory.Initialized(
             SystemId,
             ControlState.ShutDownInRecovery,
-            new(new(1), Here),
+            new(new(1), DefaultLsn),
             HasStandbySignal: true,
             HasBackupLabel: false,
-            Unfinished: false
+            IsUnfinished: false
         )
         {
-            WalEnd = new(new(1), Here),
+            WalEnd = new(new(1), DefaultLsn),
         };
         return new(
             new(self),
             Now,
-            new DcsReading.Answered(cluster, Now),
+            new DcsReading.Available(cluster, Now),
             new PostgresReading(directory, new ServerProcess.None(), new SqlReading.Unknown("not running"), 150018),
             HaSettings.Default with
             {
-                MayBootstrap = true,
+                CanBootstrap = true,
             },
             new NodeState().With(
                 new()
                 {
                     RenewAt = self == "a" ? Instant.Never : default,
-                    LastLed = cluster,
-                    LeaderSignAt = Now,
-                    ReloadsTold = 0,
+                    LastWithLeader = cluster,
+                    LeaderActiveAt = Now,
+                    AppliedReloadCount = 0,
                 }
             ),
             Job: null,
             Requests: [],
-            Dice: 0
+            RandomNumber: 0
         )
         {
             Utc = Today,
@@ -356,7 +368,7 @@ internal sealed class Given
     }
 
     /// <summary>Sets the replication slots of the local server.</summary>
-    public Given Slots(params IEnumerable<SlotReading> present) =>
+    public Given WithSlots(params IEnumerable<SlotReading> present) =>
         With(view =>
             view with
             {
@@ -367,7 +379,7 @@ internal sealed class Given
             }
         );
 
-    public static Member Member(string name, string role) =>
+    public static Member CreateMember(string name, string role) =>
         new()
         {
             Name = new(name),
@@ -376,6 +388,6 @@ internal sealed class Given
             State = "running",
             Role = role,
             Timeline = new(1),
-            Position = Here,
+            Position = DefaultLsn,
         };
 }

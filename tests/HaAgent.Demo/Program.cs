@@ -10,21 +10,21 @@ if (args is not ([] or ["--failover"]))
     return 2;
 }
 
-return await Interactive.RunAsync(async stop =>
+return await ConsoleRunner.RunAsync(async cancellationToken =>
 {
     Console.WriteLine("Starting etcd, three agents with PostgreSQL, and HAProxy ...");
-    var began = TimeProvider.System.GetTimestamp();
-    await using var cluster = await TestCluster.StartAsync(Showcase.Options, stop);
+    var started = TimeProvider.System.GetTimestamp();
+    await using var cluster = await TestCluster.StartAsync(DemoCluster.Options, cancellationToken);
     Console.WriteLine(
-        $"The cluster was bootstrapped in {TimeProvider.System.GetElapsedTime(began).TotalSeconds:0.0} s.\n"
+        $"The cluster was bootstrapped in {TimeProvider.System.GetElapsedTime(started).TotalSeconds:0.0} s.\n"
     );
-    await Showcase.DescribeAsync(cluster);
+    await DemoCluster.PrintUsageAsync(cluster);
     if (args is ["--failover"])
     {
-        return await new FailoverScene(cluster).PlayAsync(stop) ? 0 : 1;
+        return await new FailoverDemo(cluster).RunAsync(cancellationToken) ? 0 : 1;
     }
 
     Console.WriteLine("Press Ctrl-C to stop the cluster and all of its processes.");
-    await Task.Delay(Timeout.Infinite, stop).ContinueWith(_ => { }, TaskScheduler.Default);
+    await Task.Delay(Timeout.Infinite, cancellationToken).ContinueWith(_ => { }, TaskScheduler.Default);
     return 0;
 });

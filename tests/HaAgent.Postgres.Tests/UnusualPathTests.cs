@@ -1,9 +1,12 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Settings;
-using HaAgent.Postgres.Config;
-using HaAgent.Postgres.Control;
-using HaAgent.Postgres.Rejoin;
+using HaAgent.Core.Formats;
+using HaAgent.Postgres.ConfigFiles;
+using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Parameters;
+using HaAgent.Postgres.Processes;
+using HaAgent.Postgres.Rewind;
+using HaAgent.Postgres.Settings;
 using HaAgent.Testing;
 
 namespace HaAgent.Postgres.Tests;
@@ -11,17 +14,17 @@ namespace HaAgent.Postgres.Tests;
 /// <summary>Paths with spaces, quotes or text that looks like an option. No test here needs a server.</summary>
 public sealed class UnusualPathTests : IDisposable
 {
-    private readonly TempFolder _folder = TempFolder.Create("path", withSpace: true);
+    private readonly TempDirectory _directory = TempDirectory.Create("path", withSpace: true);
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Theory]
     [InlineData("/opt/pg 15/postgres", "/srv/pg --env=prod")]
     [InlineData("/opt/pg --build=2/postgres", "/srv/data")]
     [InlineData("/opt/pg/postgres", "/srv/\"main\"")]
-    public void ReadsOnlyLongOptions_WhenPostmasterOptsHasUnusualPaths(string program, string directory)
+    public void ReadsOnlyLongOptions_WhenPostmasterOptsHasUnusualPaths(string executable, string directory)
     {
-        var content = $"{program} \"-D\" \"{directory}\" \"--data-directory={directory}\" \"--port=5432\"\n";
+        var content = $"{executable} \"-D\" \"{directory}\" \"--data-directory={directory}\" \"--port=5432\"\n";
 
         Assert.Equal([("data_directory", directory), ("port", "5432")], SingleUserRecovery.ParseOptions(content));
     }
@@ -32,12 +35,12 @@ public sealed class UnusualPathTests : IDisposable
     public async Task FindsPostmaster_UnlessAnArgumentSelectsSingleUserMode(string argument, bool isPostmaster)
     {
         // A shell stands in for the server. It blocks until its standard input is closed.
-        var program = _folder.File("postgres");
-        File.Copy("/bin/sh", program);
+        var executable = _directory.GetFilePath("postgres");
+        File.Copy("/bin/sh", executable);
         using var process = Process.Start(
-            new ProcessStartInfo(program, ["-c", "echo; read _", argument])
+            new ProcessStartInfo(executable, ["-c", "echo; read _", argument])
             {
-                WorkingDirectory = _folder.Path,
+                WorkingDirectory = _directory.Path,
                 RedirectStandardInput = true,
                 RedirectStandardOutput = true,
             }
@@ -45,10 +48,10 @@ public sealed class UnusualPathTests : IDisposable
         await using var input = process.StandardInput;
         await process.StandardOutput.ReadLineAsync(TestContext.Current.CancellationToken);
 
-        var members = ProcScan.MembersOf([UnixFile.Canonical(_folder.Path)!]);
+        var processes = ProcScan.FindServerProcesses([UnixFileSystem.GetRealPath(_directory.Path)!]);
 
-        Assert.Equal(process.Id, Assert.Single(members).Pid);
-        Assert.Equal(isPostmaster, ProcScan.PostmasterOf(members) is not null);
+        Assert.Equal(process.Id, Assert.Single(processes).Pid);
+        Assert.Equal(isPostmaster, ProcScan.FindPostmaster(processes) is not null);
     }
 
     [Fact]
@@ -57,7 +60,7 @@ public sealed class UnusualPathTests : IDisposable
         const string Segment = "00000001000000000000000A";
         const string Error = $"pg_rewind: error: could not open file \"/srv/\"main\"/pg_wal/{Segment}\": No such file";
 
-        Assert.Equal(Segment, WalRescue.MissingFile(Error));
+        Assert.Equal(Segment, WalArchiveCommands.ParseMissingSegment(Error));
     }
 
     [Theory]
@@ -69,30 +72,30 @@ public sealed class UnusualPathTests : IDisposable
     [Fact]
     public void KeepsCopiedSocketDirectory_WhenItIsQuotedAndWritable()
     {
-        var directory = _folder.Subfolder("a, \"b\"");
+        var directory = _directory.CreateSubdirectory("a, \"b\"");
         var quoted = $"\"{directory.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
         var setting = new ConfSetting(SocketDirectories.Parameter, quoted, "postgresql.base.conf", 1);
 
-        Assert.False(CopiedSettings.IsOfOneMachine(setting, _folder.Path));
+        Assert.False(CopiedSettings.IsHostSpecific(setting, _directory.Path));
     }
 
     [Fact]
     public void QuotesStartConf_WhenSuggestingShellCommand()
     {
-        var configDirectory = TempFolder.CreateIn(_folder.Subfolder("15"), "main");
+        var configDirectory = TempDirectory.CreateIn(_directory.CreateSubdirectory("15"), "main");
         var startConf = Path.Combine(configDirectory, "start.conf");
         File.WriteAllText(startConf, "auto\n");
         File.WriteAllText(Path.Combine(configDirectory, "postgresql.conf"), "");
         var section = new JsonObject
         {
             ["listen"] = "127.0.0.1:5432",
-            ["data_dir"] = _folder.File("data"),
+            ["data_dir"] = _directory.GetFilePath("data"),
             ["config_dir"] = configDirectory,
         };
 
-        var warning = DebianBoot.FindRisk(PostgresOptions.Read(new() { ["postgresql"] = section }, "demo", "a"));
+        var warning = DebianAutostart.GetWarning(PostgresOptions.Read(new() { ["postgresql"] = section }, "demo", "a"));
 
         Assert.NotNull(warning);
-        Assert.Equal([startConf], ShellWords.Split(warning.Split("sudo tee ")[1]));
+        Assert.Equal([startConf], ShellArguments.Split(warning.Split("sudo tee ")[1]));
     }
 }

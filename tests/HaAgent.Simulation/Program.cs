@@ -1,6 +1,6 @@
 using System.Globalization;
 using HaAgent.Simulation.Running;
-using HaAgent.Simulation.Transcripts;
+using HaAgent.Simulation.Scenarios;
 
 namespace HaAgent.Simulation;
 
@@ -21,18 +21,18 @@ internal static class Program
         """;
 
     /// <summary>The history being replayed. A timer prints its progress, which helps to diagnose a hang.</summary>
-    private static History? _shown;
+    private static SimHistoryRun? _replayedHistory;
 
     private static int Main(string[] args)
     {
-        if (Value(args, "--seed") is { } seed)
+        if (GetNumberOption(args, "--seed") is { } seed)
         {
             return Replay(seed, quiet: args.Contains("--quiet"));
         }
 
         if (args is ["--scenario", var file, ..])
         {
-            return Tell(
+            return RunScenario(
                 file,
                 args.Length > 2 && ulong.TryParse(args[2], CultureInfo.InvariantCulture, out var number) ? number : 1
             );
@@ -49,43 +49,43 @@ internal static class Program
 
     private static int RunHistories(string[] args, long count)
     {
-        var campaign = new Campaign();
-        campaign.Run(
-            Value(args, "--from") ?? 1,
+        var batch = new HistoryBatch();
+        batch.Run(
+            GetNumberOption(args, "--from") ?? 1,
             count,
-            (int)(Value(args, "--threads") ?? (ulong)Environment.ProcessorCount),
+            (int)(GetNumberOption(args, "--threads") ?? (ulong)Environment.ProcessorCount),
             args.Contains("--first"),
-            Text(args, "--invariants")?.Split(',')
+            GetOption(args, "--invariants")?.Split(',')
         );
-        if (Text(args, "--trace") is { } traceFile)
+        if (GetOption(args, "--trace") is { } traceFile)
         {
-            File.WriteAllLines(traceFile, campaign.Traces.Select(trace => $"{trace.Key} {trace.Value}"));
+            File.WriteAllLines(traceFile, batch.Traces.Select(trace => $"{trace.Key} {trace.Value}"));
         }
 
-        Report.Summary(campaign, Console.Out);
-        foreach (var failed in campaign.Failed.Take(3))
+        SimReportWriter.WriteSummary(batch, Console.Out);
+        foreach (var failed in batch.Failed.Take(3))
         {
-            Report.Failure(failed, Console.Out);
+            SimReportWriter.WriteFailure(failed, Console.Out);
         }
 
-        if (campaign.Failed.Count > 3)
+        if (batch.Failed.Count > 3)
         {
-            var seeds = campaign.Failed.Skip(3).Take(50).Select(failed => failed.Seed);
-            Console.WriteLine($"and {campaign.Failed.Count - 3} more: seeds {string.Join(" ", seeds)}");
+            var seeds = batch.Failed.Skip(3).Take(50).Select(failed => failed.Seed);
+            Console.WriteLine($"and {batch.Failed.Count - 3} more: seeds {string.Join(" ", seeds)}");
         }
 
-        var covered = args.Contains("--no-coverage") || CoverageRules.Check(campaign, Console.Out);
-        return campaign.Failed.Count == 0 && covered ? 0 : 1;
+        var isCovered = args.Contains("--no-coverage") || CoverageRequirements.Check(batch, Console.Out);
+        return batch.Failed.Count == 0 && isCovered ? 0 : 1;
     }
 
-    private static int Tell(string file, ulong seed)
+    private static int RunScenario(string file, ulong seed)
     {
         try
         {
-            new Player(Transcript.Parse(File.ReadAllText(file)), seed) { Listener = Console.WriteLine }.Play();
+            new ScenarioRunner(Scenario.Parse(File.ReadAllText(file)), seed) { Listener = Console.WriteLine }.Run();
             return 0;
         }
-        catch (TranscriptException e)
+        catch (ScenarioException e)
         {
             Console.WriteLine(e.Message);
             return 1;
@@ -94,19 +94,21 @@ internal static class Program
 
     private static int Replay(ulong seed, bool quiet)
     {
-        using var stuck = new Timer(
+        using var progressTimer = new Timer(
             _ =>
                 Console.Error.WriteLine(
-                    _shown is { } shown ? $"at {shown.World.Time.Now}, {shown.World.Time.Happened} events" : ""
+                    _replayedHistory is { } replayed
+                        ? $"at {replayed.World.Time.Now}, {replayed.World.Time.EventCount} events"
+                        : ""
                 ),
             state: null,
             dueTime: TimeSpan.FromSeconds(5),
             period: TimeSpan.FromSeconds(5)
         );
-        var (outcome, history) = Outcome.Of(seed, prepared =>
+        var (outcome, history) = HistoryResult.Run(seed, current =>
         {
-            _shown = prepared;
-            prepared.World.Journal.Listener = quiet ? null : Console.WriteLine;
+            _replayedHistory = current;
+            current.World.Log.Listener = quiet ? null : Console.WriteLine;
         });
         Console.WriteLine($"cluster: {history.Cluster.Plan}");
         Console.WriteLine($"faults:  {history.Faults}");
@@ -121,9 +123,9 @@ internal static class Program
         return outcome.Violations.Count == 0 ? 0 : 1;
     }
 
-    private static ulong? Value(string[] args, string option) =>
-        ulong.TryParse(Text(args, option), CultureInfo.InvariantCulture, out var value) ? value : null;
+    private static ulong? GetNumberOption(string[] args, string option) =>
+        ulong.TryParse(GetOption(args, option), CultureInfo.InvariantCulture, out var value) ? value : null;
 
-    private static string? Text(string[] args, string option) =>
+    private static string? GetOption(string[] args, string option) =>
         Array.IndexOf(args, option) is var at and >= 0 && at + 1 < args.Length ? args[at + 1] : null;
 }

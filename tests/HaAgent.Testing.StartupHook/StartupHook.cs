@@ -12,33 +12,33 @@ using System.Globalization;
 /// </remarks>
 internal static class StartupHook
 {
-    private const int More = 1000;
+    private const int ExtraWorkItems = 1000;
 
-    private static readonly Lock Gate = new();
+    private static readonly Lock ReportLock = new();
     private static readonly ManualResetEvent Released = new(initialState: false);
-    private static string _report = "";
+    private static string _reportFile = "";
     private static int _running;
 
     public static void Initialize()
     {
         if (Environment.GetEnvironmentVariable("HAAGENT_TEST_POOL") is { Length: > 0 } pipe)
         {
-            _report = pipe + ".running";
+            _reportFile = pipe + ".running";
             new Thread(() => Listen(pipe)) { IsBackground = true, Name = "startup hook" }.Start();
         }
     }
 
     private static void Listen(string pipe)
     {
-        using var words = new StreamReader(new FileStream(pipe, FileMode.Open, FileAccess.Read, FileShare.ReadWrite));
-        var word = words.ReadLine()!; // the test always writes one line
-        var count = word == "all" ? LimitPool() + More : int.Parse(word, CultureInfo.InvariantCulture);
+        using var reader = new StreamReader(new FileStream(pipe, FileMode.Open, FileAccess.Read, FileShare.ReadWrite));
+        var command = reader.ReadLine()!; // the test always writes one line
+        var count = command == "all" ? LimitPool() + ExtraWorkItems : int.Parse(command, CultureInfo.InvariantCulture);
         for (var i = 0; i < count; i++)
         {
-            ThreadPool.UnsafeQueueUserWorkItem(static _ => Hold(), state: null);
+            ThreadPool.UnsafeQueueUserWorkItem(static _ => BlockThread(), state: null);
         }
 
-        words.ReadToEnd();
+        reader.ReadToEnd();
         Released.Set();
     }
 
@@ -46,12 +46,12 @@ internal static class StartupHook
     private static int LimitPool()
     {
         ThreadPool.GetMinThreads(out var workers, out _);
-        ThreadPool.GetMaxThreads(out _, out var ports);
-        ThreadPool.SetMaxThreads(workers, ports);
+        ThreadPool.GetMaxThreads(out _, out var completionPortThreads);
+        ThreadPool.SetMaxThreads(workers, completionPortThreads);
         return workers;
     }
 
-    private static void Hold()
+    private static void BlockThread()
     {
         Report(+1);
         Released.WaitOne(); // waiting on a task instead would make the pool add threads
@@ -60,10 +60,10 @@ internal static class StartupHook
 
     private static void Report(int change)
     {
-        lock (Gate)
+        lock (ReportLock)
         {
             _running += change;
-            File.WriteAllText(_report, _running.ToString(CultureInfo.InvariantCulture));
+            File.WriteAllText(_reportFile, _running.ToString(CultureInfo.InvariantCulture));
         }
     }
 }

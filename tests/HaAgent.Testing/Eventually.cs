@@ -11,52 +11,57 @@ namespace HaAgent.Testing;
 /// </remarks>
 public static class Eventually
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan MinPollInterval = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan MaxPollInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeProvider Clock = TimeProvider.System;
 
     /// <summary>Waits until <paramref name="condition"/> is true.</summary>
-    /// <param name="what">The expected state, for the timeout message: "b streams from a".</param>
+    /// <param name="description">The expected state, for the timeout message: "b streams from a".</param>
     /// <returns>How long the wait took.</returns>
     /// <exception cref="TimeoutException">The condition did not become true in time.</exception>
     public static async Task<TimeSpan> HoldsAsync(
-        string what,
-        TimeSpan within,
+        string description,
+        TimeSpan timeout,
         Func<Task<bool>> condition,
-        CancellationToken stop = default
+        CancellationToken cancellationToken = default
     )
     {
         var started = Clock.GetTimestamp();
-        await YieldsAsync<object>(what, within, async () => await condition() ? Fulfilled : null, stop);
+        await FindAsync<object>(
+            description,
+            timeout,
+            async () => await condition() ? Satisfied : null,
+            cancellationToken
+        );
         return Clock.GetElapsedTime(started);
     }
 
     /// <inheritdoc cref="HoldsAsync(string, TimeSpan, Func{Task{bool}}, CancellationToken)"/>
     public static Task<TimeSpan> HoldsAsync(
-        string what,
-        TimeSpan within,
+        string description,
+        TimeSpan timeout,
         Func<bool> condition,
-        CancellationToken stop = default
-    ) => HoldsAsync(what, within, () => Task.FromResult(condition()), stop);
+        CancellationToken cancellationToken = default
+    ) => HoldsAsync(description, timeout, () => Task.FromResult(condition()), cancellationToken);
 
     /// <summary>
     /// Waits until <paramref name="attempt"/> returns a value other than null, and returns that value.
     /// </summary>
     /// <exception cref="TimeoutException">No value was returned in time.</exception>
-    public static async Task<T> YieldsAsync<T>(
-        string what,
-        TimeSpan within,
+    public static async Task<T> FindAsync<T>(
+        string description,
+        TimeSpan timeout,
         Func<Task<T?>> attempt,
-        CancellationToken stop = default
+        CancellationToken cancellationToken = default
     )
         where T : class
     {
         var started = Clock.GetTimestamp();
-        var obstacle = "";
+        var lastError = "";
         while (true)
         {
-            stop.ThrowIfCancellationRequested();
-            var asked = Clock.GetTimestamp();
+            cancellationToken.ThrowIfCancellationRequested();
+            var attemptStarted = Clock.GetTimestamp();
             try
             {
                 if (await attempt() is { } result)
@@ -64,24 +69,28 @@ public static class Eventually
                     return result;
                 }
 
-                obstacle = "";
+                lastError = "";
             }
-            catch (Exception e) when (IsNotThereYet(e))
+            catch (Exception e) when (IsTransient(e))
             {
-                obstacle = $" (last: {e.GetType().Name}: {e.Message})";
+                lastError = $" (last: {e.GetType().Name}: {e.Message})";
             }
 
-            if (Clock.GetElapsedTime(started) >= within)
+            if (Clock.GetElapsedTime(started) >= timeout)
             {
                 throw new TimeoutException(
-                    $"Timed out after {within.TotalSeconds:0.#} s waiting until {what}{obstacle}."
+                    $"Timed out after {timeout.TotalSeconds:0.#} s waiting until {description}{lastError}."
                 );
             }
 
             // Wait longer after an expensive attempt, such as a login to PostgreSQL. Polling without a delay would take
             // CPU time from the processes that the test is waiting for.
-            var rest = Math.Clamp(3 * Clock.GetElapsedTime(asked).Ticks, Pause.Ticks, LongestPause.Ticks);
-            await Task.Delay(TimeSpan.FromTicks(rest), Clock, stop);
+            var delayTicks = Math.Clamp(
+                3 * Clock.GetElapsedTime(attemptStarted).Ticks,
+                MinPollInterval.Ticks,
+                MaxPollInterval.Ticks
+            );
+            await Task.Delay(TimeSpan.FromTicks(delayTicks), Clock, cancellationToken);
         }
     }
 
@@ -90,41 +99,45 @@ public static class Eventually
     /// happen.
     /// </summary>
     /// <exception cref="InvalidOperationException">The condition was false in one of the polls.</exception>
-    public static async Task KeepsHoldingAsync(
-        string what,
-        TimeSpan during,
+    public static async Task AssertHoldsForAsync(
+        string description,
+        TimeSpan duration,
         Func<Task<bool>> condition,
-        CancellationToken stop = default
+        CancellationToken cancellationToken = default
     )
     {
         var started = Clock.GetTimestamp();
-        while (Clock.GetElapsedTime(started) is var elapsed && elapsed < during)
+        while (Clock.GetElapsedTime(started) is var elapsed && elapsed < duration)
         {
             if (!await condition())
             {
                 throw new InvalidOperationException(
-                    $"The condition became false after {elapsed.TotalSeconds:0.00} s: {what}."
+                    $"The condition became false after {elapsed.TotalSeconds:0.00} s: {description}."
                 );
             }
 
-            await Task.Delay(Pause, Clock, stop);
+            await Task.Delay(MinPollInterval, Clock, cancellationToken);
         }
     }
 
     /// <summary>
-    /// Waits until <paramref name="after"/> has passed since a <see cref="TimeProvider.System"/> timestamp.
+    /// Waits until <paramref name="interval"/> has passed since a <see cref="TimeProvider.System"/> timestamp.
     /// </summary>
-    public static Task ReachedAsync(long timestamp, TimeSpan after, CancellationToken stop = default) =>
+    public static Task WaitUntilElapsedAsync(
+        long timestamp,
+        TimeSpan interval,
+        CancellationToken cancellationToken = default
+    ) =>
         HoldsAsync(
-            $"{after.TotalSeconds:0.#} s have passed",
-            after + TimeSpan.FromSeconds(5),
-            () => Clock.GetElapsedTime(timestamp) >= after,
-            stop
+            $"{interval.TotalSeconds:0.#} s have passed",
+            interval + TimeSpan.FromSeconds(5),
+            () => Clock.GetElapsedTime(timestamp) >= interval,
+            cancellationToken
         );
 
-    private static readonly object Fulfilled = new();
+    private static readonly object Satisfied = new();
 
-    private static bool IsNotThereYet(Exception e) =>
+    private static bool IsTransient(Exception e) =>
         e
             is NpgsqlException
                 or HttpRequestException

@@ -18,12 +18,12 @@ public static class Ports
     private static readonly int First = Environment.UserName == "root" ? 20000 : 26000;
     private static readonly int Last = First + 5999;
 
-    private static readonly string LeaseFolder = Path.Combine(
+    private static readonly string LockDirectory = Path.Combine(
         Path.GetTempPath(),
         $"haagent-ports-{Environment.UserName}"
     );
 
-    private static readonly Lock Gate = new();
+    private static readonly Lock LeasesLock = new();
     private static readonly Dictionary<int, FileStream> Leases = [];
     private static int _next = Random.Shared.Next(First, Last);
 
@@ -33,15 +33,15 @@ public static class Ports
     /// <param name="preferred">A port to use if it is free. The demo prefers the well-known ports.</param>
     public static int Lease(int? preferred = null)
     {
-        lock (Gate)
+        lock (LeasesLock)
         {
-            Directory.CreateDirectory(LeaseFolder);
-            if (preferred is { } wanted && TryLease(wanted))
+            Directory.CreateDirectory(LockDirectory);
+            if (preferred is { } port && TryLease(port))
             {
-                return wanted;
+                return port;
             }
 
-            for (var tries = First; tries <= Last; tries++)
+            for (var attempt = First; attempt <= Last; attempt++)
             {
                 _next = _next >= Last ? First : _next + 1;
                 if (TryLease(_next))
@@ -56,7 +56,7 @@ public static class Ports
 
     public static void Release(int port)
     {
-        lock (Gate)
+        lock (LeasesLock)
         {
             if (Leases.Remove(port, out var file))
             {
@@ -93,7 +93,7 @@ public static class Ports
         try
         {
             // FileShare.None takes an advisory lock, which the kernel releases when the process exits for any reason.
-            var path = Path.Combine(LeaseFolder, port.ToString(CultureInfo.InvariantCulture));
+            var path = Path.Combine(LockDirectory, port.ToString(CultureInfo.InvariantCulture));
             file = new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None);
             if (!IsFree(port))
             {

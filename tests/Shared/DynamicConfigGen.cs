@@ -15,7 +15,7 @@ internal static class DynamicConfigGen
         """;
 
     public static readonly Gen<string> Hostile = Gen.OneOf<string>([
-        .. Words(
+        .. SplitAtSpaces(
             """
             null true false 0 -1 1 0.5 -0.0 4 86401 999999 1000000 99999999 2147483647 2147483648 -2147483649 262144
             9223372036854775807 9223372036854775808 -9223372036854775808 1e300 1e999 -1e999 1e-99999999999
@@ -103,9 +103,11 @@ internal static class DynamicConfigGen
             ("postgresql postgresql postgresql postgresql postgresql postgresql postgresql postgresql", Postgresql)
         );
 
-    private static string[] Words(string text) => text.Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries);
+    private static string[] SplitAtSpaces(string text) =>
+        text.Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries);
 
-    private static Gen<string> Value(string usual) => Gen.Frequency((3, Gen.OneOf<string>(Words(usual))), (1, Hostile));
+    private static Gen<string> Value(string validValues) =>
+        Gen.Frequency((3, Gen.OneOf<string>(SplitAtSpaces(validValues))), (1, Hostile));
 
     private static Gen<string> Section(params (string Names, Gen<string> Value)[] settings) =>
         Gen.Frequency((7, Mapping(settings)), (1, Hostile));
@@ -118,7 +120,9 @@ internal static class DynamicConfigGen
     private static Gen<string> Mapping(params (string Names, Gen<string> Value)[] settings)
     {
         var known = settings
-            .SelectMany(setting => Words(setting.Names).Select(name => setting.Value.Select(v => $"\"{name}\":{v}")))
+            .SelectMany(setting =>
+                SplitAtSpaces(setting.Names).Select(name => setting.Value.Select(v => $"\"{name}\":{v}"))
+            )
             .ToArray<IGen<string>>();
         var unknown = Gen.Select(HostileName, Hostile, (name, value) => $"\"{name}\":{value}");
         return Gen.Frequency((15, Gen.OneOf(known)), (1, unknown))

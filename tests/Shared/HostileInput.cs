@@ -136,15 +136,18 @@ internal static class HostileInput
     public static readonly Gen<string> Member = Object(
         ("conn_url", Gen.OneOf(Gen.Const("\"postgres://x:5432/postgres\""), Url.Select(Quote))),
         ("api_url", Gen.OneOf(Gen.Const("\"http://x:8008/patroni\""), Url.Select(Quote))),
-        ("state", Words("running", "running", "stopped")),
-        ("role", Words("replica", "replica", "primary")),
-        ("replication_state", Words("streaming")),
+        ("state", OneOfQuoted("running", "running", "stopped")),
+        ("role", OneOfQuoted("replica", "replica", "primary")),
+        ("replication_state", OneOfQuoted("streaming")),
         ("xlog_location", Lsn),
         ("replay_lsn", Lsn),
         ("timeline", Timeline),
         ("tags", Tags),
-        ("pending_restart_reason", Object(("work_mem", Object(("old_value", Value), ("new_value", Words("4MB")))))),
-        ("scheduled_restart", Object(("schedule", Date.Select(Quote)), ("postgres_version", Words("17.1")))),
+        (
+            "pending_restart_reason",
+            Object(("work_mem", Object(("old_value", Value), ("new_value", OneOfQuoted("4MB")))))
+        ),
+        ("scheduled_restart", Object(("schedule", Date.Select(Quote)), ("postgres_version", OneOfQuoted("17.1")))),
         (
             "haagent",
             Object(
@@ -153,20 +156,23 @@ internal static class HostileInput
                 ("invalid_settings", List(Text.Select(Quote))),
                 ("copied_bytes", Lsn),
                 ("cluster_timeline", Timeline),
-                ("logical_slots", List(Words("reports")))
+                ("logical_slots", List(OneOfQuoted("reports")))
             )
         )
     );
 
     /// <summary>A key without the cluster's prefix, and its value. The members of the cluster are a, b and c.</summary>
     public static readonly Gen<(string Key, string Value)> Record = Gen.OneOf(
-        Keyed(OneOf("members/a", "members/b", "members/c"), Member),
-        Keyed(OneOf("members/a", "members/b", "members/x"), Gen.OneOf(Member, Url)),
-        Keyed(Text.Select(name => "members/" + name), Member),
-        Keyed(OneOf("leader", "initialize", "optime/leader"), Text),
-        Keyed("failover", Object(("leader", Name), ("member", Name), ("scheduled_at", Date.Select(Quote)))),
-        Keyed("sync", Object(("leader", Name), ("quorum", Timeline), ("sync_standby", Words("b", "b,c", "B, x")))),
-        Keyed(
+        WithKey(OneOf("members/a", "members/b", "members/c"), Member),
+        WithKey(OneOf("members/a", "members/b", "members/x"), Gen.OneOf(Member, Url)),
+        WithKey(Text.Select(name => "members/" + name), Member),
+        WithKey(OneOf("leader", "initialize", "optime/leader"), Text),
+        WithKey("failover", Object(("leader", Name), ("member", Name), ("scheduled_at", Date.Select(Quote)))),
+        WithKey(
+            "sync",
+            Object(("leader", Name), ("quorum", Timeline), ("sync_standby", OneOfQuoted("b", "b,c", "B, x")))
+        ),
+        WithKey(
             "status",
             Object(
                 ("optime", Lsn),
@@ -175,20 +181,20 @@ internal static class HostileInput
                 ("haagent", Object(("timeline", Timeline), ("flushed", Object(("c", Lsn)))))
             )
         ),
-        Keyed("history", List(Gen.Select(Timeline, Lsn, Value, Value, (a, b, c, d) => $"[{a},{b},{c},{d},{c}]"))),
-        Keyed("failsafe", Object(("a", Url.Select(Quote)), ("b", Words("http://b:8008/patroni")))),
-        Keyed(
+        WithKey("history", List(Gen.Select(Timeline, Lsn, Value, Value, (a, b, c, d) => $"[{a},{b},{c},{d},{c}]"))),
+        WithKey("failsafe", Object(("a", Url.Select(Quote)), ("b", OneOfQuoted("http://b:8008/patroni")))),
+        WithKey(
             "haagent/timelines",
             Object(("highest", Timeline), ("current", Timeline), ("parent", Timeline), ("from", Lsn), ("leader", Name))
         ),
-        Keyed("haagent/recreated_slots", Object(("reports", Object(("member", Name), ("at", Date.Select(Quote))))))
+        WithKey("haagent/recreated_slots", Object(("reports", Object(("member", Name), ("at", Date.Select(Quote))))))
     );
 
     public static Gen<string> Lsn => OneOf("83886336", "83886336", "1", "9223372036854775807");
 
     public static Gen<string> Timeline => OneOf("1", "1", "1", "2", "2", "16777214", "16777215", "4294967295");
 
-    public static Gen<string> Name => Words("a", "b", "c");
+    public static Gen<string> Name => OneOfQuoted("a", "b", "c");
 
     public static Gen<string> Tags =>
         Object(
@@ -201,7 +207,7 @@ internal static class HostileInput
     public static Gen<string> OneOf(params string[] texts) => Gen.Int[0, texts.Length - 1].Select(i => texts[i]);
 
     /// <summary>Generates one of the texts as a JSON string.</summary>
-    public static Gen<string> Words(params string[] words) => OneOf([.. words.Select(Quote)]);
+    public static Gen<string> OneOfQuoted(params string[] texts) => OneOf([.. texts.Select(Quote)]);
 
     /// <summary>
     /// Generates a JSON object in which a few of the fields are missing, repeated, misnamed or hostile.
@@ -240,7 +246,7 @@ internal static class HostileInput
     private static Gen<string> List(Gen<string> item) =>
         Gen.Frequency((8, item), (1, Value)).Array[0, 3].Select(items => $"[{string.Join(',', items)}]");
 
-    private static Gen<(string, string)> Keyed(string key, Gen<string> value) => Keyed(Gen.Const(key), value);
+    private static Gen<(string, string)> WithKey(string key, Gen<string> value) => WithKey(Gen.Const(key), value);
 
-    private static Gen<(string, string)> Keyed(Gen<string> key, Gen<string> value) => Gen.Select(key, Damaged(value));
+    private static Gen<(string, string)> WithKey(Gen<string> key, Gen<string> value) => Gen.Select(key, Damaged(value));
 }

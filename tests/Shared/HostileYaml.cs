@@ -112,12 +112,15 @@ internal static class HostileYaml
         "scope",
         "namespace",
         "citus",
-        .. Below("etcd3", "host hosts port url proxy srv srv_suffix protocol cacert cert key username password"),
-        .. Below("etcd3", "password_file password_credential use_proxies hots"),
-        .. Below("ctl", "insecure cacert certfile keyfile keyfile_password keyfile_password_file auth"),
-        .. Below("ctl.authentication", "username password password_file"),
-        .. Below("restapi", "listen certfile cafile auth"),
-        .. Below("restapi.authentication", "username password password_credential"),
+        .. ListSettingPaths(
+            "etcd3",
+            "host hosts port url proxy srv srv_suffix protocol cacert cert key username password"
+        ),
+        .. ListSettingPaths("etcd3", "password_file password_credential use_proxies hots"),
+        .. ListSettingPaths("ctl", "insecure cacert certfile keyfile keyfile_password keyfile_password_file auth"),
+        .. ListSettingPaths("ctl.authentication", "username password password_file"),
+        .. ListSettingPaths("restapi", "listen certfile cafile auth"),
+        .. ListSettingPaths("restapi.authentication", "username password password_credential"),
     ];
 
     private static readonly string[] AgentSettings =
@@ -127,20 +130,35 @@ internal static class HostileYaml
         "thread_pool_size",
         "etcd",
         "zookeeper.exhibitor",
-        .. Below("restapi", "connect_address keyfile ciphers verify_client allowlist allowlist_include_members"),
-        .. Below("restapi", "http_extra_headers.X-A request_queue_size server_tokens"),
-        .. Below("log", "type level format dateformat dir mode file_size file_num max_queue_size loggers.a"),
-        .. Below("postgresql", "listen connect_address proxy_address data_dir config_dir pgpass database custom_conf"),
-        .. Below("postgresql", "config_base_name bin_name.postgres pg_hba pg_ident_replica pg_ctl_timeout basebackup"),
-        .. Below("postgresql", "use_pg_rewind create_replica_methods x.command callbacks.on_start pre_promote rewind"),
-        .. Below("postgresql", "recovery_conf.restore_command parameters_primary.port superuser pg_rewind"),
-        .. Below("postgresql.parameters", "work_mem unix_socket_directories log_directory hba_file ssl"),
-        .. Below("postgresql.authentication.superuser", "username password sslpassword_file sslmode sslrootcert"),
-        .. Below("bootstrap", "method x.command initdb pg_hba post_init users"),
-        .. Below("watchdog", "mode device safety_margin"),
-        .. Below("tags", "nofailover failover_priority replicatefrom own"),
-        .. Below("haagent", "guard script_timeout"),
-        .. Below("haagent.diverged_wal", "dir max_size max_age required"),
+        .. ListSettingPaths(
+            "restapi",
+            "connect_address keyfile ciphers verify_client allowlist allowlist_include_members"
+        ),
+        .. ListSettingPaths("restapi", "http_extra_headers.X-A request_queue_size server_tokens"),
+        .. ListSettingPaths("log", "type level format dateformat dir mode file_size file_num max_queue_size loggers.a"),
+        .. ListSettingPaths(
+            "postgresql",
+            "listen connect_address proxy_address data_dir config_dir pgpass database custom_conf"
+        ),
+        .. ListSettingPaths(
+            "postgresql",
+            "config_base_name bin_name.postgres pg_hba pg_ident_replica pg_ctl_timeout basebackup"
+        ),
+        .. ListSettingPaths(
+            "postgresql",
+            "use_pg_rewind create_replica_methods x.command callbacks.on_start pre_promote rewind"
+        ),
+        .. ListSettingPaths("postgresql", "recovery_conf.restore_command parameters_primary.port superuser pg_rewind"),
+        .. ListSettingPaths("postgresql.parameters", "work_mem unix_socket_directories log_directory hba_file ssl"),
+        .. ListSettingPaths(
+            "postgresql.authentication.superuser",
+            "username password sslpassword_file sslmode sslrootcert"
+        ),
+        .. ListSettingPaths("bootstrap", "method x.command initdb pg_hba post_init users"),
+        .. ListSettingPaths("watchdog", "mode device safety_margin"),
+        .. ListSettingPaths("tags", "nofailover failover_priority replicatefrom own"),
+        .. ListSettingPaths("haagent", "guard script_timeout"),
+        .. ListSettingPaths("haagent.diverged_wal", "dir max_size max_age required"),
     ];
 
     /// <summary>YAML text for any scalar that is not an address.</summary>
@@ -179,7 +197,7 @@ internal static class HostileYaml
         return text;
     }
 
-    private static IEnumerable<string> Below(string section, string keys) =>
+    private static IEnumerable<string> ListSettingPaths(string section, string keys) =>
         keys.Split(' ').Select(key => $"{section}.{key}").Prepend(section);
 
     private static Gen<(string Path, string Yaml)[]> Changes(string[] settings) =>

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using HaAgent.Build.Common;
 
 namespace HaAgent.Build.Mutation;
 
@@ -27,7 +28,7 @@ internal sealed record Mutant(string Name, IReadOnlyList<LineEdit> Edits, string
         return new Mutant(
             Field("name"),
             [.. prefixes.Select(p => new LineEdit(Field(p + "file"), Field(p + "line"), Field(p + "becomes")))],
-            Field("laws"),
+            Field("invariants"),
             fields.TryGetValue("seed", out var seed) ? int.Parse(seed, CultureInfo.InvariantCulture) : null
         );
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.RegularExpressions;
+using HaAgent.Build.Common;
 using HaAgent.Build.Compilation;
 using HaAgent.Build.Processes;
 using HaAgent.Build.Testing;
@@ -70,11 +71,11 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
             var seed = await DetectAsync(mutant);
             var advice = seed == mutant.Seed ? "" : "; record this seed in eng/mutants.txt";
             Console.WriteLine($"  {name} is detected by seed {seed}{advice}");
-            return new TestOutcome(name, Verdict.Passed, stopwatch.Elapsed);
+            return new TestOutcome(name, TestVerdict.Passed, stopwatch.Elapsed);
         }
         catch (BuildException e)
         {
-            return new TestOutcome(name, Verdict.Failed, stopwatch.Elapsed, e.Message);
+            return new TestOutcome(name, TestVerdict.Failed, stopwatch.Elapsed, e.Message);
         }
     }
 
@@ -127,7 +128,7 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
             $"{first}",
             "--first",
             "--no-coverage",
-            "--laws",
+            "--invariants",
             mutant.Invariants,
         ];
         await using var scope = new ProcessScope();

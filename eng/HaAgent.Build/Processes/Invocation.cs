@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using HaAgent.Build.Common;
 
 namespace HaAgent.Build.Processes;
 

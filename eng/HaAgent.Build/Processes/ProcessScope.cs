@@ -1,4 +1,5 @@
 using CliWrap;
+using HaAgent.Build.Common;
 
 namespace HaAgent.Build.Processes;
 

@@ -1,6 +1,6 @@
 namespace HaAgent.Build.Testing;
 
-internal enum Verdict
+internal enum TestVerdict
 {
     Passed,
     Failed,
@@ -9,9 +9,10 @@ internal enum Verdict
 
 /// <summary>The result of a test, of a mutant, or of a step that failed outside of any test.</summary>
 /// <param name="Details">The failure message or the reason for the skip. Empty for a test that passed.</param>
-internal sealed record TestOutcome(string Name, Verdict Verdict, TimeSpan Duration, string Details = "")
+internal sealed record TestOutcome(string Name, TestVerdict TestVerdict, TimeSpan Duration, string Details = "")
 {
-    public static TestOutcome Failure(string name, string details) => new(name, Verdict.Failed, TimeSpan.Zero, details);
+    public static TestOutcome Failure(string name, string details) =>
+        new(name, TestVerdict.Failed, TimeSpan.Zero, details);
 
-    public static TestOutcome Skip(string name, string reason) => new(name, Verdict.Skipped, TimeSpan.Zero, reason);
+    public static TestOutcome Skip(string name, string reason) => new(name, TestVerdict.Skipped, TimeSpan.Zero, reason);
 }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Xml;
+using HaAgent.Build.Common;
 using HaAgent.Build.Processes;
 
 namespace HaAgent.Build.Testing;
@@ -41,7 +42,7 @@ internal sealed class TestRunner(TestSummary summary, CancellationToken cancella
             return $"The suite exited with code {exitCode} without writing its report.";
         }
 
-        if (exitCode != 0 && reported.All(outcome => outcome.Verdict != Verdict.Failed))
+        if (exitCode != 0 && reported.All(outcome => outcome.TestVerdict != TestVerdict.Failed))
         {
             return $"The suite exited with code {exitCode}, although no test failed.";
         }
@@ -81,7 +82,7 @@ internal sealed class TestRunner(TestSummary summary, CancellationToken cancella
             PrintMeasurements(results);
         }
 
-        if (outcomes.Any(outcome => outcome.Verdict == Verdict.Failed))
+        if (outcomes.Any(outcome => outcome.TestVerdict == TestVerdict.Failed))
         {
             Console.WriteLine($"  The full output is in {Paths.Relative(results)}.");
             Console.WriteLine("  To keep the data directories and all server logs, run with HAAGENT_TEST_KEEP=1.");

@@ -14,7 +14,7 @@ internal sealed class TestSummary(TextWriter output)
     public void Add(string suite, IReadOnlyList<TestOutcome> outcomes, TimeSpan duration)
     {
         var totals = $"{suite, -38} {Totals(outcomes), 36} {duration.TotalSeconds, 7:0.0} s";
-        var failures = With(Verdict.Failed, outcomes).Select(failure => $"  FAILED {failure.Name}");
+        var failures = With(TestVerdict.Failed, outcomes).Select(failure => $"  FAILED {failure.Name}");
         output.WriteLine(string.Join('\n', failures.Prepend(totals)));
         foreach (var outcome in outcomes)
         {
@@ -33,8 +33,11 @@ internal sealed class TestSummary(TextWriter output)
             "Slowest tests:",
             slowest.Take(SlowestCount).Select(test => $"{test.Duration.TotalSeconds, 6:0.0} s  {test.Name}")
         );
-        PrintSection("Skipped:", With(Verdict.Skipped, _outcomes).GroupBy(test => test.Details).Select(DescribeSkips));
-        var failures = With(Verdict.Failed, _outcomes).ToList();
+        PrintSection(
+            "Skipped:",
+            With(TestVerdict.Skipped, _outcomes).GroupBy(test => test.Details).Select(DescribeSkips)
+        );
+        var failures = With(TestVerdict.Failed, _outcomes).ToList();
         PrintSection("Failed:", failures.Select(DescribeFailure));
 
         output.WriteLine();
@@ -42,14 +45,14 @@ internal sealed class TestSummary(TextWriter output)
         return failures.Count == 0 ? 0 : 1;
     }
 
-    private static IEnumerable<TestOutcome> With(Verdict verdict, IEnumerable<TestOutcome> outcomes) =>
-        outcomes.Where(outcome => outcome.Verdict == verdict);
+    private static IEnumerable<TestOutcome> With(TestVerdict verdict, IEnumerable<TestOutcome> outcomes) =>
+        outcomes.Where(outcome => outcome.TestVerdict == verdict);
 
     private static string Totals(IReadOnlyCollection<TestOutcome> outcomes)
     {
-        return $"{Count(Verdict.Passed)} passed, {Count(Verdict.Failed)} failed, {Count(Verdict.Skipped)} skipped";
+        return $"{Count(TestVerdict.Passed)} passed, {Count(TestVerdict.Failed)} failed, {Count(TestVerdict.Skipped)} skipped";
 
-        int Count(Verdict verdict) => With(verdict, outcomes).Count();
+        int Count(TestVerdict verdict) => With(verdict, outcomes).Count();
     }
 
     private static string DescribeSkips(IGrouping<string, TestOutcome> tests)

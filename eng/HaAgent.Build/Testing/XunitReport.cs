@@ -24,9 +24,9 @@ internal static partial class XunitReport
         var duration = TimeSpan.FromSeconds((double?)test.Attribute("time") ?? 0);
         return (string?)test.Attribute("result") switch
         {
-            "Pass" => new(name, Verdict.Passed, duration),
-            "Skip" => new(name, Verdict.Skipped, duration, Unescape((string?)test.Element("reason"))),
-            _ => new(name, Verdict.Failed, duration, Describe(test)),
+            "Pass" => new(name, TestVerdict.Passed, duration),
+            "Skip" => new(name, TestVerdict.Skipped, duration, Unescape((string?)test.Element("reason"))),
+            _ => new(name, TestVerdict.Failed, duration, Describe(test)),
         };
     }
 

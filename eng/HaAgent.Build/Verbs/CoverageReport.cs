@@ -1,3 +1,4 @@
+using HaAgent.Build.Common;
 using HaAgent.Build.Compilation;
 using HaAgent.Build.Processes;
 

@@ -1,4 +1,5 @@
 using System.Globalization;
+using HaAgent.Build.Common;
 using HaAgent.Build.Compilation;
 using HaAgent.Build.Processes;
 

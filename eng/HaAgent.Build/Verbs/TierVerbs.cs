@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Bullseye;
+using HaAgent.Build.Common;
 using HaAgent.Build.Compilation;
 using HaAgent.Build.Mutation;
 using HaAgent.Build.Processes;

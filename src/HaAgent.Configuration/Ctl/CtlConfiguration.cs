@@ -2,7 +2,8 @@ using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
-using HaAgent.Configuration.Rules;
+using HaAgent.Configuration.Validation;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Ctl;
@@ -37,18 +38,18 @@ public sealed class CtlConfiguration
     public ImmutableArray<string> Warnings { get; }
 
     /// <summary>The default cluster name; null if it is not set.</summary>
-    public string? Scope => ValueParsers.Text(Root["scope"]) is { Length: > 0 } scope ? scope : null;
+    public string? Scope => ValueParsers.GetText(Root["scope"]) is { Length: > 0 } scope ? scope : null;
 
     /// <summary>The DCS namespace as configured; <c>service</c> if it is not set.</summary>
-    public string Namespace => ValueParsers.Text(Root["namespace"]) ?? "service";
+    public string Namespace => ValueParsers.GetText(Root["namespace"]) ?? "service";
 
     /// <summary>Returns the name and the content of the DCS section.</summary>
     /// <exception cref="ConfigurationException">There is no section for a supported DCS.</exception>
-    public (string Name, JsonObject Section) DcsSection() => DcsSections.Choose(Root);
+    public (string Name, JsonObject Section) GetDcsSection() => DcsSections.Choose(Root);
 
     /// <summary>Reads the settings for REST API requests.</summary>
     /// <param name="insecure">Whether the <c>-k</c> option was given.</param>
-    public CtlOptions Options(bool insecure) => CtlOptions.Read(Root, insecure);
+    public CtlOptions ReadOptions(bool insecure) => CtlOptions.Read(Root, insecure);
 
     /// <summary>Loads the configuration file and applies the environment variables and the DCS URL to it.</summary>
     /// <param name="optionPath">The value of the <c>-c</c> option, or null.</param>
@@ -63,24 +64,32 @@ public sealed class CtlConfiguration
         string? dcsUrl = null
     )
     {
-        var path = Find(optionPath, environment);
+        var path = FindPath(optionPath, environment);
         var overlay = EnvironmentOverlay.Read(environment);
-        var variables = overlay.ErrorsInEffect(hasFile: path is not null);
-        LocalRules.ThrowFirst(variables.Where(bad => UsedSections.Contains(bad.Section)).Select(bad => bad.Error));
-        var root = LocalConfiguration.Layered(path, overlay);
-        SettingTree.RefuseNul(root);
-        LegacyForms.Apply(root);
-        LocalRules.ThrowFirst(LocalRules.ClientErrors(root));
+        var variableErrors = overlay.GetEffectiveErrors(hasFile: path is not null);
+        LocalConfigurationChecks.ThrowFirst(
+            variableErrors
+                .Where(variableError => UsedSections.Contains(variableError.Section))
+                .Select(variableError => variableError.Error)
+        );
+        var root = LocalConfiguration.MergeSources(path, overlay);
+        SettingTree.RejectNulCharacters(root);
+        LegacySettings.Upgrade(root);
+        LocalConfigurationChecks.ThrowFirst(LocalConfigurationChecks.GetClientErrors(root));
         if (!string.IsNullOrEmpty(dcsUrl))
         {
             DcsUrl.Parse(dcsUrl).ApplyTo(root);
         }
 
-        return new CtlConfiguration(root, path, [.. variables.Select(bad => bad.Error.Message)]);
+        return new CtlConfiguration(
+            root,
+            path,
+            [.. variableErrors.Select(variableError => variableError.Error.Message)]
+        );
     }
 
     /// <summary>Returns the paths that are searched, in order, if no file is specified.</summary>
-    public static ImmutableArray<string> DefaultPaths(IReadOnlyDictionary<string, string> environment)
+    public static ImmutableArray<string> GetDefaultPaths(IReadOnlyDictionary<string, string> environment)
     {
         var home = environment.GetValueOrDefault("HOME") is { Length: > 0 } given ? given : "/root";
         var configurationHome = environment.GetValueOrDefault("XDG_CONFIG_HOME") is { Length: > 0 } configured
@@ -93,21 +102,21 @@ public sealed class CtlConfiguration
         ];
     }
 
-    private static string? Find(string? optionPath, IReadOnlyDictionary<string, string> environment)
+    private static string? FindPath(string? optionPath, IReadOnlyDictionary<string, string> environment)
     {
-        var defaults = DefaultPaths(environment);
-        var named = new[] { optionPath }
+        var defaults = GetDefaultPaths(environment);
+        var explicitPath = new[] { optionPath }
             .Concat(PathVariables.Select(environment.GetValueOrDefault))
             .FirstOrDefault(path => !string.IsNullOrEmpty(path));
-        if (named is not null && !defaults.Contains(named))
+        if (explicitPath is not null && !defaults.Contains(explicitPath))
         {
-            return UnixFile.MayRead(named)
-                ? named
+            return FileAccessChecks.CanRead(explicitPath)
+                ? explicitPath
                 : throw new ConfigurationException(
-                    $"Provided config file {named} not existing or no read rights. Check the -c/--config-file parameter"
+                    $"Provided config file {explicitPath} not existing or no read rights. Check the -c/--config-file parameter"
                 );
         }
 
-        return (named is null ? defaults : [named]).FirstOrDefault(UnixFile.MayRead);
+        return (explicitPath is null ? defaults : [explicitPath]).FirstOrDefault(FileAccessChecks.CanRead);
     }
 }

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
-using HaAgent.Configuration.Rules;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Ctl;
@@ -23,14 +23,14 @@ public sealed record DcsUrl(string Scheme, string Host, int Port, string? Namesp
     ];
 
     /// <summary>The credentials and TLS settings, which still apply when the URL replaces the address.</summary>
-    private static readonly string[] Kept =
+    private static readonly string[] PreservedKeys =
     [
         "protocol",
         "cacert",
         "cert",
         "key",
         "username",
-        .. SecretFiles.Forms("password"),
+        .. SecretFiles.GetKeyVariants("password"),
     ];
 
     /// <summary>
@@ -39,17 +39,17 @@ public sealed record DcsUrl(string Scheme, string Host, int Port, string? Namesp
     /// <exception cref="ConfigurationException">The text is not a valid DCS URL.</exception>
     public static DcsUrl Parse(string text)
     {
-        var mark = text.IndexOf("://", StringComparison.Ordinal);
-        var scheme = mark < 0 ? null : text[..mark].ToLowerInvariant();
+        var schemeEnd = text.IndexOf("://", StringComparison.Ordinal);
+        var scheme = schemeEnd < 0 ? null : text[..schemeEnd].ToLowerInvariant();
         if (scheme is not null && Schemes.All(known => known.Scheme != scheme))
         {
             throw new ConfigurationException($"Unknown dcs scheme: {scheme}");
         }
 
-        var rest = mark < 0 ? text : text[(mark + 3)..];
+        var rest = schemeEnd < 0 ? text : text[(schemeEnd + 3)..];
         var slash = rest.IndexOf('/', StringComparison.Ordinal);
         var path = slash < 0 ? "" : rest[slash..].Trim('/');
-        var (host, port) = Address(slash < 0 ? rest : rest[..slash], text);
+        var (host, port) = ParseAddress(slash < 0 ? rest : rest[..slash], text);
         scheme ??= Schemes.FirstOrDefault(known => known.Port == port).Scheme ?? "etcd";
         return new DcsUrl(
             scheme,
@@ -66,7 +66,7 @@ public sealed record DcsUrl(string Scheme, string Host, int Port, string? Namesp
     public void ApplyTo(JsonObject root)
     {
         var section = new JsonObject();
-        foreach (var key in Kept)
+        foreach (var key in PreservedKeys)
         {
             if ((root[Scheme] as JsonObject)?[key] is { } value)
             {
@@ -98,13 +98,13 @@ public sealed record DcsUrl(string Scheme, string Host, int Port, string? Namesp
 
     private static bool UsesTls(JsonObject? section)
     {
-        var url = ValueParsers.Text(section?["proxy"]) ?? ValueParsers.Text(section?["url"]) ?? "";
+        var url = ValueParsers.GetText(section?["proxy"]) ?? ValueParsers.GetText(section?["url"]) ?? "";
         return url.StartsWith("https:", StringComparison.OrdinalIgnoreCase)
-            || Truthy.Is(section?["cacert"])
-            || Truthy.Is(section?["cert"]);
+            || PythonTruth.IsTruthy(section?["cacert"])
+            || PythonTruth.IsTruthy(section?["cert"]);
     }
 
-    private static (string Host, int? Port) Address(string text, string whole)
+    private static (string Host, int? Port) ParseAddress(string text, string url)
     {
         var colon = text.LastIndexOf(':');
         if (colon < 0 || text.EndsWith(']'))
@@ -119,8 +119,8 @@ public sealed record DcsUrl(string Scheme, string Host, int Port, string? Namesp
             return (text[..colon].Trim('[', ']'), null);
         }
 
-        return ValueParsers.HostAndPort(text, defaultPort: null) is ({ } host, > 0 and { } number)
+        return ValueParsers.ParseHostAndPort(text, defaultPort: null) is ({ } host, > 0 and { } number)
             ? (host, number)
-            : throw new ConfigurationException("-d/--dcs-url", whole, "expected [scheme://][host][:port][/namespace].");
+            : throw new ConfigurationException("-d/--dcs-url", url, "expected [scheme://][host][:port][/namespace].");
     }
 }

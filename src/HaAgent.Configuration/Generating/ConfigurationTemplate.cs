@@ -1,8 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
-using HaAgent.Configuration.Rules;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Formats;
 
 namespace HaAgent.Configuration.Generating;
 
@@ -17,14 +16,14 @@ public static class ConfigurationTemplate
     /// <param name="environment">
     /// The environment. Its <c>PATRONI_</c> and <c>HAAGENT_</c> variables are written into the result.
     /// </param>
-    /// <exception cref="ConfigurationException">An environment variable is invalid.</exception>
+    /// <exception cref="HaAgent.Core.Settings.ConfigurationException">An environment variable is invalid.</exception>
     public static JsonObject Create(
         string hostName,
         JsonObject parameters,
         IReadOnlyDictionary<string, string> environment
     )
     {
-        var address = HostAddress.Find(hostName);
+        var address = HostAddressFinder.Find(hostName);
         var root = new JsonObject
         {
             ["scope"] = Placeholder.Text,
@@ -56,8 +55,8 @@ public static class ConfigurationTemplate
                 ["bin_dir"] = "",
                 ["authentication"] = new JsonObject
                 {
-                    ["superuser"] = User("postgres"),
-                    ["replication"] = User("replicator"),
+                    ["superuser"] = CreateUser("postgres"),
+                    ["replication"] = CreateUser("replicator"),
                 },
             },
             ["tags"] = new JsonObject
@@ -84,18 +83,18 @@ public static class ConfigurationTemplate
     /// </summary>
     /// <param name="root">A configuration returned by <see cref="Create"/>.</param>
     /// <param name="searchPath">The value of <c>$PATH</c>.</param>
-    public static void AddSample(JsonObject root, string searchPath)
+    public static void AddSampleSettings(JsonObject root, string searchPath)
     {
         ArgumentNullException.ThrowIfNull(root);
         var postgresql = root["postgresql"]!.AsObject();
         var authentication = postgresql["authentication"]!.AsObject();
-        if (!Truthy.Is(postgresql["bin_dir"]))
+        if (!PythonTruth.IsTruthy(postgresql["bin_dir"]))
         {
-            postgresql["bin_dir"] = ServerPrograms(searchPath);
+            postgresql["bin_dir"] = FindBinDirectory(searchPath);
         }
 
-        authentication["rewind"] ??= User("rewind_user");
-        var replicator = ValueParsers.Text(authentication["replication"]?["username"]);
+        authentication["rewind"] ??= CreateUser("rewind_user");
+        var replicator = ValueParsers.GetText(authentication["replication"]?["username"]);
         postgresql["parameters"] = new JsonObject { ["password_encryption"] = "scram-sha-256" };
         postgresql["pg_hba"] = new JsonArray(
             "host all all all scram-sha-256",
@@ -112,12 +111,12 @@ public static class ConfigurationTemplate
             throw first.Error;
         }
 
-        SettingTree.RefuseNul(overlay.Patch);
+        SettingTree.RejectNulCharacters(overlay.Patch);
         MergePatch.Apply(root, overlay.Patch);
         foreach (var user in root["postgresql"]!["authentication"]!.AsObject().Select(pair => pair.Value!.AsObject()))
         {
-            var hasReference = SecretFiles.Forms("password").Skip(1).Any(user.ContainsKey);
-            if (hasReference && ValueParsers.Text(user["password"]) == Placeholder.Text)
+            var hasPasswordFile = SecretFiles.GetKeyVariants("password").Skip(1).Any(user.ContainsKey);
+            if (hasPasswordFile && ValueParsers.GetText(user["password"]) == Placeholder.Text)
             {
                 user.Remove("password");
             }
@@ -128,12 +127,12 @@ public static class ConfigurationTemplate
     /// Returns the directory of the newest PostgreSQL version in the Debian or Red Hat package locations. Returns an
     /// empty string if the executables are in <c>$PATH</c> or were not found.
     /// </summary>
-    private static string ServerPrograms(string searchPath)
+    private static string FindBinDirectory(string searchPath)
     {
         if (
             searchPath
                 .Split(':', StringSplitOptions.RemoveEmptyEntries)
-                .Any(folder => File.Exists(Path.Combine(folder, "pg_controldata")))
+                .Any(directory => File.Exists(Path.Combine(directory, "pg_controldata")))
         )
         {
             return "";
@@ -142,11 +141,11 @@ public static class ConfigurationTemplate
         return new (string Parent, string Pattern)[] { ("/usr/lib/postgresql", "*"), ("/usr", "pgsql-*") }
             .Where(place => Directory.Exists(place.Parent))
             .SelectMany(place => Directory.EnumerateDirectories(place.Parent, place.Pattern))
-            .Select(folder => Path.Combine(folder, "bin"))
-            .Where(folder => File.Exists(Path.Combine(folder, "postgres")))
-            .MaxBy(folder => ValueParsers.Integer(new string([.. folder.Where(char.IsAsciiDigit)])))
+            .Select(directory => Path.Combine(directory, "bin"))
+            .Where(directory => File.Exists(Path.Combine(directory, "postgres")))
+            .MaxBy(directory => ValueParsers.ParseInteger(new string([.. directory.Where(char.IsAsciiDigit)])))
             ?? "";
     }
 
-    private static JsonObject User(string name) => new() { ["username"] = name, ["password"] = Placeholder.Text };
+    private static JsonObject CreateUser(string name) => new() { ["username"] = name, ["password"] = Placeholder.Text };
 }

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Yaml;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Local;
@@ -12,9 +13,9 @@ namespace HaAgent.Configuration.Local;
 internal static class ConfigurationFiles
 {
     /// <summary>Prevents a wrong path to a huge file from exhausting memory.</summary>
-    private const long LargestFile = 16 * 1024 * 1024;
+    private const long MaxFileBytes = 16 * 1024 * 1024;
 
-    private static readonly UTF8Encoding Strict = new(
+    private static readonly UTF8Encoding StrictUtf8 = new(
         encoderShouldEmitUTF8Identifier: false,
         throwOnInvalidBytes: true
     );
@@ -26,18 +27,20 @@ internal static class ConfigurationFiles
         if (Directory.Exists(path))
         {
             var merged = new JsonObject();
-            foreach (var file in YamlFiles(path))
+            foreach (var file in ListYamlFiles(path))
             {
-                MergePatch.Apply(merged, ReadOne(file));
+                MergePatch.Apply(merged, ReadFile(file));
             }
 
             return merged;
         }
 
-        return UnixFile.IsRegular(path) ? ReadOne(path) : throw new ConfigurationException("invalid config path");
+        return FileAccessChecks.IsRegularFile(path)
+            ? ReadFile(path)
+            : throw new ConfigurationException("invalid config path");
     }
 
-    private static string[] YamlFiles(string directory)
+    private static string[] ListYamlFiles(string directory)
     {
         try
         {
@@ -46,22 +49,22 @@ internal static class ConfigurationFiles
                 .. Directory
                     .GetFiles(directory)
                     .Where(file => Path.GetExtension(file) is ".yml" or ".yaml")
-                    .Where(UnixFile.IsRegular)
+                    .Where(FileAccessChecks.IsRegularFile)
                     .OrderBy(file => Path.GetFileName(file), Utf8Order.Instance),
             ];
         }
-        catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
-            throw Unreadable(directory, unreadable);
+            throw CreateReadError(directory, error);
         }
     }
 
-    private static JsonObject ReadOne(string file)
+    private static JsonObject ReadFile(string file)
     {
         string text;
         try
         {
-            text = Strict.GetString(Bytes(file)).TrimStart('\ufeff');
+            text = StrictUtf8.GetString(ReadBytes(file)).TrimStart('\ufeff');
         }
         catch (DecoderFallbackException)
         {
@@ -69,9 +72,9 @@ internal static class ConfigurationFiles
                 $"invalid config file {file}: it is not UTF-8 text. Save it in that encoding."
             );
         }
-        catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
-            throw Unreadable(file, unreadable);
+            throw CreateReadError(file, error);
         }
 
         return Parse(text, file);
@@ -85,7 +88,7 @@ internal static class ConfigurationFiles
         Yaml11.Parse(text, name, SecurityKeys.CheckRepeatedSection) as JsonObject
         ?? throw new ConfigurationException($"invalid config file {name}");
 
-    private static byte[] Bytes(string file)
+    private static byte[] ReadBytes(string file)
     {
         using var stream = new FileStream(file, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
         using var bytes = new MemoryStream();
@@ -93,7 +96,7 @@ internal static class ConfigurationFiles
         for (var read = stream.Read(buffer); read > 0; read = stream.Read(buffer))
         {
             bytes.Write(buffer, 0, read);
-            if (bytes.Length > LargestFile)
+            if (bytes.Length > MaxFileBytes)
             {
                 throw new ConfigurationException(
                     $"invalid config file {file}: it is larger than 16 MB. Specify the path of a YAML file."
@@ -104,14 +107,14 @@ internal static class ConfigurationFiles
         return bytes.ToArray();
     }
 
-    private static ConfigurationException Unreadable(string path, Exception why) =>
-        new($"invalid config file {path}: {why.Message} Make it readable by the user that runs this command.");
+    private static ConfigurationException CreateReadError(string path, Exception cause) =>
+        new($"invalid config file {path}: {cause.Message} Make it readable by the user that runs this command.");
 
     private sealed class Utf8Order : IComparer<string>
     {
         public static readonly Utf8Order Instance = new();
 
         public int Compare(string? x, string? y) =>
-            Strict.GetBytes(x ?? "").AsSpan().SequenceCompareTo(Strict.GetBytes(y ?? ""));
+            StrictUtf8.GetBytes(x ?? "").AsSpan().SequenceCompareTo(StrictUtf8.GetBytes(y ?? ""));
     }
 }

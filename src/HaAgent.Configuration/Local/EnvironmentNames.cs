@@ -62,7 +62,7 @@ internal static class EnvironmentNames
         .ToFrozenDictionary(entry => entry.suffix, entry => entry.Type);
 
     /// <summary>Returns the type of the variable <c>SECTION_SUFFIX</c>, or null if it is not supported.</summary>
-    public static VariableType? GenericType(string section, string suffix) =>
+    public static VariableType? FindGenericType(string section, string suffix) =>
         (section, suffix) switch
         {
             ("CITUS", "GROUP") => VariableType.Integer,
@@ -126,8 +126,8 @@ internal static class EnvironmentNames
             VariableType.Text,
             "PG_CTL INITDB PG_CONTROLDATA PG_BASEBACKUP POSTGRES PG_ISREADY PG_REWIND"
         );
-        var userKeys = string.Join(' ', Credentials.Keys).ToUpperInvariant();
-        foreach (var user in Credentials.Users)
+        var userKeys = string.Join(' ', PostgresAuthenticationKeys.Keys).ToUpperInvariant();
+        foreach (var user in PostgresAuthenticationKeys.Users)
         {
             var prefix = user.ToUpperInvariant() + "_";
             Add(names, prefix, $"postgresql.authentication.{user}.", VariableType.Text, userKeys);

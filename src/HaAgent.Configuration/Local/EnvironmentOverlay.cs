@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Yaml;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Local;
@@ -17,18 +18,18 @@ internal sealed record VariableError(string Section, ConfigurationException Erro
 /// The text of <c>PATRONI_CONFIGURATION</c> or <c>HAAGENT_CONFIGURATION</c>; null if neither is set.
 /// </param>
 /// <param name="InlineName">The name of the variable that contains <paramref name="Inline"/>.</param>
-/// <param name="Recognised">The names of the recognized variables, which child processes must not inherit.</param>
+/// <param name="RecognizedNames">The names of the recognized variables, which child processes must not inherit.</param>
 /// <param name="Errors">The variables that were left out because their name or value is invalid.</param>
 internal sealed record EnvironmentOverlay(
     JsonObject Patch,
     string? Inline,
     string InlineName,
-    ImmutableArray<string> Recognised,
+    ImmutableArray<string> RecognizedNames,
     ImmutableArray<VariableError> Errors
 )
 {
-    private const string OwnPrefix = "HAAGENT_";
-    private const string PeerPrefix = "PATRONI_";
+    private const string HaAgentPrefix = "HAAGENT_";
+    private const string PatroniPrefix = "PATRONI_";
 
     /// <summary>
     /// Reads the variables. <c>HAAGENT_X</c> takes precedence over <c>PATRONI_X</c>. An empty variable counts as unset,
@@ -37,13 +38,13 @@ internal sealed record EnvironmentOverlay(
     public static EnvironmentOverlay Read(IReadOnlyDictionary<string, string> environment)
     {
         var patch = new JsonObject();
-        var recognised = ImmutableArray.CreateBuilder<string>();
+        var recognized = ImmutableArray.CreateBuilder<string>();
         var errors = new List<VariableError>();
         string? inline = null;
-        var inlineName = PeerPrefix + EnvironmentNames.WholeConfiguration;
+        var inlineName = PatroniPrefix + EnvironmentNames.WholeConfiguration;
 
         // Variables with a higher precedence come later and overwrite earlier ones.
-        foreach (var variable in InOrderOfStrength(environment))
+        foreach (var variable in OrderByPrecedence(environment))
         {
             var handled = true;
             if (variable.Name == EnvironmentNames.WholeConfiguration)
@@ -51,18 +52,18 @@ internal sealed record EnvironmentOverlay(
                 (inline, inlineName) =
                     variable.Value.Length > 0 ? (variable.Value, variable.FullName) : (inline, inlineName);
             }
-            else if (Target(variable) is { } target)
+            else if (FindTarget(variable) is { } target)
             {
-                Put(patch, target, variable, errors);
+                SetValue(patch, target, variable, errors);
             }
             else
             {
-                handled = PutGeneric(patch, variable, errors);
+                handled = TrySetGenericValue(patch, variable, errors);
             }
 
             if (handled)
             {
-                recognised.Add(variable.FullName);
+                recognized.Add(variable.FullName);
             }
             else if (variable.Value.Length > 0 && VariableSpelling.Check(variable.Prefix, variable.Name) is { } typo)
             {
@@ -70,39 +71,40 @@ internal sealed record EnvironmentOverlay(
             }
         }
 
-        return new EnvironmentOverlay(patch, inline, inlineName, recognised.ToImmutable(), [.. errors]);
+        return new EnvironmentOverlay(patch, inline, inlineName, recognized.ToImmutable(), [.. errors]);
     }
 
     /// <summary>
     /// Returns the errors that matter. There are none if inline YAML is used instead of a file, because all other
     /// variables are then ignored.
     /// </summary>
-    public ImmutableArray<VariableError> ErrorsInEffect(bool hasFile) => hasFile || Inline is null ? Errors : [];
+    public ImmutableArray<VariableError> GetEffectiveErrors(bool hasFile) => hasFile || Inline is null ? Errors : [];
 
-    private static IEnumerable<Variable> InOrderOfStrength(IReadOnlyDictionary<string, string> environment)
+    private static IEnumerable<PrefixedVariable> OrderByPrecedence(IReadOnlyDictionary<string, string> environment)
     {
-        var all = new[] { PeerPrefix, OwnPrefix }.SelectMany(prefix =>
+        var all = new[] { PatroniPrefix, HaAgentPrefix }.SelectMany(prefix =>
             environment
                 .Where(pair => pair.Key.StartsWith(prefix, StringComparison.Ordinal))
-                .Select(pair => new Variable(pair.Key, pair.Key[prefix.Length..], pair.Value))
+                .Select(pair => new PrefixedVariable(pair.Key, pair.Key[prefix.Length..], pair.Value))
         );
         return all.OrderBy(variable => EnvironmentNames.Legacy.ContainsKey(variable.Name) ? 0 : 1)
-            .ThenBy(variable => variable.IsOwn ? 1 : 0)
+            .ThenBy(variable => variable.HasHaAgentPrefix ? 1 : 0)
             .ThenBy(variable => variable.Name, StringComparer.Ordinal);
     }
 
-    private static VariableTarget? Target(Variable variable)
+    private static VariableTarget? FindTarget(PrefixedVariable variable)
     {
         var name = EnvironmentNames.Legacy.GetValueOrDefault(variable.Name, variable.Name);
         return name switch
         {
-            "GUARD" when variable.IsOwn => new VariableTarget("haagent.guard", VariableType.Text),
-            "RUN_DIR" when variable.IsOwn => new VariableTarget("haagent.run_dir", VariableType.Text),
-            "SCRIPT_TIMEOUT" when variable.IsOwn => new VariableTarget("haagent.script_timeout", VariableType.Text),
-            "COMMANDS_FROM_DCS" or "ALLOW_UNAUTHENTICATED_COMMANDS" when variable.IsOwn => new VariableTarget(
-                "haagent." + name.ToLowerInvariant(),
+            "GUARD" when variable.HasHaAgentPrefix => new VariableTarget("haagent.guard", VariableType.Text),
+            "RUN_DIR" when variable.HasHaAgentPrefix => new VariableTarget("haagent.run_dir", VariableType.Text),
+            "SCRIPT_TIMEOUT" when variable.HasHaAgentPrefix => new VariableTarget(
+                "haagent.script_timeout",
                 VariableType.Text
             ),
+            "COMMANDS_FROM_DCS" or "ALLOW_UNAUTHENTICATED_COMMANDS" when variable.HasHaAgentPrefix =>
+                new VariableTarget("haagent." + name.ToLowerInvariant(), VariableType.Text),
             "KUBERNETES_RETRIABLE_HTTP_CODES" => new VariableTarget(
                 "kubernetes.retriable_http_codes",
                 VariableType.List
@@ -111,16 +113,21 @@ internal sealed record EnvironmentOverlay(
         };
     }
 
-    private static void Put(JsonObject patch, VariableTarget target, Variable variable, List<VariableError> errors)
+    private static void SetValue(
+        JsonObject patch,
+        VariableTarget target,
+        PrefixedVariable variable,
+        List<VariableError> errors
+    )
     {
         var keys = target.Path.Split('.');
         if (variable.Value.Length > 0 && TryConvert(variable, target.Type, keys[0], errors) is { } value)
         {
-            Section(patch, keys[..^1])[keys[^1]] = value;
+            GetOrAddSection(patch, keys[..^1])[keys[^1]] = value;
         }
     }
 
-    private static bool PutGeneric(JsonObject patch, Variable variable, List<VariableError> errors)
+    private static bool TrySetGenericValue(JsonObject patch, PrefixedVariable variable, List<VariableError> errors)
     {
         var split = variable.Name.IndexOf('_', StringComparison.Ordinal);
         if (split <= 0)
@@ -129,7 +136,7 @@ internal sealed record EnvironmentOverlay(
         }
 
         var (section, suffix) = (variable.Name[..split], variable.Name[(split + 1)..]);
-        if (EnvironmentNames.GenericType(section, suffix) is not { } type)
+        if (EnvironmentNames.FindGenericType(section, suffix) is not { } type)
         {
             return false;
         }
@@ -147,13 +154,13 @@ internal sealed record EnvironmentOverlay(
                 : TryConvert(variable, type, section.ToLowerInvariant(), errors);
         if (value is not null)
         {
-            Section(patch, [section.ToLowerInvariant()])[suffix.ToLowerInvariant()] = value;
+            GetOrAddSection(patch, [section.ToLowerInvariant()])[suffix.ToLowerInvariant()] = value;
         }
 
         return true;
     }
 
-    private static JsonObject Section(JsonObject root, string[] keys)
+    private static JsonObject GetOrAddSection(JsonObject root, string[] keys)
     {
         foreach (var key in keys)
         {
@@ -169,7 +176,7 @@ internal sealed record EnvironmentOverlay(
     }
 
     private static JsonNode? TryConvert(
-        Variable variable,
+        PrefixedVariable variable,
         VariableType type,
         string section,
         List<VariableError> errors
@@ -191,7 +198,7 @@ internal sealed record EnvironmentOverlay(
                 ?? throw new ConfigurationException(
                     variable.FullName,
                     variable.Value,
-                    $"must be {Expected(type)}. Correct or unset the variable."
+                    $"must be {DescribeType(type)}. Correct or unset the variable."
                 );
         }
         catch (ConfigurationException error)
@@ -201,7 +208,7 @@ internal sealed record EnvironmentOverlay(
         }
     }
 
-    private static string Expected(VariableType type) =>
+    private static string DescribeType(VariableType type) =>
         type switch
         {
             VariableType.Integer => "an integer",
@@ -213,36 +220,38 @@ internal sealed record EnvironmentOverlay(
 
     /// <summary>Converts the value of a variable. Returns null if the value does not have this type.</summary>
     /// <exception cref="ConfigurationException">A list or a map is malformed YAML.</exception>
-    private static JsonNode? Convert(Variable variable, VariableType type) =>
+    private static JsonNode? Convert(PrefixedVariable variable, VariableType type) =>
         type switch
         {
-            VariableType.Integer => ValueParsers.Integer(variable.Value) is { } whole ? JsonValue.Create(whole) : null,
-            VariableType.Real => ValueParsers.Real(variable.Value) is { } real
-                ? JsonNode.Parse(TextualForm.OfReal(real))
+            VariableType.Integer => ValueParsers.ParseInteger(variable.Value) is { } integer
+                ? JsonValue.Create(integer)
                 : null,
-            VariableType.Bool => ValueParsers.Bool(variable.Value) is { } flag ? JsonValue.Create(flag) : null,
-            VariableType.List => List(variable),
-            VariableType.Map => Map(variable),
-            VariableType.LogFormat when !variable.Value.Contains("%(", StringComparison.Ordinal) => List(variable),
+            VariableType.Real => ValueParsers.ParseReal(variable.Value) is { } real
+                ? JsonNode.Parse(TextualForm.FormatReal(real))
+                : null,
+            VariableType.Bool => ValueParsers.ParseBool(variable.Value) is { } flag ? JsonValue.Create(flag) : null,
+            VariableType.List => ParseList(variable),
+            VariableType.Map => ParseMap(variable),
+            VariableType.LogFormat when !variable.Value.Contains("%(", StringComparison.Ordinal) => ParseList(variable),
             _ => JsonValue.Create(variable.Value),
         };
 
-    private static JsonArray? List(Variable variable)
+    private static JsonArray? ParseList(PrefixedVariable variable)
     {
         var isYaml = variable.Value.StartsWith('-') || variable.Value.Contains('[', StringComparison.Ordinal);
         return Yaml11.Parse(isYaml ? variable.Value : "[" + variable.Value + "]", variable.FullName) as JsonArray;
     }
 
-    private static JsonObject? Map(Variable variable)
+    private static JsonObject? ParseMap(PrefixedVariable variable)
     {
         var yaml = variable.Value.StartsWith('{') ? variable.Value : "{" + variable.Value + "}";
         return Yaml11.Parse(yaml, variable.FullName) as JsonObject;
     }
 
-    private sealed record Variable(string FullName, string Name, string Value)
+    private sealed record PrefixedVariable(string FullName, string Name, string Value)
     {
-        public bool IsOwn => FullName.StartsWith(OwnPrefix, StringComparison.Ordinal);
+        public bool HasHaAgentPrefix => FullName.StartsWith(HaAgentPrefix, StringComparison.Ordinal);
 
-        public string Prefix => IsOwn ? OwnPrefix : PeerPrefix;
+        public string Prefix => HasHaAgentPrefix ? HaAgentPrefix : PatroniPrefix;
     }
 }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Options;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 using HaAgent.Core.Replication;
 using HaAgent.Core.Settings;
@@ -19,14 +20,14 @@ public sealed class LocalConfiguration
         string? path,
         IReadOnlyDictionary<string, string> environment,
         JsonObject root,
-        ImmutableArray<string> recognised,
+        ImmutableArray<string> recognized,
         ImmutableArray<string> warnings
     )
     {
         _path = path;
         _environment = environment;
         Root = root;
-        RecognisedVariables = recognised;
+        RecognizedVariables = recognized;
         Warnings = warnings;
     }
 
@@ -34,7 +35,7 @@ public sealed class LocalConfiguration
     public JsonObject Root { get; }
 
     /// <summary>Like <see cref="Root"/>, but with the names of password files in place of their contents.</summary>
-    internal JsonObject AsWritten { get; private init; } = [];
+    internal JsonObject UnresolvedRoot { get; private init; } = [];
 
     private bool HasFile { get; init; }
 
@@ -42,16 +43,16 @@ public sealed class LocalConfiguration
     /// The names of the recognized environment variables, which must be removed from the environment of child
     /// processes.
     /// </summary>
-    public ImmutableArray<string> RecognisedVariables { get; }
+    public ImmutableArray<string> RecognizedVariables { get; }
 
     /// <summary>Warnings from loading, to be logged once logging has been configured.</summary>
     public ImmutableArray<string> Warnings { get; }
 
     /// <summary>The member name; empty if it is not set.</summary>
-    public NodeName Name => new(Text("name") ?? "");
+    public NodeName Name => new(GetText("name") ?? "");
 
     /// <summary>The cluster name; empty if it is not set.</summary>
-    public string Scope => Text("scope") ?? "";
+    public string Scope => GetText("scope") ?? "";
 
     /// <summary>
     /// The DCS namespace with a leading slash and no trailing slash, such as <c>/service</c>. The root namespace is an
@@ -61,7 +62,7 @@ public sealed class LocalConfiguration
     {
         get
         {
-            var trimmed = (Text("namespace") ?? "service").Trim('/');
+            var trimmed = (GetText("namespace") ?? "service").Trim('/');
             return trimmed.Length == 0 ? "" : "/" + trimmed;
         }
     }
@@ -70,18 +71,18 @@ public sealed class LocalConfiguration
     /// Returns the sections that <see cref="HaSettingsReader"/> merges with the dynamic configuration.
     /// </summary>
     public LocalSettings ToLocalSettings() =>
-        new(Section("postgresql"), Section("tags"), Root["bootstrap"] is JsonObject, Section("haagent"));
+        new(GetSection("postgresql"), GetSection("tags"), Root["bootstrap"] is JsonObject, GetSection("haagent"));
 
     /// <summary>Returns a top-level section, or null if it is missing or not a map.</summary>
-    public JsonObject? Section(string name) => Root[name] as JsonObject;
+    public JsonObject? GetSection(string name) => Root[name] as JsonObject;
 
     /// <summary>
     /// Returns the scalar at a dotted path, such as <c>postgresql.data_dir</c>, as text; null if it is missing.
     /// </summary>
-    public string? Text(string path) => ValueParsers.Text(Node(path));
+    public string? GetText(string path) => ValueParsers.GetText(GetNode(path));
 
     /// <summary>Returns the value at a dotted path; null if it is missing.</summary>
-    public JsonNode? Node(string path) => SettingTree.At(Root, path);
+    public JsonNode? GetNode(string path) => SettingTree.Find(Root, path);
 
     /// <summary>Loads the configuration and reads its password files.</summary>
     /// <param name="path">A file or a directory. If it is null or does not exist, only the environment is used.</param>
@@ -94,7 +95,7 @@ public sealed class LocalConfiguration
         var overlay = EnvironmentOverlay.Read(environment);
         var warnings = new List<string>();
         var pathExists = path is not null && ConfigurationFiles.Exists(path);
-        if (overlay.ErrorsInEffect(pathExists) is [var first, ..])
+        if (overlay.GetEffectiveErrors(pathExists) is [var first, ..])
         {
             throw first.Error;
         }
@@ -104,9 +105,9 @@ public sealed class LocalConfiguration
             warnings.Add($"'{path}' does not exist; using only the environment variables.");
         }
 
-        var root = Layered(pathExists ? path : null, overlay);
-        SettingTree.RefuseNul(root);
-        LegacyForms.Apply(root);
+        var root = MergeSources(pathExists ? path : null, overlay);
+        SettingTree.RejectNulCharacters(root);
+        LegacySettings.Upgrade(root);
         if (root.Count == 0)
         {
             throw new ConfigurationException(
@@ -118,18 +119,18 @@ public sealed class LocalConfiguration
 
         if (!pathExists && overlay.Inline is not null)
         {
-            SecurityKeys.CheckHiddenVariables(overlay.Patch, root, overlay.InlineName);
+            SecurityKeys.CheckIgnoredVariables(overlay.Patch, root, overlay.InlineName);
         }
 
-        if (ValueParsers.Text(root["name"]) == SyncNames.Placeholder)
+        if (ValueParsers.GetText(root["name"]) == SyncStandbyNamesSyntax.Placeholder)
         {
-            throw new ConfigurationException($"Node 'name' can't be set to '{SyncNames.Placeholder}'");
+            throw new ConfigurationException($"Node 'name' can't be set to '{SyncStandbyNamesSyntax.Placeholder}'");
         }
 
-        var resolved = SecretFiles.Resolve(root, SecretFiles.AgentSecrets(), environment, warnings);
-        return new LocalConfiguration(path, environment, resolved, overlay.Recognised, [.. warnings])
+        var resolved = SecretFiles.Resolve(root, SecretFiles.GetAgentSecretPaths(), environment, warnings);
+        return new LocalConfiguration(path, environment, resolved, overlay.RecognizedNames, [.. warnings])
         {
-            AsWritten = root,
+            UnresolvedRoot = root,
             HasFile = pathExists,
         };
     }
@@ -149,15 +150,15 @@ public sealed class LocalConfiguration
             throw new ConfigurationException($"'{_path}' no longer exists, or this user cannot access it. Restore it.");
         }
 
-        var fresh = Load(_path, _environment);
-        return TextualForm.SameLeaves(fresh.Root, Root) ? null : fresh;
+        var reloaded = Load(_path, _environment);
+        return TextualForm.AreDeepEqual(reloaded.Root, Root) ? null : reloaded;
     }
 
     /// <summary>
     /// Returns the files with the environment variables applied. Without a file, returns the inline YAML if there is
     /// any, and otherwise the environment variables.
     /// </summary>
-    internal static JsonObject Layered(string? existingPath, EnvironmentOverlay overlay)
+    internal static JsonObject MergeSources(string? existingPath, EnvironmentOverlay overlay)
     {
         if (existingPath is not null)
         {
@@ -172,7 +173,7 @@ public sealed class LocalConfiguration
         }
 
         var inline = ConfigurationFiles.Parse(text, overlay.InlineName);
-        RefuseHiddenTls(overlay, inline);
+        RejectIgnoredTlsVariables(overlay, inline);
         return inline;
     }
 
@@ -180,7 +181,7 @@ public sealed class LocalConfiguration
     /// Rejects TLS variables that the inline YAML lacks. Inline YAML replaces all other variables, which must not
     /// silently disable TLS or certificate verification.
     /// </summary>
-    private static void RefuseHiddenTls(EnvironmentOverlay overlay, JsonObject inline)
+    private static void RejectIgnoredTlsVariables(EnvironmentOverlay overlay, JsonObject inline)
     {
         string[] settings =
         [
@@ -189,13 +190,13 @@ public sealed class LocalConfiguration
             "etcd3.protocol",
             "etcd3.cacert",
             "ctl.cacert",
-            .. Credentials.Users.Select(user => $"postgresql.authentication.{user}.sslmode"),
+            .. PostgresAuthenticationKeys.Users.Select(user => $"postgresql.authentication.{user}.sslmode"),
         ];
-        var hidden = settings.Where(setting => Truthy.Is(SettingTree.At(overlay.Patch, setting)));
-        if (hidden.FirstOrDefault(setting => SettingTree.At(inline, setting) is null) is { } lost)
+        var fromVariables = settings.Where(setting => PythonTruth.IsTruthy(SettingTree.Find(overlay.Patch, setting)));
+        if (fromVariables.FirstOrDefault(setting => SettingTree.Find(inline, setting) is null) is { } ignored)
         {
             throw new ConfigurationException(
-                lost,
+                ignored,
                 value: null,
                 $"its environment variable has no effect while {overlay.InlineName} is set. Move the setting there."
             );

@@ -21,7 +21,7 @@ public static class ProcessEnvironment
     /// Whether a variable is withheld from the operator's scripts: a setting of the agent, which may be a password, or
     /// a variable that the service manager has set for the agent's own process.
     /// </summary>
-    public static bool IsForTheAgentOnly(string name) =>
+    public static bool IsAgentOnly(string name) =>
         name.StartsWith("PATRONI_", StringComparison.Ordinal)
         || name.StartsWith("HAAGENT_", StringComparison.Ordinal)
         || name is "NOTIFY_SOCKET" or "WATCHDOG_USEC" or "WATCHDOG_PID"

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Local;
@@ -30,7 +31,7 @@ public static class SecretFiles
     /// <summary>
     /// Returns the three keys that can specify a secret: <c>KEY</c>, <c>KEY_file</c> and <c>KEY_credential</c>.
     /// </summary>
-    internal static string[] Forms(string key) => [key, key + FileSuffix, key + CredentialSuffix];
+    internal static string[] GetKeyVariants(string key) => [key, key + FileSuffix, key + CredentialSuffix];
 
     /// <summary>Returns a copy of the configuration in which the given secrets are ordinary settings.</summary>
     /// <param name="settings">Paths such as <c>etcd3.password</c>. The files of other secrets are not opened.</param>
@@ -49,7 +50,7 @@ public static class SecretFiles
         foreach (var setting in settings)
         {
             var dot = setting.LastIndexOf('.');
-            if (SettingTree.At(resolved, setting[..dot]) is JsonObject section)
+            if (SettingTree.Find(resolved, setting[..dot]) is JsonObject section)
             {
                 ResolveOne(section, setting[..dot], setting[(dot + 1)..], environment, warnings);
             }
@@ -59,9 +60,9 @@ public static class SecretFiles
     }
 
     /// <summary>The paths of all secrets that the agent uses.</summary>
-    internal static IEnumerable<string> AgentSecrets()
+    internal static IEnumerable<string> GetAgentSecretPaths()
     {
-        foreach (var user in Credentials.Users)
+        foreach (var user in PostgresAuthenticationKeys.Users)
         {
             yield return $"postgresql.authentication.{user}.password";
             yield return $"postgresql.authentication.{user}.sslpassword";
@@ -85,7 +86,9 @@ public static class SecretFiles
         ICollection<string>? warnings
     )
     {
-        var given = Forms(key).Where(form => section[form] is { } value && ValueParsers.Text(value) != "").ToList();
+        var given = GetKeyVariants(key)
+            .Where(variant => section[variant] is { } value && ValueParsers.GetText(value) != "")
+            .ToList();
         if (given.Count > 1)
         {
             throw new ConfigurationException(
@@ -98,15 +101,15 @@ public static class SecretFiles
         if (given is [var reference] && reference != key)
         {
             var setting = $"{sectionPath}.{reference}";
-            var text = ValueParsers.Text(section[reference])
+            var text = ValueParsers.GetText(section[reference])
                 ?? throw new ConfigurationException(
                     setting,
-                    SettingTree.TypeOf(section[reference]!),
+                    SettingTree.DescribeType(section[reference]!),
                     "must be a string."
                 );
-            var path = reference == key + FileSuffix ? text : CredentialPath(setting, text, environment);
-            section[key] = Read(setting, path);
-            if (UnixFile.IsReadableByAll(path))
+            var path = reference == key + FileSuffix ? text : GetCredentialPath(setting, text, environment);
+            section[key] = ReadSecret(setting, path);
+            if (FileAccessChecks.IsReadableByAll(path))
             {
                 warnings?.Add($"{setting} = '{path}': all users may read this file. Run chmod o-r on it.");
             }
@@ -116,7 +119,11 @@ public static class SecretFiles
         section.Remove(key + CredentialSuffix);
     }
 
-    private static string CredentialPath(string setting, string name, IReadOnlyDictionary<string, string> environment)
+    private static string GetCredentialPath(
+        string setting,
+        string name,
+        IReadOnlyDictionary<string, string> environment
+    )
     {
         if (name.Contains('/', StringComparison.Ordinal))
         {
@@ -134,10 +141,10 @@ public static class SecretFiles
             );
     }
 
-    private static string Read(string setting, string path)
+    private static string ReadSecret(string setting, string path)
     {
         // Opening a FIFO would block the start or the reload.
-        if (!UnixFile.IsRegular(path))
+        if (!FileAccessChecks.IsRegularFile(path))
         {
             throw new ConfigurationException(
                 setting,

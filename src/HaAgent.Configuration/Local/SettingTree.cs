@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Options;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Local;
@@ -21,7 +22,7 @@ internal static class SettingTree
         "postgresql.parameters",
     ];
 
-    private static readonly string[] SecretWords =
+    private static readonly string[] SecretMarkers =
     [
         "passw",
         "secret",
@@ -36,23 +37,23 @@ internal static class SettingTree
     ];
 
     /// <summary>Returns the value at a dotted path; null if it is missing or one of its parents is not a map.</summary>
-    public static JsonNode? At(JsonObject root, string path) =>
+    public static JsonNode? Find(JsonObject root, string path) =>
         path.Split('.').Aggregate((JsonNode?)root, (node, key) => (node as JsonObject)?[key]);
 
     /// <summary>
     /// Formats a value for an error message. If the value could contain a secret, only its type is shown.
     /// </summary>
-    public static string Show(string path, JsonNode node)
+    public static string FormatValue(string path, JsonNode node)
     {
-        var text = TextualForm.Of(node);
+        var text = TextualForm.Format(node);
         var mayBeSecret =
             SectionsWithSecrets.Contains(path)
             || MentionsSecret(path)
             || (node is not JsonValue && MentionsSecret(text));
-        return mayBeSecret ? TypeOf(node) : ConfigurationException.Printable(text);
+        return mayBeSecret ? DescribeType(node) : ConfigurationException.ToPrintable(text);
     }
 
-    public static string TypeOf(JsonNode node) =>
+    public static string DescribeType(JsonNode node) =>
         node.GetValueKind() switch
         {
             JsonValueKind.Object => "(a map)",
@@ -66,7 +67,7 @@ internal static class SettingTree
     /// Rejects NUL characters, which no path, command line, environment variable or PostgreSQL setting can contain.
     /// </summary>
     /// <exception cref="ConfigurationException">A key or a value contains a NUL character.</exception>
-    public static void RefuseNul(JsonNode? node, string path = "")
+    public static void RejectNulCharacters(JsonNode? node, string path = "")
     {
         const string Remedy = "contains a NUL character. Remove it. In double quotes, YAML reads \\0 as NUL.";
         switch (node)
@@ -74,26 +75,26 @@ internal static class SettingTree
             case JsonObject map:
                 foreach (var (key, value) in map)
                 {
-                    var name = ConfigurationException.Printable(KeySpelling.NameIn(key));
+                    var name = ConfigurationException.ToPrintable(KeySpelling.StripValue(key));
                     var child = path.Length == 0 ? name : $"{path}.{name}";
-                    RefuseNul(HasNul(key) ? JsonValue.Create("\0") : value, child);
+                    RejectNulCharacters(HasNul(key) ? JsonValue.Create("\0") : value, child);
                 }
 
                 break;
             case JsonArray list:
                 for (var i = 0; i < list.Count; i++)
                 {
-                    RefuseNul(list[i], string.Create(CultureInfo.InvariantCulture, $"{path}.{i}"));
+                    RejectNulCharacters(list[i], string.Create(CultureInfo.InvariantCulture, $"{path}.{i}"));
                 }
 
                 break;
-            case JsonValue when HasNul(ValueParsers.Text(node)):
-                throw new ConfigurationException(path, Show(path, node), Remedy);
+            case JsonValue when HasNul(ValueParsers.GetText(node)):
+                throw new ConfigurationException(path, FormatValue(path, node), Remedy);
         }
     }
 
     private static bool HasNul(string? text) => text?.Contains('\0', StringComparison.Ordinal) == true;
 
     private static bool MentionsSecret(string text) =>
-        SecretWords.Any(word => text.Contains(word, StringComparison.OrdinalIgnoreCase));
+        SecretMarkers.Any(marker => text.Contains(marker, StringComparison.OrdinalIgnoreCase));
 }

@@ -24,7 +24,7 @@ internal static class VariableSpelling
     /// <summary>The known variables, without their prefix, of the sections that have security settings.</summary>
     private static readonly string[] Known =
     [
-        .. EnvironmentNames.Fixed.Keys.Where(name => GroupOf(name) is not null).Order(StringComparer.Ordinal),
+        .. EnvironmentNames.Fixed.Keys.Where(name => FindGroup(name) is not null).Order(StringComparer.Ordinal),
         .. EtcdGroups.SelectMany(group => EtcdSuffixes.Select(suffix => group + suffix)),
     ];
 
@@ -35,18 +35,18 @@ internal static class VariableSpelling
     /// <param name="name">The name of the variable without the prefix.</param>
     public static VariableError? Check(string prefix, string name)
     {
-        var meant = KeySpelling.Correct(name, Known);
-        var group = GroupOf(meant ?? name);
-        if (group is null || (meant is null && !KeySpelling.SoundsLikeSecurity(name)))
+        var suggestion = KeySpelling.FindIntendedKey(name, Known);
+        var group = FindGroup(suggestion ?? name);
+        if (group is null || (suggestion is null && !KeySpelling.LooksLikeSecuritySetting(name)))
         {
             return null;
         }
 
-        var advice = meant is null ? "Remove it, or correct its name." : $"Did you mean {prefix}{meant}?";
+        var advice = suggestion is null ? "Remove it, or correct its name." : $"Did you mean {prefix}{suggestion}?";
         var error = new ConfigurationException(prefix + name, value: null, $"is not a known variable. {advice}");
         return new(group.TrimEnd('_').ToLowerInvariant(), error);
     }
 
-    private static string? GroupOf(string name) =>
+    private static string? FindGroup(string name) =>
         Groups.Concat(EtcdGroups).FirstOrDefault(group => name.StartsWith(group, StringComparison.Ordinal));
 }

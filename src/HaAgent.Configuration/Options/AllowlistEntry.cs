@@ -15,17 +15,17 @@ public static partial class AllowlistEntry
     /// Parses an IP address, or a network with a prefix length or an IPv4 netmask. Host bits are cleared.
     /// </summary>
     /// <returns>The network, or null if the entry is neither an address nor a network.</returns>
-    public static IPNetwork? Network(string entry)
+    public static IPNetwork? ParseNetwork(string entry)
     {
         var parts = entry.Split('/');
-        if (parts.Length > 2 || Address(parts[0]) is not { } address)
+        if (parts.Length > 2 || ParseAddress(parts[0]) is not { } address)
         {
             return null;
         }
 
         var bytes = address.GetAddressBytes();
         var bits = bytes.Length * 8;
-        if ((parts.Length == 1 ? bits : PrefixLength(parts[1], bits)) is not { } length)
+        if ((parts.Length == 1 ? bits : ParsePrefixLength(parts[1], bits)) is not { } length)
         {
             return null;
         }
@@ -43,23 +43,25 @@ public static partial class AllowlistEntry
     /// accepted.
     /// </summary>
     public static bool IsHostName(string entry) =>
-        entry.Length <= MaxHostNameLength && HostName().IsMatch(entry) && !MistypedAddress().IsMatch(entry);
+        entry.Length <= MaxHostNameLength
+        && HostNamePattern().IsMatch(entry)
+        && !MistypedAddressPattern().IsMatch(entry);
 
-    private static IPAddress? Address(string text)
+    private static IPAddress? ParseAddress(string text)
     {
         // IPAddress.TryParse alone also accepts "10.1", octal numbers and a port.
         var bare = text is ['[', .. var inner, ']'] ? inner : text;
-        return AddressText().IsMatch(bare) && IPAddress.TryParse(bare, out var address) ? address : null;
+        return AddressPattern().IsMatch(bare) && IPAddress.TryParse(bare, out var address) ? address : null;
     }
 
-    private static int? PrefixLength(string text, int bits)
+    private static int? ParsePrefixLength(string text, int bits)
     {
         if (int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var length))
         {
             return length <= bits ? length : null;
         }
 
-        if (bits != 32 || Address(text)?.GetAddressBytes() is not { Length: 4 } netmask)
+        if (bits != 32 || ParseAddress(text)?.GetAddressBytes() is not { Length: 4 } netmask)
         {
             return null;
         }
@@ -70,11 +72,11 @@ public static partial class AllowlistEntry
     }
 
     [GeneratedRegex(@"\A((0|[1-9][0-9]{0,2})(\.(0|[1-9][0-9]{0,2})){3}|[0-9A-Fa-f]*:[0-9A-Fa-f]*:[0-9A-Fa-f:.]*)\z")]
-    private static partial Regex AddressText();
+    private static partial Regex AddressPattern();
 
     [GeneratedRegex(@"\A[A-Za-z0-9_][A-Za-z0-9_-]{0,62}(\.[A-Za-z0-9_][A-Za-z0-9_-]{0,62})*\.?\z")]
-    private static partial Regex HostName();
+    private static partial Regex HostNamePattern();
 
     [GeneratedRegex(@"(\A|\.)([0-9]+|0[xX][0-9A-Fa-f]+)\.?\z|\A([0-9]+\.){3}[^.]*\z")]
-    private static partial Regex MistypedAddress();
+    private static partial Regex MistypedAddressPattern();
 }

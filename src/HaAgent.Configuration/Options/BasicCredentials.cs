@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Formats;
 
 namespace HaAgent.Configuration.Options;
 
@@ -12,17 +12,17 @@ public sealed record BasicCredentials(string Username, string Password)
     /// </summary>
     public static BasicCredentials? Read(JsonObject? section) =>
         section?["authentication"] is JsonObject authentication
-        && Truthy.Is(authentication["username"])
-        && Truthy.Is(authentication["password"])
+        && PythonTruth.IsTruthy(authentication["username"])
+        && PythonTruth.IsTruthy(authentication["password"])
             ? new BasicCredentials(
-                TextualForm.Of(authentication["username"]),
-                TextualForm.Of(authentication["password"])
+                TextualForm.Format(authentication["username"]),
+                TextualForm.Format(authentication["password"])
             )
-            : ReadOldForm(section);
+            : ReadLegacyForm(section);
 
     /// <summary>Reads <c>auth: username:password</c>. Returns null unless both parts are present.</summary>
-    internal static BasicCredentials? ReadOldForm(JsonObject? section) =>
-        ValueParsers.Text(section?["auth"])?.Split(':', 2) is [{ Length: > 0 } username, { Length: > 0 } password]
+    internal static BasicCredentials? ReadLegacyForm(JsonObject? section) =>
+        ValueParsers.GetText(section?["auth"])?.Split(':', 2) is [{ Length: > 0 } username, { Length: > 0 } password]
             ? new BasicCredentials(username, password)
             : null;
 

@@ -1,15 +1,16 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using HaAgent.Core.Settings;
+using HaAgent.Core.Settings.Dynamic;
 
 namespace HaAgent.Configuration.Options;
 
 /// <summary>
 /// The cluster-wide part of the <c>bootstrap</c> section. HaAgent.Postgres reads the rest, such as <c>initdb</c>.
 /// </summary>
-/// <param name="Present">Whether the section exists, which allows this node to bootstrap a cluster.</param>
+/// <param name="IsPresent">Whether the section exists, which allows this node to bootstrap a cluster.</param>
 /// <param name="Dcs">The initial dynamic configuration of a new cluster, with invalid settings removed.</param>
-public sealed record BootstrapOptions(bool Present, JsonObject Dcs)
+public sealed record BootstrapOptions(bool IsPresent, JsonObject Dcs)
 {
     private const string DcsPath = "bootstrap.dcs";
 
@@ -25,21 +26,24 @@ public sealed record BootstrapOptions(bool Present, JsonObject Dcs)
     {
         if (root["bootstrap"] is not JsonObject section)
         {
-            return new BootstrapOptions(Present: false, Dcs: []);
+            return new BootstrapOptions(IsPresent: false, Dcs: []);
         }
 
         if (section["dcs"] is not (null or JsonObject))
         {
             var error = new ConfigurationException(DcsPath, value: null, "must be a mapping (name: value).");
-            return new BootstrapOptions(Present: true, Dcs: []) { Errors = [error] };
+            return new BootstrapOptions(IsPresent: true, Dcs: []) { Errors = [error] };
         }
 
-        var dcs = CheckedConfig.Of(section["dcs"] as JsonObject ?? []);
-        var byTolerance = dcs.Invalid.ToLookup(s => s.IsBelowMinimum, s => s.ToException(DcsPath + "."));
-        return new BootstrapOptions(Present: true, dcs.Document)
+        var dcs = CheckedConfig.Validate(section["dcs"] as JsonObject ?? []);
+        var byIsBelowMinimum = dcs.Invalid.ToLookup(
+            invalid => invalid.IsBelowMinimum,
+            invalid => invalid.ToException(DcsPath + ".")
+        );
+        return new BootstrapOptions(IsPresent: true, dcs.Document)
         {
-            Errors = [.. byTolerance[false]],
-            Warnings = [.. byTolerance[true].Select(low => low.Message + " It is not used as written.")],
+            Errors = [.. byIsBelowMinimum[false]],
+            Warnings = [.. byIsBelowMinimum[true].Select(warning => warning.Message + " It is not used as written.")],
         };
     }
 }

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Settings.Dynamic;
 
 namespace HaAgent.Configuration.Options;
 
@@ -31,14 +31,16 @@ public sealed record CommandPolicy
     private JsonObject? Bootstrap { get; init; }
 
     /// <summary>Reads the policy from the local configuration.</summary>
-    /// <exception cref="ConfigurationException">One of the two settings is not a boolean.</exception>
+    /// <exception cref="HaAgent.Core.Settings.ConfigurationException">
+    /// One of the two settings is not a boolean.
+    /// </exception>
     public static CommandPolicy Read(JsonObject root)
     {
         var section = root["haagent"] as JsonObject ?? [];
         return new CommandPolicy
         {
-            AllowsUnauthenticated = RestAccessReader.Switch(section, "haagent", AllowUnauthenticatedKey) ?? false,
-            AllowsFromDcs = RestAccessReader.Switch(section, "haagent", FromDcsKey) ?? true,
+            AllowsUnauthenticated = RestAccessReader.ReadBoolean(section, "haagent", AllowUnauthenticatedKey) ?? false,
+            AllowsFromDcs = RestAccessReader.ReadBoolean(section, "haagent", FromDcsKey) ?? true,
             Bootstrap = (root["bootstrap"] as JsonObject)?["dcs"] as JsonObject,
         };
     }
@@ -48,8 +50,8 @@ public sealed record CommandPolicy
     /// A value that equals the one in the local <c>bootstrap.dcs</c> is as trusted as the local file. The source
     /// address of a standby cluster is always applied, because the cluster would promote itself without it.
     /// </remarks>
-    public IEnumerable<CommandSetting> ForbiddenIn(JsonObject document) =>
+    public IEnumerable<CommandSetting> FindForbiddenSettings(JsonObject document) =>
         AllowsFromDcs
             ? []
-            : CommandSettings.In(document).Where(setting => !setting.IsSourceAddress && !setting.IsIn(Bootstrap));
+            : CommandSettings.FindAll(document).Where(setting => !setting.IsSourceAddress && !setting.IsIn(Bootstrap));
 }

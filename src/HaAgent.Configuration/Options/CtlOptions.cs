@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Options;
@@ -44,24 +45,26 @@ public sealed record CtlOptions
     {
         var section = root["ctl"] as JsonObject ?? [];
         var restapi = root["restapi"] as JsonObject;
-        var (certificate, key) = (Given(section["certfile"]), Given(section["keyfile"]));
+        var (certificate, key) = (GetNonEmptyText(section["certfile"]), GetNonEmptyText(section["keyfile"]));
         if (key is not null && certificate is null)
         {
             throw new ConfigurationException("ctl.keyfile", key, "has no effect without ctl.certfile. Set both.");
         }
 
-        var authority = Given(section["cacert"]) ?? Given(restapi?["cafile"]);
-        var hasOwnApi = Given(restapi?["listen"]) is not null;
+        var caFile = GetNonEmptyText(section["cacert"]) ?? GetNonEmptyText(restapi?["cafile"]);
+        var hasOwnApi = GetNonEmptyText(restapi?["listen"]) is not null;
         return new CtlOptions
         {
-            Insecure = insecure || ValueParsers.Bool(section["insecure"]) == true,
-            CaCertificateFile = authority,
-            CaSetting = Given(section["cacert"]) is null && authority is not null ? "restapi.cafile" : "ctl.cacert",
+            Insecure = insecure || ValueParsers.ParseBool(section["insecure"]) == true,
+            CaCertificateFile = caFile,
+            CaSetting =
+                GetNonEmptyText(section["cacert"]) is null && caFile is not null ? "restapi.cafile" : "ctl.cacert",
             CertificateFile = certificate,
             KeyFile = key,
-            KeyFilePassword = Given(section["keyfile_password"]),
+            KeyFilePassword = GetNonEmptyText(section["keyfile_password"]),
             ExpectsTls =
-                Given(restapi?["certfile"]) is not null || (!hasOwnApi && (authority ?? certificate) is not null),
+                GetNonEmptyText(restapi?["certfile"]) is not null
+                || (!hasOwnApi && (caFile ?? certificate) is not null),
         };
     }
 
@@ -70,7 +73,7 @@ public sealed record CtlOptions
     /// </summary>
     /// <exception cref="ConfigurationException">A user name or a password is missing.</exception>
     public static BasicCredentials? ReadCredentials(JsonObject root) =>
-        ReadOwnCredentials(root["ctl"] as JsonObject ?? []) ?? BasicCredentials.Read(root["restapi"] as JsonObject);
+        ReadCtlCredentials(root["ctl"] as JsonObject ?? []) ?? BasicCredentials.Read(root["restapi"] as JsonObject);
 
     /// <summary>
     /// Returns whether the REST API requires authentication for this method. Read-only methods do not.
@@ -85,21 +88,21 @@ public sealed record CtlOptions
 
     public override string ToString() => $"CtlOptions {{ Authentication = {Authentication}, Insecure = {Insecure} }}";
 
-    private static BasicCredentials? ReadOwnCredentials(JsonObject section)
+    private static BasicCredentials? ReadCtlCredentials(JsonObject section)
     {
         var authentication = section["authentication"] as JsonObject;
         var (username, password) = (authentication?["username"], authentication?["password"]);
-        if (Truthy.Is(username) != Truthy.Is(password))
+        if (PythonTruth.IsTruthy(username) != PythonTruth.IsTruthy(password))
         {
             throw new ConfigurationException(
-                $"ctl.authentication.{(Truthy.Is(username) ? "password" : "username")}",
+                $"ctl.authentication.{(PythonTruth.IsTruthy(username) ? "password" : "username")}",
                 value: null,
                 "is not set. Set both username and password, or remove the section."
             );
         }
 
         var credentials = BasicCredentials.Read(section);
-        if (credentials is null && Given(section["auth"]) is not null)
+        if (credentials is null && GetNonEmptyText(section["auth"]) is not null)
         {
             throw new ConfigurationException("ctl.auth", value: null, "must be USERNAME:PASSWORD.");
         }
@@ -107,5 +110,6 @@ public sealed record CtlOptions
         return credentials;
     }
 
-    private static string? Given(JsonNode? node) => ValueParsers.Text(node) is { Length: > 0 } text ? text : null;
+    private static string? GetNonEmptyText(JsonNode? node) =>
+        ValueParsers.GetText(node) is { Length: > 0 } text ? text : null;
 }

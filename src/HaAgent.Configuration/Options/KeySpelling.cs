@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Formats;
 
 namespace HaAgent.Configuration.Options;
 
@@ -12,7 +12,7 @@ internal static class KeySpelling
 {
     private const int ShortestNameWithTwoTypos = 8;
 
-    private static readonly string[] SecurityWords =
+    private static readonly string[] SecurityTerms =
     [
         "ssl",
         "tls",
@@ -32,41 +32,45 @@ internal static class KeySpelling
     private static readonly string[] Harmless = ["sslcompression", "sslsni"];
 
     /// <summary>Returns the known key of which <paramref name="key"/> is a misspelling, or null.</summary>
-    public static string? Correct(string key, IEnumerable<string> known)
+    public static string? FindIntendedKey(string key, IEnumerable<string> known)
     {
-        var given = Normalize(NameIn(key));
-        return known.Where(name => IsNear(given, Normalize(name))).MinBy(name => Distance(given, Normalize(name)));
+        var given = Normalize(StripValue(key));
+        return known
+            .Where(name => IsNear(given, Normalize(name)))
+            .MinBy(name => GetEditDistance(given, Normalize(name)));
     }
 
     /// <summary>Returns whether ignoring this key could weaken security.</summary>
     public static bool IsSuspicious(string key, JsonNode? value, string[] known)
     {
-        var hasValue = Truthy.Is(value) || NameIn(key) != key;
-        return hasValue && !known.Contains(key) && (Correct(key, known) is not null || SoundsLikeSecurity(key));
+        var hasValue = PythonTruth.IsTruthy(value) || StripValue(key) != key;
+        return hasValue
+            && !known.Contains(key)
+            && (FindIntendedKey(key, known) is not null || LooksLikeSecuritySetting(key));
     }
 
     /// <summary>Returns whether the key contains a security-related term.</summary>
-    /// <param name="moreWords">Additional lower-case terms for this section.</param>
-    public static bool SoundsLikeSecurity(string key, params string[] moreWords)
+    /// <param name="extraTerms">Additional lower-case terms for this section.</param>
+    public static bool LooksLikeSecuritySetting(string key, params string[] extraTerms)
     {
-        var name = Normalize(NameIn(key));
+        var name = Normalize(StripValue(key));
         return !Harmless.Contains(name)
-            && SecurityWords.Concat(moreWords).Any(word => name.Contains(word, StringComparison.Ordinal));
+            && SecurityTerms.Concat(extraTerms).Any(term => name.Contains(term, StringComparison.Ordinal));
     }
 
     /// <summary>Removes a value that YAML has parsed as part of the key, as in <c>{password:secret}</c>.</summary>
-    public static string NameIn(string key) => key.Split([':', '='], 2)[0];
+    public static string StripValue(string key) => key.Split([':', '='], 2)[0];
 
     private static string Normalize(string key) => string.Concat(key.Where(char.IsLetterOrDigit)).ToLowerInvariant();
 
     private static bool IsNear(string given, string known)
     {
-        var typos = known.Length < ShortestNameWithTwoTypos ? 1 : 2;
-        return Math.Abs(given.Length - known.Length) <= typos && Distance(given, known) <= typos;
+        var maxTypos = known.Length < ShortestNameWithTwoTypos ? 1 : 2;
+        return Math.Abs(given.Length - known.Length) <= maxTypos && GetEditDistance(given, known) <= maxTypos;
     }
 
     /// <summary>The Damerau-Levenshtein distance (optimal string alignment).</summary>
-    private static int Distance(string a, string b)
+    private static int GetEditDistance(string a, string b)
     {
         var cost = Enumerable.Range(0, a.Length + 1).Select(_ => new int[b.Length + 1]).ToArray();
         for (var i = 0; i <= a.Length; i++)

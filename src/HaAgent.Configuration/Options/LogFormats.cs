@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Formats;
 
 namespace HaAgent.Configuration.Options;
 
@@ -24,10 +24,10 @@ internal static class LogFormats
             case JsonValue value when value.GetValueKind() == JsonValueKind.String:
                 return (value.GetValue<string>(), []);
             case JsonArray { Count: > 0 } list when isJson && list.All(IsAttribute):
-                return (LogOptions.DefaultFormat, [.. list.Select(Attribute)]);
+                return (LogOptions.DefaultFormat, [.. list.Select(ReadAttribute)]);
             default:
                 notices.Add(
-                    $"log.format = '{TextualForm.Of(node)}': expected a string or, if log.type is json, a list of attribute names and {{attribute: key}} maps; the default is used."
+                    $"log.format = '{TextualForm.Format(node)}': expected a string or, if log.type is json, a list of attribute names and {{attribute: key}} maps; the default is used."
                 );
                 return (LogOptions.DefaultFormat, []);
         }
@@ -36,13 +36,13 @@ internal static class LogFormats
     private static bool IsAttribute(JsonNode? item) =>
         item switch
         {
-            JsonObject { Count: 1 } map => IsText(map.First().Value),
-            _ => IsText(item),
+            JsonObject { Count: 1 } map => IsString(map.First().Value),
+            _ => IsString(item),
         };
 
-    private static bool IsText(JsonNode? node) => node?.GetValueKind() == JsonValueKind.String;
+    private static bool IsString(JsonNode? node) => node?.GetValueKind() == JsonValueKind.String;
 
-    private static LogAttribute Attribute(JsonNode? item) =>
+    private static LogAttribute ReadAttribute(JsonNode? item) =>
         item is JsonObject map
             ? new LogAttribute(map.First().Key, map.First().Value!.GetValue<string>())
             : new LogAttribute(item!.GetValue<string>(), item.GetValue<string>());

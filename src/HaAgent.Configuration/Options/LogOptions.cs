@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Formats;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Configuration.Options;
@@ -68,7 +68,7 @@ public sealed record LogOptions
     {
         var section = root["log"] as JsonObject ?? [];
         var notices = ImmutableArray.CreateBuilder<string>();
-        var type = ValueParsers.Text(section["type"])?.ToLowerInvariant();
+        var type = ValueParsers.GetText(section["type"])?.ToLowerInvariant();
         var isJson = type == "json";
         if (type is not (null or "" or "plain" or "json"))
         {
@@ -79,47 +79,47 @@ public sealed record LogOptions
         return new LogOptions
         {
             IsJson = isJson,
-            Level = LevelOr(section["level"], LogLevel.Information, "log.level", notices),
-            TracebackAtDebugOnly = ValueParsers.Text(section["traceback_level"])?.ToUpperInvariant() == "DEBUG",
+            Level = ReadLevel(section["level"], LogLevel.Information, "log.level", notices),
+            TracebackAtDebugOnly = ValueParsers.GetText(section["traceback_level"])?.ToUpperInvariant() == "DEBUG",
             Format = format,
             Attributes = attributes,
-            DateFormat = ValueParsers.Text(section["dateformat"]) is { Length: > 0 } dateFormat ? dateFormat : null,
+            DateFormat = ValueParsers.GetText(section["dateformat"]) is { Length: > 0 } dateFormat ? dateFormat : null,
             StaticFields = section["static_fields"]?.DeepClone() as JsonObject ?? [],
             MaxQueueSize = (int)
-                Math.Clamp(ValueParsers.Integer(section["max_queue_size"]) ?? DefaultMaxQueueSize, 1, 1_000_000),
-            Directory = ValueParsers.Text(section["dir"]) is { Length: > 0 } directory ? directory : null,
-            FileSize = Math.Max(ValueParsers.Integer(section["file_size"]) ?? DefaultFileSize, 0),
-            FileCount = (int)Math.Clamp(ValueParsers.Integer(section["file_num"]) ?? DefaultFileCount, 0, 10_000),
-            Mode = ValueParsers.Integer(section["mode"]) is { } mode and >= 0 and <= MaxFileMode
+                Math.Clamp(ValueParsers.ParseInteger(section["max_queue_size"]) ?? DefaultMaxQueueSize, 1, 1_000_000),
+            Directory = ValueParsers.GetText(section["dir"]) is { Length: > 0 } directory ? directory : null,
+            FileSize = Math.Max(ValueParsers.ParseInteger(section["file_size"]) ?? DefaultFileSize, 0),
+            FileCount = (int)Math.Clamp(ValueParsers.ParseInteger(section["file_num"]) ?? DefaultFileCount, 0, 10_000),
+            Mode = ValueParsers.ParseInteger(section["mode"]) is { } mode and >= 0 and <= MaxFileMode
                 ? (UnixFileMode)mode
                 : null,
-            Loggers = Levels(section["loggers"] as JsonObject, notices),
-            DeduplicateHeartbeats = ValueParsers.Bool(section["deduplicate_heartbeat_logs"]) ?? false,
+            Loggers = ReadLoggerLevels(section["loggers"] as JsonObject, notices),
+            DeduplicateHeartbeats = ValueParsers.ParseBool(section["deduplicate_heartbeat_logs"]) ?? false,
             Notices = notices.ToImmutable(),
         };
     }
 
-    private static ImmutableDictionary<string, LogLevel> Levels(
+    private static ImmutableDictionary<string, LogLevel> ReadLoggerLevels(
         JsonObject? loggers,
         ImmutableArray<string>.Builder notices
     ) =>
         (loggers ?? []).ToImmutableDictionary(
             pair => pair.Key,
-            pair => LevelOr(pair.Value, LogLevel.Information, "log.loggers." + pair.Key, notices)
+            pair => ReadLevel(pair.Value, LogLevel.Information, "log.loggers." + pair.Key, notices)
         );
 
-    private static LogLevel LevelOr(
+    private static LogLevel ReadLevel(
         JsonNode? node,
-        LogLevel otherwise,
+        LogLevel defaultLevel,
         string setting,
         ImmutableArray<string>.Builder notices
     )
     {
-        var text = ValueParsers.Text(node);
+        var text = ValueParsers.GetText(node);
         switch (text?.ToUpperInvariant())
         {
             case null or "":
-                return otherwise;
+                return defaultLevel;
             case "DEBUG":
                 return LogLevel.Debug;
             case "INFO":
@@ -132,7 +132,7 @@ public sealed record LogOptions
                 return LogLevel.Critical;
             default:
                 notices.Add($"{setting} = '{text}': expected DEBUG, INFO, WARNING, ERROR or CRITICAL; INFO is used.");
-                return otherwise;
+                return defaultLevel;
         }
     }
 }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Options;
@@ -16,10 +17,10 @@ internal static class RestAccessReader
     /// Reads <c>authentication</c>, or else the legacy form <c>auth: user:password</c>. Returns null if neither is
     /// present.
     /// </summary>
-    public static BasicCredentials? Credentials(JsonObject restapi)
+    public static BasicCredentials? ReadCredentials(JsonObject restapi)
     {
-        var old = BasicCredentials.ReadOldForm(restapi);
-        if (old is null && restapi.ContainsKey("auth"))
+        var legacy = BasicCredentials.ReadLegacyForm(restapi);
+        if (legacy is null && restapi.ContainsKey("auth"))
         {
             throw new ConfigurationException(
                 "restapi.auth",
@@ -30,7 +31,7 @@ internal static class RestAccessReader
 
         if (!restapi.TryGetPropertyValue("authentication", out var node))
         {
-            return old;
+            return legacy;
         }
 
         if (node is not JsonObject section)
@@ -42,11 +43,11 @@ internal static class RestAccessReader
             );
         }
 
-        return new BasicCredentials(Credential(section, "username"), Credential(section, "password"));
+        return new BasicCredentials(ReadCredential(section, "username"), ReadCredential(section, "password"));
     }
 
     /// <summary>Reads a list or a comma-separated string. The result is empty only if the key is absent.</summary>
-    public static ImmutableArray<string> Allowlist(JsonObject restapi)
+    public static ImmutableArray<string> ReadAllowlist(JsonObject restapi)
     {
         if (!restapi.TryGetPropertyValue("allowlist", out var node))
         {
@@ -54,14 +55,14 @@ internal static class RestAccessReader
         }
 
         ImmutableArray<string> entries = node is JsonArray list
-            ? [.. list.Select(item => TextualForm.Of(item).Trim())]
-            : [.. ValueParsers.List(node)];
+            ? [.. list.Select(item => TextualForm.Format(item).Trim())]
+            : [.. ValueParsers.ParseList(node)];
         var items = node as JsonArray ?? (IEnumerable<JsonNode?>)[node];
         if (entries.IsEmpty || items.Any(item => item?.GetValueKind() != JsonValueKind.String))
         {
             throw new ConfigurationException(
                 "restapi.allowlist",
-                TextualForm.Of(node),
+                TextualForm.Format(node),
                 "expected a list of addresses, networks or host names. To allow every address, remove the setting."
             );
         }
@@ -79,25 +80,25 @@ internal static class RestAccessReader
     }
 
     /// <summary>Reads a boolean. Returns null if the key is absent.</summary>
-    public static bool? Switch(JsonObject section, string sectionName, string key)
+    public static bool? ReadBoolean(JsonObject section, string sectionName, string key)
     {
         if (!section.TryGetPropertyValue(key, out var node))
         {
             return null;
         }
 
-        return ValueParsers.Bool(node)
+        return ValueParsers.ParseBool(node)
             ?? throw new ConfigurationException(
                 $"{sectionName}.{key}",
-                TextualForm.Of(node),
+                TextualForm.Format(node),
                 "expected true or false."
             );
     }
 
     private static bool IsMalformed(string entry) =>
-        AllowlistEntry.Network(entry) is null && !AllowlistEntry.IsHostName(entry);
+        AllowlistEntry.ParseNetwork(entry) is null && !AllowlistEntry.IsHostName(entry);
 
-    private static string Credential(JsonObject section, string key)
+    private static string ReadCredential(JsonObject section, string key)
     {
         var node = section[key];
         if (node is not null && node.GetValueKind() is not (JsonValueKind.String or JsonValueKind.Number))
@@ -109,7 +110,7 @@ internal static class RestAccessReader
             );
         }
 
-        if (!Truthy.Is(node))
+        if (!PythonTruth.IsTruthy(node))
         {
             throw new ConfigurationException(
                 $"restapi.authentication.{key}",
@@ -118,6 +119,6 @@ internal static class RestAccessReader
             );
         }
 
-        return TextualForm.Of(node);
+        return TextualForm.Format(node);
     }
 }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Options;
@@ -59,7 +60,7 @@ public sealed record RestApiOptions
     public static RestApiOptions Read(JsonObject root)
     {
         var section = root["restapi"] as JsonObject ?? [];
-        var listen = ValueParsers.Text(section["listen"]);
+        var listen = ValueParsers.GetText(section["listen"]);
         if (string.IsNullOrEmpty(listen))
         {
             throw ConfigurationException.WithText(
@@ -69,50 +70,51 @@ public sealed record RestApiOptions
             );
         }
 
-        var (host, port) = ValueParsers.HostAndPort(listen, defaultPort: null)
+        var (host, port) = ValueParsers.ParseHostAndPort(listen, defaultPort: null)
             ?? throw ConfigurationException.WithText(
                 "restapi.listen",
                 listen,
-                $"Invalid \"restapi\" config: expected <HOST>:<PORT> for \"listen\", but got \"{ConfigurationException.Printable(listen)}\""
+                $"Invalid \"restapi\" config: expected <HOST>:<PORT> for \"listen\", but got \"{ConfigurationException.ToPrintable(listen)}\""
             );
-        var credentials = RestAccessReader.Credentials(section);
+        var credentials = RestAccessReader.ReadCredentials(section);
         SecurityKeys.Check(root);
 
         var notices = ImmutableArray.CreateBuilder<string>();
-        var headers = Headers(section, "http_extra_headers", notices);
+        var headers = ReadHeaders(section, "http_extra_headers", notices);
         return new RestApiOptions
         {
             ListenHost = host,
             ListenPort = port,
-            ConnectAddress = ValueParsers.Text(section["connect_address"]) is { Length: > 0 } address
+            ConnectAddress = ValueParsers.GetText(section["connect_address"]) is { Length: > 0 } address
                 ? address
                 : listen,
             Authentication = credentials,
-            Allowlist = RestAccessReader.Allowlist(section),
-            AllowlistIncludeMembers = RestAccessReader.Switch(section, "restapi", "allowlist_include_members") ?? false,
+            Allowlist = RestAccessReader.ReadAllowlist(section),
+            AllowlistIncludeMembers = RestAccessReader.ReadBoolean(section, "restapi", "allowlist_include_members")
+                ?? false,
             Commands = CommandPolicy.Read(root),
             HttpExtraHeaders = headers,
-            HttpsExtraHeaders = Over(headers, Headers(section, "https_extra_headers", notices)),
+            HttpsExtraHeaders = MergeHeaders(headers, ReadHeaders(section, "https_extra_headers", notices)),
             Tls = RestTlsOptions.Read(section),
-            ServerTokens = Tokens(section["server_tokens"], notices),
-            RequestQueueSize = Within(section["request_queue_size"], otherwise: 5, smallest: 0, largest: 4096),
-            ThreadPoolSize = Within(section["thread_pool_size"], otherwise: 5, smallest: 5, largest: 1024),
+            ServerTokens = ReadServerTokens(section["server_tokens"], notices),
+            RequestQueueSize = ReadClamped(section["request_queue_size"], defaultValue: 5, min: 0, max: 4096),
+            ThreadPoolSize = ReadClamped(section["thread_pool_size"], defaultValue: 5, min: 5, max: 1024),
             Notices = notices.ToImmutable(),
         };
     }
 
-    private static ImmutableArray<KeyValuePair<string, string>> Over(
+    private static ImmutableArray<KeyValuePair<string, string>> MergeHeaders(
         ImmutableArray<KeyValuePair<string, string>> headers,
-        ImmutableArray<KeyValuePair<string, string>> more
+        ImmutableArray<KeyValuePair<string, string>> overrides
     ) =>
         [
             .. headers.Where(header =>
-                !more.Any(other => other.Key.Equals(header.Key, StringComparison.OrdinalIgnoreCase))
+                !overrides.Any(other => other.Key.Equals(header.Key, StringComparison.OrdinalIgnoreCase))
             ),
-            .. more,
+            .. overrides,
         ];
 
-    private static ImmutableArray<KeyValuePair<string, string>> Headers(
+    private static ImmutableArray<KeyValuePair<string, string>> ReadHeaders(
         JsonObject section,
         string setting,
         ImmutableArray<string>.Builder notices
@@ -121,12 +123,12 @@ public sealed record RestApiOptions
         var headers = ImmutableArray.CreateBuilder<KeyValuePair<string, string>>();
         foreach (var (name, value) in section[setting] as JsonObject ?? [])
         {
-            var text = TextualForm.Of(value);
-            var usable =
+            var text = TextualForm.Format(value);
+            var isValid =
                 name.Length > 0
                 && name.All(c => char.IsAsciiLetterOrDigit(c) || "!#$%&'*+-.^_`|~".Contains(c))
                 && text.All(c => c is '\t' or (>= ' ' and <= '~'));
-            if (usable)
+            if (isValid)
             {
                 headers.Add(KeyValuePair.Create(name, text));
             }
@@ -139,9 +141,9 @@ public sealed record RestApiOptions
         return headers.ToImmutable();
     }
 
-    private static ServerTokens Tokens(JsonNode? node, ImmutableArray<string>.Builder notices)
+    private static ServerTokens ReadServerTokens(JsonNode? node, ImmutableArray<string>.Builder notices)
     {
-        var text = ValueParsers.Text(node);
+        var text = ValueParsers.GetText(node);
         switch (text?.ToLowerInvariant())
         {
             case null or "" or "original":
@@ -158,6 +160,6 @@ public sealed record RestApiOptions
         }
     }
 
-    private static int Within(JsonNode? node, int otherwise, int smallest, int largest) =>
-        (int)Math.Clamp(ValueParsers.Integer(node) ?? otherwise, smallest, largest);
+    private static int ReadClamped(JsonNode? node, int defaultValue, int min, int max) =>
+        (int)Math.Clamp(ValueParsers.ParseInteger(node) ?? defaultValue, min, max);
 }

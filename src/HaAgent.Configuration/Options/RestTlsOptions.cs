@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Options;
@@ -25,13 +26,13 @@ public enum ClientVerification
 /// A PEM file with the certificate and its intermediates, and also the key if <paramref name="KeyFile"/> is null. Null
 /// if <c>verify_client</c> is set without a certificate, which is an error that is reported when the files are read.
 /// </param>
-/// <param name="AuthorityFile">A PEM file with the CAs that sign client certificates; null if there is none.</param>
+/// <param name="CaFile">A PEM file with the CAs that sign client certificates; null if there is none.</param>
 /// <param name="Ciphers">An OpenSSL cipher list; null for the platform's default.</param>
 public sealed record RestTlsOptions(
     string? CertificateFile,
     string? KeyFile,
     string? KeyFilePassword,
-    string? AuthorityFile,
+    string? CaFile,
     string? Ciphers,
     ClientVerification VerifyClient
 )
@@ -44,12 +45,12 @@ public sealed record RestTlsOptions(
     internal static RestTlsOptions? Read(JsonObject section)
     {
         var options = new RestTlsOptions(
-            Given(section, "certfile"),
-            Given(section, "keyfile"),
-            Given(section, "keyfile_password"),
-            Given(section, "cafile"),
-            Given(section, "ciphers"),
-            Verification(section)
+            ReadString(section, "certfile"),
+            ReadString(section, "keyfile"),
+            ReadString(section, "keyfile_password"),
+            ReadString(section, "cafile"),
+            ReadString(section, "ciphers"),
+            ReadVerification(section)
         );
         if (options.CertificateFile is not null || options.VerifyClient != ClientVerification.None)
         {
@@ -72,33 +73,33 @@ public sealed record RestTlsOptions(
     /// <summary>Omits the key password, so that it cannot appear in a log.</summary>
     public override string ToString() => $"{CertificateFile}, verify_client {VerifyClient}";
 
-    private static ClientVerification Verification(JsonObject section)
+    private static ClientVerification ReadVerification(JsonObject section)
     {
         if (!section.TryGetPropertyValue("verify_client", out var node))
         {
             return ClientVerification.None;
         }
 
-        return ValueParsers.Text(node)?.ToLowerInvariant() switch
+        return ValueParsers.GetText(node)?.ToLowerInvariant() switch
         {
             "none" => ClientVerification.None,
             "optional" => ClientVerification.Optional,
             "required" => ClientVerification.Required,
             _ => throw new ConfigurationException(
                 "restapi.verify_client",
-                ValueParsers.Text(node),
+                ValueParsers.GetText(node),
                 "expected none, optional or required."
             ),
         };
     }
 
-    private static string? Given(JsonObject section, string key)
+    private static string? ReadString(JsonObject section, string key)
     {
         if (section[key] is JsonObject or JsonArray)
         {
             throw new ConfigurationException($"restapi.{key}", value: null, "expected a string.");
         }
 
-        return ValueParsers.Text(section[key]) is { Length: > 0 } text ? text : null;
+        return ValueParsers.GetText(section[key]) is { Length: > 0 } text ? text : null;
     }
 }

@@ -29,7 +29,7 @@ internal static class SecurityKeys
 
     private static readonly string[] AgentKeys = [CommandPolicy.AllowUnauthenticatedKey, CommandPolicy.FromDcsKey];
 
-    private static readonly string[] AccessWords =
+    private static readonly string[] AccessControlTerms =
     [
         "allow",
         "whitelist",
@@ -43,7 +43,7 @@ internal static class SecurityKeys
     ];
 
     /// <summary>Keys that are valid only in <c>restapi</c> or <c>haagent</c>.</summary>
-    private static readonly string[] Restrictions =
+    private static readonly string[] RestrictionKeys =
     [
         "allowlist",
         "allowlist_include_members",
@@ -63,28 +63,28 @@ internal static class SecurityKeys
         CheckSection("haagent", root["haagent"], AgentKeys);
         foreach (var (key, value) in root)
         {
-            if (IsMisplaced(key, restapi) || IsDottedPath(key) || IsMisspeltSection(key, value))
+            if (IsMisplaced(key, restapi) || IsDottedPath(key) || IsMisspelledSection(key, value))
             {
-                throw Unknown(key);
+                throw CreateUnknownKeyError(key);
             }
 
-            if (StrayKey(key, value, root) is { } stray)
+            if (FindMisplacedRestriction(key, value, root) is { } misplaced)
             {
-                throw Unknown($"{key}.{stray}");
+                throw CreateUnknownKeyError($"{key}.{misplaced}");
             }
         }
     }
 
     /// <summary>Rejects security variables that would be ignored because <c>PATRONI_CONFIGURATION</c> is set.</summary>
-    /// <param name="hidden">The settings from the other environment variables.</param>
+    /// <param name="fromVariables">The settings from the other environment variables.</param>
     /// <exception cref="ConfigurationException">
     /// A variable sets a security setting that the inline YAML lacks.
     /// </exception>
-    public static void CheckHiddenVariables(JsonObject hidden, JsonObject inline, string inlineName)
+    public static void CheckIgnoredVariables(JsonObject fromVariables, JsonObject inline, string inlineName)
     {
         foreach (var section in Sections)
         {
-            if (LostKey(hidden[section], inline[section]) is { } lost)
+            if (FindLostSecurityKey(fromVariables[section], inline[section]) is { } lost)
             {
                 throw new ConfigurationException(
                     $"{section}.{lost}",
@@ -101,35 +101,35 @@ internal static class SecurityKeys
     /// <exception cref="ConfigurationException">Only the earlier section contains a security setting.</exception>
     public static void CheckRepeatedSection(string name, JsonNode? earlier, JsonNode? later)
     {
-        var holdsSecurity = Sections.Contains(name) || name is "ctl" or "etcd" or "etcd3";
-        if (holdsSecurity && LostKey(earlier, later) is { } lost)
+        var hasSecuritySettings = Sections.Contains(name) || name is "ctl" or "etcd" or "etcd3";
+        if (hasSecuritySettings && FindLostSecurityKey(earlier, later) is { } lost)
         {
             throw new ConfigurationException(
-                $"{name}.{KeySpelling.NameIn(lost)}",
+                $"{name}.{KeySpelling.StripValue(lost)}",
                 value: null,
                 $"has no effect, because a second {name} section replaces this one. Merge the two sections."
             );
         }
     }
 
-    private static string? LostKey(JsonNode? replaced, JsonNode? inForce) =>
+    private static string? FindLostSecurityKey(JsonNode? replaced, JsonNode? effective) =>
         (replaced as JsonObject ?? [])
-            .Where(pair => pair.Value is not null && (inForce as JsonObject)?[pair.Key] is null)
+            .Where(pair => pair.Value is not null && (effective as JsonObject)?[pair.Key] is null)
             .Select(pair => pair.Key)
-            .FirstOrDefault(Resembles);
+            .FirstOrDefault(ResemblesSecurityKey);
 
     /// <summary>Whether a key is a security setting, or was probably meant to be one.</summary>
-    private static bool Resembles(string key) =>
-        KeySpelling.SoundsLikeSecurity(key, AccessWords)
-        || KeySpelling.Correct(key, RestKeys.Concat(AgentKeys)) is not null;
+    private static bool ResemblesSecurityKey(string key) =>
+        KeySpelling.LooksLikeSecuritySetting(key, AccessControlTerms)
+        || KeySpelling.FindIntendedKey(key, RestKeys.Concat(AgentKeys)) is not null;
 
     private static void CheckSection(string name, JsonNode? section, string[] known)
     {
         foreach (var (key, _) in section as JsonObject ?? [])
         {
-            if (!known.Contains(key) && Resembles(key))
+            if (!known.Contains(key) && ResemblesSecurityKey(key))
             {
-                throw Unknown($"{name}.{key}");
+                throw CreateUnknownKeyError($"{name}.{key}");
             }
         }
     }
@@ -146,33 +146,34 @@ internal static class SecurityKeys
     /// Detects a dotted path used as a key, such as <c>restapi.allowlist: ...</c>. YAML treats it as one unknown key.
     /// </summary>
     private static bool IsDottedPath(string key) =>
-        key.Split('.', 2) is [var section, var setting] && Sections.Contains(section) && Resembles(setting);
+        key.Split('.', 2) is [var section, var setting] && Sections.Contains(section) && ResemblesSecurityKey(setting);
 
     /// <summary>
     /// Returns a restriction that appears only in an unrelated section, as happens when it is appended to the end of
     /// the file.
     /// </summary>
-    private static string? StrayKey(string name, JsonNode? section, JsonObject root)
+    private static string? FindMisplacedRestriction(string name, JsonNode? section, JsonObject root)
     {
         if (name is "tags" || Sections.Contains(name) || section is not JsonObject settings)
         {
             return null;
         }
 
-        return Restrictions.FirstOrDefault(key =>
-            settings.ContainsKey(key) && !Sections.Any(own => (root[own] as JsonObject)?.ContainsKey(key) == true)
+        return RestrictionKeys.FirstOrDefault(key =>
+            settings.ContainsKey(key)
+            && !Sections.Any(securitySection => (root[securitySection] as JsonObject)?.ContainsKey(key) == true)
         );
     }
 
-    private static bool IsMisspeltSection(string key, JsonNode? value) =>
+    private static bool IsMisspelledSection(string key, JsonNode? value) =>
         !Sections.Contains(key)
-        && KeySpelling.Correct(key, Sections) is not null
+        && KeySpelling.FindIntendedKey(key, Sections) is not null
         && value is JsonObject section
-        && section.Any(pair => Resembles(pair.Key));
+        && section.Any(pair => ResemblesSecurityKey(pair.Key));
 
-    private static ConfigurationException Unknown(string path) =>
+    private static ConfigurationException CreateUnknownKeyError(string path) =>
         new(
-            KeySpelling.NameIn(path),
+            KeySpelling.StripValue(path),
             value: null,
             "looks like a security setting, but is unknown here. Check its spelling and indentation, or remove it."
         );

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Formats;
 
 namespace HaAgent.Configuration.Options;
 
@@ -24,27 +24,27 @@ public enum WatchdogMode
 public sealed record WatchdogOptions(WatchdogMode Mode, string Device, TimeSpan? SafetyMargin, bool IsPipe)
 {
     private const string DefaultDevice = "/dev/watchdog";
-    private const long DefaultMargin = 5;
+    private const long DefaultMarginSeconds = 5;
 
     public static WatchdogOptions Read(JsonObject root)
     {
         var section = root["watchdog"] as JsonObject ?? [];
-        var margin = ValueParsers.Integer(section["safety_margin"]) ?? DefaultMargin;
+        var margin = ValueParsers.ParseInteger(section["safety_margin"]) ?? DefaultMarginSeconds;
         return new(
-            ModeOf(section["mode"]) ?? WatchdogMode.Off,
-            ValueParsers.Text(section["device"]) is { Length: > 0 } device ? device : DefaultDevice,
+            ParseMode(section["mode"]) ?? WatchdogMode.Off,
+            ValueParsers.GetText(section["device"]) is { Length: > 0 } device ? device : DefaultDevice,
             margin < 0 ? null : TimeSpan.FromSeconds(Math.Min(margin, int.MaxValue)),
-            ValueParsers.Text(section["driver"]) == "testing"
+            ValueParsers.GetText(section["driver"]) == "testing"
         );
     }
 
     /// <summary>
     /// Parses <c>watchdog.mode</c>. Returns the default for a missing value, and null for an invalid one.
     /// </summary>
-    public static WatchdogMode? ModeOf(JsonNode? mode) =>
+    public static WatchdogMode? ParseMode(JsonNode? mode) =>
         mode is null
             ? WatchdogMode.Automatic
-            : ValueParsers.Text(mode)?.ToLowerInvariant() switch
+            : ValueParsers.GetText(mode)?.ToLowerInvariant() switch
             {
                 "off" or "false" or "disable" or "disabled" => WatchdogMode.Off,
                 "automatic" or "auto" => WatchdogMode.Automatic,

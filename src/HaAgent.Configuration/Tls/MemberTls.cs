@@ -16,7 +16,7 @@ public static class MemberTls
     /// a client certificate, the chain verification.
     /// </summary>
     /// <exception cref="ConfigurationException">A certificate or key file is unusable.</exception>
-    public static SslClientAuthenticationOptions Options(CtlOptions settings)
+    public static SslClientAuthenticationOptions CreateForCtl(CtlOptions settings)
     {
         ArgumentNullException.ThrowIfNull(settings);
         var verifies = !settings.Insecure || settings.CertificateFile is not null;
@@ -29,41 +29,41 @@ public static class MemberTls
     /// certificate.
     /// </summary>
     /// <exception cref="ConfigurationException">A certificate or key file is unusable.</exception>
-    public static SslClientAuthenticationOptions BetweenAgents(CtlOptions settings)
+    public static SslClientAuthenticationOptions CreateForAgent(CtlOptions settings)
     {
         ArgumentNullException.ThrowIfNull(settings);
-        return Create(settings, AgentVerifies(settings), checksName: false);
+        return Create(settings, DoesAgentVerify(settings), checksName: false);
     }
 
     /// <summary>
-    /// Creates the options for an agent that must start although <see cref="BetweenAgents"/> has failed. They present
+    /// Creates the options for an agent that must start although <see cref="CreateForAgent"/> has failed. They present
     /// no client certificate and, if the CA file is also unusable, accept no server.
     /// </summary>
-    public static SslClientAuthenticationOptions Fallback(CtlOptions settings)
+    public static SslClientAuthenticationOptions CreateFallback(CtlOptions settings)
     {
         ArgumentNullException.ThrowIfNull(settings);
         try
         {
-            return Create(settings with { CertificateFile = null }, AgentVerifies(settings), checksName: false);
+            return Create(settings with { CertificateFile = null }, DoesAgentVerify(settings), checksName: false);
         }
         catch (ConfigurationException)
         {
             return new SslClientAuthenticationOptions
             {
-                CertificateChainPolicy = Trusting(authorities: null, settings.CaSetting, trustsSystem: false),
+                CertificateChainPolicy = CreateChainPolicy(caFile: null, settings.CaSetting, trustsSystem: false),
             };
         }
     }
 
     /// <summary>Whether an agent with these settings verifies the certificates of other members.</summary>
-    public static bool AgentVerifies(CtlOptions settings) =>
+    public static bool DoesAgentVerify(CtlOptions settings) =>
         settings is { CertificateFile: not null } or { CaCertificateFile: not null, Insecure: false };
 
     private static SslClientAuthenticationOptions Create(CtlOptions settings, bool verifies, bool checksName)
     {
         var options = new SslClientAuthenticationOptions
         {
-            CertificateChainPolicy = Trusting(
+            CertificateChainPolicy = CreateChainPolicy(
                 verifies ? settings.CaCertificateFile : null,
                 settings.CaSetting,
                 trustsSystem: verifies
@@ -71,23 +71,28 @@ public static class MemberTls
         };
         if (settings.CertificateFile is { } certificate)
         {
-            var own = PemFiles.WithKey("ctl", certificate, settings.KeyFile, settings.KeyFilePassword);
+            var clientCertificate = PemFiles.LoadCertificateWithKey(
+                "ctl",
+                certificate,
+                settings.KeyFile,
+                settings.KeyFilePassword
+            );
             options.ClientCertificateContext = SslStreamCertificateContext.Create(
-                own.Certificate,
-                own.Intermediates,
+                clientCertificate.Certificate,
+                clientCertificate.Intermediates,
                 offline: true
             );
         }
 
         if (!checksName)
         {
-            var forgiven = verifies
+            var ignoredErrors = verifies
                 ? SslPolicyErrors.RemoteCertificateNameMismatch
                 : SslPolicyErrors.RemoteCertificateChainErrors
                     | SslPolicyErrors.RemoteCertificateNameMismatch
                     | SslPolicyErrors.RemoteCertificateNotAvailable;
             options.RemoteCertificateValidationCallback = (_, _, _, errors) =>
-                (errors & ~forgiven) == SslPolicyErrors.None;
+                (errors & ~ignoredErrors) == SslPolicyErrors.None;
         }
 
         return options;
@@ -97,21 +102,21 @@ public static class MemberTls
     /// Creates a policy that never downloads intermediate certificates or revocation lists, because a download could
     /// delay the handshake beyond the request's timeout.
     /// </summary>
-    private static X509ChainPolicy Trusting(string? authorities, string setting, bool trustsSystem)
+    private static X509ChainPolicy CreateChainPolicy(string? caFile, string setting, bool trustsSystem)
     {
         var policy = new X509ChainPolicy
         {
             RevocationMode = X509RevocationMode.NoCheck,
             DisableCertificateDownloads = true,
         };
-        if (authorities is not null)
+        if (caFile is not null)
         {
-            var trusted = PemFiles.Certificates(setting, authorities);
+            var trusted = PemFiles.LoadCertificates(setting, caFile);
             policy.CustomTrustStore.AddRange(trusted);
             policy.ExtraStore.AddRange(trusted);
         }
 
-        if (authorities is not null || !trustsSystem)
+        if (caFile is not null || !trustsSystem)
         {
             policy.TrustMode = X509ChainTrustMode.CustomRootTrust;
         }

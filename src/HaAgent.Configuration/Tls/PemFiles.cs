@@ -6,28 +6,33 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Configuration.Tls;
 
 /// <summary>A certificate with its private key and its intermediate certificates.</summary>
-public sealed record KeyedCertificate(X509Certificate2 Certificate, X509Certificate2Collection Intermediates);
+public sealed record CertificateWithKey(X509Certificate2 Certificate, X509Certificate2Collection Intermediates);
 
 /// <summary>Loads certificates and keys from PEM files. Each error names the setting that refers to the file.</summary>
 public static class PemFiles
 {
-    private const string EncryptedKey = "-----BEGIN ENCRYPTED PRIVATE KEY-----";
+    private const string EncryptedKeyHeader = "-----BEGIN ENCRYPTED PRIVATE KEY-----";
     private const long MaxBytes = 16 << 20;
 
     /// <summary>Loads a certificate, its intermediates and its private key.</summary>
     /// <param name="section">The name of the configuration section, for error messages.</param>
     /// <param name="keyFile">The key file, or null if the key is in the certificate file.</param>
     /// <exception cref="ConfigurationException">A file is unreadable or invalid, or the key does not match.</exception>
-    public static KeyedCertificate WithKey(string section, string certificateFile, string? keyFile, string? password)
+    public static CertificateWithKey LoadCertificateWithKey(
+        string section,
+        string certificateFile,
+        string? keyFile,
+        string? password
+    )
     {
         // Read each file only once, because it can be replaced at any moment.
         var certificatePem = ReadText($"{section}.certfile", certificateFile);
-        var all = Parse($"{section}.certfile", certificateFile, certificatePem);
+        var chain = Parse($"{section}.certfile", certificateFile, certificatePem);
         var (keySetting, keyPath) = keyFile is null
             ? ($"{section}.certfile", certificateFile)
             : ($"{section}.keyfile", keyFile);
         var keyPem = keyFile is null ? certificatePem : ReadText(keySetting, keyPath);
-        var isEncrypted = keyPem.Contains(EncryptedKey, StringComparison.Ordinal);
+        var isEncrypted = keyPem.Contains(EncryptedKeyHeader, StringComparison.Ordinal);
         if (isEncrypted && password is null)
         {
             throw new ConfigurationException(
@@ -51,8 +56,8 @@ public static class PemFiles
             var certificate = isEncrypted
                 ? X509Certificate2.CreateFromEncryptedPem(certificatePem, keyPem, password)
                 : X509Certificate2.CreateFromPem(certificatePem, keyPem);
-            all.RemoveAt(0);
-            return new KeyedCertificate(certificate, all);
+            chain.RemoveAt(0);
+            return new CertificateWithKey(certificate, chain);
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
@@ -68,7 +73,7 @@ public static class PemFiles
 
     /// <summary>Loads all certificates in a file.</summary>
     /// <exception cref="ConfigurationException">The file is unreadable or contains no certificate.</exception>
-    public static X509Certificate2Collection Certificates(string setting, string path) =>
+    public static X509Certificate2Collection LoadCertificates(string setting, string path) =>
         Parse(setting, path, ReadText(setting, path));
 
     private static X509Certificate2Collection Parse(string setting, string path, string pem)
@@ -97,7 +102,7 @@ public static class PemFiles
         try
         {
             // Reading a FIFO or a device could block forever.
-            if (File.Exists(path) && (!UnixFile.IsRegular(path) || new FileInfo(path).Length > MaxBytes))
+            if (File.Exists(path) && (!FileAccessChecks.IsRegularFile(path) || new FileInfo(path).Length > MaxBytes))
             {
                 throw new ConfigurationException(setting, path, "is not a regular file of at most 16 MB.");
             }

@@ -5,8 +5,8 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Configuration.Tls;
 
 /// <summary>The REST API's server certificate, and the CAs that it trusts for client certificates.</summary>
-/// <param name="Authorities">If empty, no client certificate is trusted.</param>
-public sealed record ServerTls(KeyedCertificate Own, X509Certificate2Collection Authorities)
+/// <param name="ClientCaCertificates">If empty, no client certificate is trusted.</param>
+public sealed record ServerTls(CertificateWithKey ServerCertificate, X509Certificate2Collection ClientCaCertificates)
 {
     /// <summary>Reads the certificate files, at startup and on each reload.</summary>
     /// <exception cref="ConfigurationException">
@@ -19,12 +19,12 @@ public sealed record ServerTls(KeyedCertificate Own, X509Certificate2Collection 
         {
             throw new ConfigurationException(
                 "restapi.verify_client",
-                Text(settings.VerifyClient),
+                ToSettingValue(settings.VerifyClient),
                 "client certificates need TLS. Set restapi.certfile, or remove verify_client and use restapi.authentication or allowlist."
             );
         }
 
-        if (settings is { VerifyClient: ClientVerification.Optional, AuthorityFile: null })
+        if (settings is { VerifyClient: ClientVerification.Optional, CaFile: null })
         {
             throw new ConfigurationException(
                 "restapi.cafile",
@@ -33,7 +33,7 @@ public sealed record ServerTls(KeyedCertificate Own, X509Certificate2Collection 
             );
         }
 
-        if (settings is { VerifyClient: ClientVerification.Required, AuthorityFile: null })
+        if (settings is { VerifyClient: ClientVerification.Required, CaFile: null })
         {
             throw new ConfigurationException(
                 "restapi.cafile",
@@ -43,11 +43,11 @@ public sealed record ServerTls(KeyedCertificate Own, X509Certificate2Collection 
         }
 
         return new(
-            PemFiles.WithKey("restapi", certificate, settings.KeyFile, settings.KeyFilePassword),
-            settings.AuthorityFile is { } authority ? PemFiles.Certificates("restapi.cafile", authority) : []
+            PemFiles.LoadCertificateWithKey("restapi", certificate, settings.KeyFile, settings.KeyFilePassword),
+            settings.CaFile is { } caFile ? PemFiles.LoadCertificates("restapi.cafile", caFile) : []
         );
     }
 
-    private static string Text(ClientVerification verification) =>
+    private static string ToSettingValue(ClientVerification verification) =>
         verification == ClientVerification.Required ? "required" : "optional";
 }

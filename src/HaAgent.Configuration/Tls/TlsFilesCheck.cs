@@ -15,7 +15,8 @@ internal static class TlsFilesCheck
         if (server is not null)
         {
             _ = ServerTls.Read(server);
-            KeyFile("restapi", server.CertificateFile!, server.KeyFile, notices); // Read throws if it is null.
+            // Read throws if it is null.
+            WarnIfKeyIsWorldReadable("restapi", server.CertificateFile!, server.KeyFile, notices);
             if (server.VerifyClient == ClientVerification.Required && client.CertificateFile is null)
             {
                 notices.Add(
@@ -24,11 +25,11 @@ internal static class TlsFilesCheck
             }
         }
 
-        _ = MemberTls.BetweenAgents(client);
+        _ = MemberTls.CreateForAgent(client);
         if (
             server is not null
             && client is { Authentication: not null, Insecure: false }
-            && !MemberTls.AgentVerifies(client)
+            && !MemberTls.DoesAgentVerify(client)
         )
         {
             notices.Add(
@@ -36,7 +37,7 @@ internal static class TlsFilesCheck
             );
         }
 
-        if (client.CertificateFile is { } own)
+        if (client.CertificateFile is { } clientCertificate)
         {
             if (client.CaCertificateFile is null)
             {
@@ -45,11 +46,11 @@ internal static class TlsFilesCheck
                 );
             }
 
-            KeyFile("ctl", own, client.KeyFile, notices);
+            WarnIfKeyIsWorldReadable("ctl", clientCertificate, client.KeyFile, notices);
         }
     }
 
-    private static void KeyFile(
+    private static void WarnIfKeyIsWorldReadable(
         string section,
         string certificateFile,
         string? keyFile,
@@ -59,7 +60,7 @@ internal static class TlsFilesCheck
         var (setting, path) = keyFile is null
             ? ($"{section}.certfile", certificateFile)
             : ($"{section}.keyfile", keyFile);
-        if (UnixFile.IsReadableByAll(path))
+        if (FileAccessChecks.IsReadableByAll(path))
         {
             notices.Add(
                 $"{setting} = '{path}': every user of this machine can read the private key. Run chmod o-r on it."

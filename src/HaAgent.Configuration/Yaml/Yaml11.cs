@@ -13,9 +13,9 @@ namespace HaAgent.Configuration.Yaml;
 public static class Yaml11
 {
     // These limits are needed because aliases can expand a short text exponentially.
-    internal const int DeepestNesting = 60;
-    internal const int MostNodes = 200_000;
-    internal const int MostCharacters = 16 * 1024 * 1024;
+    internal const int MaxDepth = 60;
+    internal const int MaxNodes = 200_000;
+    internal const int MaxCharacters = 16 * 1024 * 1024;
 
     /// <summary>Parses one YAML document.</summary>
     /// <param name="text">The document, which may be empty.</param>
@@ -40,15 +40,15 @@ public static class Yaml11
         {
             return new YamlReader(events, onRepeatedKey).ReadDocument();
         }
-        catch (YamlException malformed)
+        catch (YamlException error)
         {
-            throw Malformed(source, malformed.Start, Sentence(malformed.Message));
+            throw CreateSyntaxError(source, error.Start, NormalizeMessage(error.Message));
         }
-        catch (Exception malformed)
-            when (malformed is InvalidOperationException or ArgumentException or FormatException or OverflowException)
+        catch (Exception error)
+            when (error is InvalidOperationException or ArgumentException or FormatException or OverflowException)
         {
             // YamlDotNet throws these for some malformed input, such as an unclosed bracket.
-            throw Malformed(source, events.Current?.End ?? Mark.Empty, "malformed YAML after this point.");
+            throw CreateSyntaxError(source, events.Current?.End ?? Mark.Empty, "malformed YAML after this point.");
         }
     }
 
@@ -73,14 +73,14 @@ public static class Yaml11
         }
     }
 
-    private static ConfigurationException Malformed(string source, Mark at, string problem) =>
+    private static ConfigurationException CreateSyntaxError(string source, Mark position, string problem) =>
         new(
             FormattableString.Invariant(
-                $"{source}, line {Math.Max(at.Line, 1)}, column {Math.Max(at.Column, 1)}: {problem}"
+                $"{source}, line {Math.Max(position.Line, 1)}, column {Math.Max(position.Column, 1)}: {problem}"
             )
         );
 
-    private static string Sentence(string problem) =>
+    private static string NormalizeMessage(string problem) =>
         (problem.Length == 0 ? "malformed YAML" : char.ToLowerInvariant(problem[0]) + problem[1..]).TrimEnd('.') + ".";
 
     /// <summary>Returns whether YAML can represent the character without escaping. Tabs are excluded.</summary>

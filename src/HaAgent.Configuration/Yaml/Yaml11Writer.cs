@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Numerics;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Formats;
 using YamlDotNet.Core;
 using YamlDotNet.Core.Events;
 
@@ -21,12 +21,12 @@ public static class Yaml11Writer
 {
     /// <summary>Returns the node in block style, with one line per key or item and a trailing newline.</summary>
     /// <param name="sortKeys">Whether to sort keys by code point instead of preserving their order.</param>
-    public static string Block(JsonNode? node, bool sortKeys = true) => Write(node, isFlow: false, sortKeys);
+    public static string WriteBlock(JsonNode? node, bool sortKeys = true) => Write(node, isFlow: false, sortKeys);
 
     /// <summary>
     /// Returns the node in flow style, such as <c>{clonefrom: true, nofailover: true}</c>, without a trailing newline.
     /// </summary>
-    public static string Flow(JsonNode? node, bool sortKeys = true) =>
+    public static string WriteFlow(JsonNode? node, bool sortKeys = true) =>
         Write(node, isFlow: true, sortKeys).TrimEnd('\n');
 
     private static string Write(JsonNode? node, bool isFlow, bool sortKeys)
@@ -44,7 +44,7 @@ public static class Yaml11Writer
 
         // The emitter does not escape all characters that can affect a terminal. Strings with such characters are
         // double-quoted, so they can be escaped here.
-        return Escaped(text.ToString());
+        return Escape(text.ToString());
     }
 
     private static void Write(JsonNode? node, Emitter emitter, bool isFlow, bool sortKeys)
@@ -66,7 +66,7 @@ public static class Yaml11Writer
                         : map.AsEnumerable()
                 )
                 {
-                    emitter.Emit(Text(key));
+                    emitter.Emit(CreateStringScalar(key));
                     Write(value, emitter, isFlow, sortKeys);
                 }
 
@@ -91,46 +91,46 @@ public static class Yaml11Writer
             default:
                 emitter.Emit(
                     node?.GetValueKind() == JsonValueKind.String
-                        ? Text(node.GetValue<string>())
-                        : new Scalar(ScalarText(node))
+                        ? CreateStringScalar(node.GetValue<string>())
+                        : new Scalar(FormatScalar(node))
                 );
                 break;
         }
     }
 
-    private static string Escaped(string text) => PrintableText.Escape(text, keep: "\n\t");
+    private static string Escape(string text) => PrintableText.Escape(text, keep: "\n\t");
 
-    private static Scalar Text(string text) =>
-        new(AnchorName.Empty, TagName.Empty, text, StyleOf(text), isPlainImplicit: true, isQuotedImplicit: true);
+    private static Scalar CreateStringScalar(string text) =>
+        new(AnchorName.Empty, TagName.Empty, text, ChooseStyle(text), isPlainImplicit: true, isQuotedImplicit: true);
 
     /// <summary>Chooses the quoting. The emitter still quotes a plain string if the context requires it.</summary>
-    private static ScalarStyle StyleOf(string text)
+    private static ScalarStyle ChooseStyle(string text)
     {
-        if (!text.EnumerateRunes().All(Yaml11.IsPrintable) || Escaped(text) != text)
+        if (!text.EnumerateRunes().All(Yaml11.IsPrintable) || Escape(text) != text)
         {
             return ScalarStyle.DoubleQuoted;
         }
 
-        return YamlScalars.KindOf(text) == YamlScalarKind.Text ? ScalarStyle.Plain : ScalarStyle.SingleQuoted;
+        return YamlScalars.GetKind(text) == YamlScalarKind.Text ? ScalarStyle.Plain : ScalarStyle.SingleQuoted;
     }
 
-    private static string ScalarText(JsonNode? node) =>
+    private static string FormatScalar(JsonNode? node) =>
         node?.GetValueKind() switch
         {
             null or JsonValueKind.Null => "null",
             JsonValueKind.True => "true",
             JsonValueKind.False => "false",
-            _ => Number(node.ToJsonString()),
+            _ => FormatNumber(node.ToJsonString()),
         };
 
-    private static string Number(string json)
+    private static string FormatNumber(string json)
     {
-        if (BigInteger.TryParse(json, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var whole))
+        if (BigInteger.TryParse(json, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var integer))
         {
-            return whole.ToString(CultureInfo.InvariantCulture);
+            return integer.ToString(CultureInfo.InvariantCulture);
         }
 
-        var real = TextualForm.OfReal(double.Parse(json, NumberStyles.Float, CultureInfo.InvariantCulture));
+        var real = TextualForm.FormatReal(double.Parse(json, NumberStyles.Float, CultureInfo.InvariantCulture));
         return real switch
         {
             "inf" => ".inf",

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Formats;
 using YamlDotNet.Core;
 using YamlDotNet.Core.Events;
 
@@ -9,7 +9,7 @@ namespace HaAgent.Configuration.Yaml;
 internal sealed class YamlReader(Parser events, Action<string, JsonNode?, JsonNode?>? onRepeatedKey)
 {
     private readonly Dictionary<AnchorName, (JsonNode? Node, YamlScalarKind Kind)> _anchors = [];
-    private readonly HashSet<AnchorName> _open = [];
+    private readonly HashSet<AnchorName> _openAnchors = [];
     private int _nodes;
     private long _characters;
 
@@ -26,8 +26,12 @@ internal sealed class YamlReader(Parser events, Action<string, JsonNode?, JsonNo
         events.Consume<DocumentEnd>();
         if (!events.Accept<StreamEnd>(out _))
         {
-            var at = events.Current!;
-            throw new SemanticErrorException(at.Start, at.End, "expected a single document, but found another one.");
+            var position = events.Current!;
+            throw new SemanticErrorException(
+                position.Start,
+                position.End,
+                "expected a single document, but found another one."
+            );
         }
 
         return node;
@@ -50,14 +54,14 @@ internal sealed class YamlReader(Parser events, Action<string, JsonNode?, JsonNo
         if (!anchor.IsEmpty)
         {
             _anchors.Remove(anchor);
-            _open.Add(anchor);
+            _openAnchors.Add(anchor);
         }
 
-        var read = ReadBare(start, depth);
-        Count(1, (start as Scalar)?.Value.Length ?? 0, start);
+        var read = ReadContent(start, depth);
+        AddToTotals(1, (start as Scalar)?.Value.Length ?? 0, start);
         if (!anchor.IsEmpty)
         {
-            _open.Remove(anchor);
+            _openAnchors.Remove(anchor);
             // No copy is needed here: nodes are never modified, and each alias gets its own copy.
             _anchors[anchor] = read;
         }
@@ -65,7 +69,7 @@ internal sealed class YamlReader(Parser events, Action<string, JsonNode?, JsonNo
         return read;
     }
 
-    private (JsonNode? Node, YamlScalarKind Kind) ReadBare(NodeEvent start, int depth)
+    private (JsonNode? Node, YamlScalarKind Kind) ReadContent(NodeEvent start, int depth)
     {
         if (events.TryConsume<Scalar>(out var scalar))
         {
@@ -101,29 +105,29 @@ internal sealed class YamlReader(Parser events, Action<string, JsonNode?, JsonNo
     private JsonObject ReadMapping(int depth)
     {
         var merged = new List<KeyValuePair<string, JsonNode?>>();
-        var own = new List<KeyValuePair<string, JsonNode?>>();
+        var explicitPairs = new List<KeyValuePair<string, JsonNode?>>();
         while (!events.TryConsume<MappingEnd>(out _))
         {
-            var at = events.Peek();
+            var position = events.Peek();
             var (key, kind) = ReadNode(depth + 1);
             var (value, _) = ReadNode(depth + 1);
             if (kind == YamlScalarKind.Merge)
             {
-                merged.AddRange(Merged(value, at));
+                merged.AddRange(GetMergePairs(value, position));
             }
             else if (kind == YamlScalarKind.NotScalar)
             {
-                throw new SemanticErrorException(at.Start, at.End, "a list or a map cannot be a key.");
+                throw new SemanticErrorException(position.Start, position.End, "a list or a map cannot be a key.");
             }
             else
             {
-                own.Add(KeyValuePair.Create(YamlScalars.KeyText(key), value));
+                explicitPairs.Add(KeyValuePair.Create(YamlScalars.FormatKey(key), value));
             }
         }
 
         // Merged pairs come first, so that the map's explicit keys override them.
         var map = new JsonObject();
-        foreach (var (key, value) in merged.Concat(own))
+        foreach (var (key, value) in merged.Concat(explicitPairs))
         {
             if (depth == 0 && map.TryGetPropertyValue(key, out var earlier))
             {
@@ -140,18 +144,18 @@ internal sealed class YamlReader(Parser events, Action<string, JsonNode?, JsonNo
     /// Returns the pairs of a <c>&lt;&lt;</c> merge key. Its value is a map, or a list of maps in which earlier maps
     /// take precedence.
     /// </summary>
-    private static IEnumerable<KeyValuePair<string, JsonNode?>> Merged(JsonNode? value, ParsingEvent at) =>
+    private static IEnumerable<KeyValuePair<string, JsonNode?>> GetMergePairs(JsonNode? value, ParsingEvent position) =>
         value switch
         {
             JsonObject map => map,
             JsonArray maps when maps.All(item => item is JsonObject) => maps.Reverse()
                 .SelectMany(item => item!.AsObject()),
-            _ => throw new SemanticErrorException(at.Start, at.End, "'<<' takes a map or a list of maps."),
+            _ => throw new SemanticErrorException(position.Start, position.End, "'<<' takes a map or a list of maps."),
         };
 
     private (JsonNode? Node, YamlScalarKind Kind) Resolve(AnchorAlias alias, int depth)
     {
-        if (_open.Contains(alias.Value))
+        if (_openAnchors.Contains(alias.Value))
         {
             throw new SemanticErrorException(
                 alias.Start,
@@ -170,51 +174,55 @@ internal sealed class YamlReader(Parser events, Action<string, JsonNode?, JsonNo
             );
         }
 
-        CountCopy(found.Node, depth, alias);
+        CountAliasCopy(found.Node, depth, alias);
         return (found.Node?.DeepClone(), found.Kind);
     }
 
-    private static void RequireDepth(int depth, ParsingEvent at)
+    private static void RequireDepth(int depth, ParsingEvent position)
     {
-        if (depth > Yaml11.DeepestNesting)
+        if (depth > Yaml11.MaxDepth)
         {
-            throw new SemanticErrorException(at.Start, at.End, $"nested deeper than {Yaml11.DeepestNesting} levels.");
+            throw new SemanticErrorException(
+                position.Start,
+                position.End,
+                $"nested deeper than {Yaml11.MaxDepth} levels."
+            );
         }
     }
 
-    private void Count(int nodes, int characters, ParsingEvent at)
+    private void AddToTotals(int nodes, int characters, ParsingEvent position)
     {
         _characters += characters;
-        if (_characters > Yaml11.MostCharacters)
+        if (_characters > Yaml11.MaxCharacters)
         {
-            throw new SemanticErrorException(at.Start, at.End, "the document has more than 16 MB of text.");
+            throw new SemanticErrorException(position.Start, position.End, "the document has more than 16 MB of text.");
         }
 
         _nodes += nodes;
-        if (_nodes > Yaml11.MostNodes)
+        if (_nodes > Yaml11.MaxNodes)
         {
             throw new SemanticErrorException(
-                at.Start,
-                at.End,
-                $"the document has more than {Yaml11.MostNodes} values."
+                position.Start,
+                position.End,
+                $"the document has more than {Yaml11.MaxNodes} values."
             );
         }
     }
 
     /// <summary>Applies the size limits to an alias as if its content were written out in its place.</summary>
-    private void CountCopy(JsonNode? node, int depth, AnchorAlias alias)
+    private void CountAliasCopy(JsonNode? node, int depth, AnchorAlias alias)
     {
         RequireDepth(depth, alias);
-        Count(1, ValueParsers.Text(node)?.Length ?? 0, alias);
+        AddToTotals(1, ValueParsers.GetText(node)?.Length ?? 0, alias);
         foreach (var item in node as JsonArray ?? [])
         {
-            CountCopy(item, depth + 1, alias);
+            CountAliasCopy(item, depth + 1, alias);
         }
 
         foreach (var (key, value) in node as JsonObject ?? [])
         {
-            Count(0, key.Length, alias);
-            CountCopy(value, depth + 1, alias);
+            AddToTotals(0, key.Length, alias);
+            CountAliasCopy(value, depth + 1, alias);
         }
     }
 }

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Numerics;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Formats;
 using YamlDotNet.Core;
 using YamlDotNet.Core.Events;
 
@@ -26,10 +26,10 @@ internal enum YamlScalarKind
 internal static partial class YamlScalars
 {
     /// <summary>Converting a number takes quadratic time. Python has the same limit.</summary>
-    private const int MostDigits = 4300;
+    private const int MaxDigits = 4300;
 
     /// <summary>Returns the type of a plain (unquoted) scalar.</summary>
-    public static YamlScalarKind KindOf(string plain)
+    public static YamlScalarKind GetKind(string plain)
     {
         switch (plain)
         {
@@ -47,9 +47,9 @@ internal static partial class YamlScalars
         return plain switch
         {
             [not ((>= '0' and <= '9') or '+' or '-' or '.'), ..] => YamlScalarKind.Text,
-            _ when RealForm().IsMatch(plain) => YamlScalarKind.Real,
-            _ when IntegerForm().IsMatch(plain) => YamlScalarKind.Integer,
-            _ when TimestampForm().IsMatch(plain) => YamlScalarKind.Timestamp,
+            _ when RealPattern().IsMatch(plain) => YamlScalarKind.Real,
+            _ when IntegerPattern().IsMatch(plain) => YamlScalarKind.Integer,
+            _ when TimestampPattern().IsMatch(plain) => YamlScalarKind.Timestamp,
             _ => YamlScalarKind.Text,
         };
     }
@@ -57,24 +57,24 @@ internal static partial class YamlScalars
     public static (JsonNode? Node, YamlScalarKind Kind) Read(Scalar scalar)
     {
         var isPlain = scalar.Tag.IsEmpty && scalar.Style is ScalarStyle.Plain or ScalarStyle.Any;
-        var kind = isPlain ? KindOf(scalar.Value) : YamlTags.KindOf(scalar);
-        if (kind is YamlScalarKind.Integer or YamlScalarKind.Real && scalar.Value.Length > MostDigits)
+        var kind = isPlain ? GetKind(scalar.Value) : YamlTags.GetKind(scalar);
+        if (kind is YamlScalarKind.Integer or YamlScalarKind.Real && scalar.Value.Length > MaxDigits)
         {
-            throw new SemanticErrorException(scalar.Start, scalar.End, $"a number has more than {MostDigits} digits.");
+            throw new SemanticErrorException(scalar.Start, scalar.End, $"a number has more than {MaxDigits} digits.");
         }
 
         try
         {
             return (ToJson(scalar.Value, kind), kind);
         }
-        catch (Exception bad) when (bad is FormatException or OverflowException)
+        catch (Exception error) when (error is FormatException or OverflowException)
         {
             throw new SemanticErrorException(scalar.Start, scalar.End, "the value does not match its tag.");
         }
     }
 
     /// <summary>Converts a scalar key to a JSON property name, such as <c>true</c>, <c>null</c> or <c>1</c>.</summary>
-    public static string KeyText(JsonNode? key) => key is null ? "null" : ValueParsers.Text(key) ?? "";
+    public static string FormatKey(JsonNode? key) => key is null ? "null" : ValueParsers.GetText(key) ?? "";
 
     private static JsonNode? ToJson(string text, YamlScalarKind kind) =>
         kind switch
@@ -88,12 +88,12 @@ internal static partial class YamlScalars
                     _ => throw new FormatException(),
                 }
             ),
-            YamlScalarKind.Integer => JsonNode.Parse(Integer(text).ToString(CultureInfo.InvariantCulture)),
-            YamlScalarKind.Real => Real(text),
+            YamlScalarKind.Integer => JsonNode.Parse(ParseInteger(text).ToString(CultureInfo.InvariantCulture)),
+            YamlScalarKind.Real => ParseReal(text),
             _ => JsonValue.Create(text),
         };
 
-    private static BigInteger Integer(string text)
+    private static BigInteger ParseInteger(string text)
     {
         var digits = text.Replace("_", "", StringComparison.Ordinal);
         var negative = digits.StartsWith('-');
@@ -101,19 +101,19 @@ internal static partial class YamlScalars
         var value = digits switch
         {
             "0" => BigInteger.Zero,
-            _ when digits.StartsWith("0b", StringComparison.Ordinal) => InBase(digits[2..], 2),
-            _ when digits.StartsWith("0x", StringComparison.Ordinal) => InBase(digits[2..], 16),
-            _ when digits.StartsWith('0') => InBase(digits[1..], 8),
+            _ when digits.StartsWith("0b", StringComparison.Ordinal) => ParseDigits(digits[2..], 2),
+            _ when digits.StartsWith("0x", StringComparison.Ordinal) => ParseDigits(digits[2..], 16),
+            _ when digits.StartsWith('0') => ParseDigits(digits[1..], 8),
             // YAML 1.1 has base-60 integers: 1:30 is 90.
             _ when digits.Contains(':', StringComparison.Ordinal) => digits
                 .Split(':')
-                .Aggregate(BigInteger.Zero, (total, part) => (total * 60) + InBase(part, 10)),
-            _ => InBase(digits, 10),
+                .Aggregate(BigInteger.Zero, (total, part) => (total * 60) + ParseDigits(part, 10)),
+            _ => ParseDigits(digits, 10),
         };
         return negative ? -value : value;
     }
 
-    private static BigInteger InBase(string digits, int numberBase)
+    private static BigInteger ParseDigits(string digits, int numberBase)
     {
         if (digits.Length == 0)
         {
@@ -121,16 +121,18 @@ internal static partial class YamlScalars
         }
 
         return digits.Aggregate(BigInteger.Zero, (total, digit) =>
-            Digit(digit) is var value && value < numberBase ? (total * numberBase) + value : throw new FormatException()
+            GetDigitValue(digit) is var value && value < numberBase
+                ? (total * numberBase) + value
+                : throw new FormatException()
         );
     }
 
-    private static int Digit(char digit) =>
+    private static int GetDigitValue(char digit) =>
         char.IsAsciiHexDigit(digit)
             ? int.Parse([digit], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture)
             : int.MaxValue;
 
-    private static JsonNode Real(string text)
+    private static JsonNode ParseReal(string text)
     {
         var digits = text.Replace("_", "", StringComparison.Ordinal);
         var unsigned = digits.TrimStart('+', '-');
@@ -150,7 +152,7 @@ internal static partial class YamlScalars
                 )
             );
         value = digits.StartsWith('-') ? -value : value;
-        return double.IsFinite(value) ? JsonNode.Parse(TextualForm.OfReal(value))! : JsonValue.Create(text);
+        return double.IsFinite(value) ? JsonNode.Parse(TextualForm.FormatReal(value))! : JsonValue.Create(text);
     }
 
     [GeneratedRegex(
@@ -158,14 +160,14 @@ internal static partial class YamlScalars
             + @"|[-+]?[0-9][0-9_]*(?::[0-5]?[0-9])+\.[0-9_]*|[-+]?\.(?:inf|Inf|INF)|\.(?:nan|NaN|NAN))\z",
         RegexOptions.CultureInvariant
     )]
-    private static partial Regex RealForm();
+    private static partial Regex RealPattern();
 
     [GeneratedRegex(
         @"^(?:[-+]?0b[0-1_]+|[-+]?0[0-7_]+|[-+]?(?:0|[1-9][0-9_]*)|[-+]?0x[0-9a-fA-F_]+"
             + @"|[-+]?[1-9][0-9_]*(?::[0-5]?[0-9])+)\z",
         RegexOptions.CultureInvariant
     )]
-    private static partial Regex IntegerForm();
+    private static partial Regex IntegerPattern();
 
     [GeneratedRegex(
         @"^(?:[0-9]{4}-[0-9]{2}-[0-9]{2}|[0-9]{4}-[0-9]{1,2}-[0-9]{1,2}"
@@ -173,5 +175,5 @@ internal static partial class YamlScalars
             + @"(?:[ \t]*(?:Z|[-+][0-9]{1,2}(?::[0-9]{2})?))?)\z",
         RegexOptions.CultureInvariant
     )]
-    private static partial Regex TimestampForm();
+    private static partial Regex TimestampPattern();
 }

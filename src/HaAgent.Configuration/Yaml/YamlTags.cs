@@ -9,15 +9,15 @@ internal static class YamlTags
     private const string Prefix = "tag:yaml.org,2002:";
 
     /// <summary>Returns the type of a quoted or tagged scalar.</summary>
-    public static YamlScalarKind KindOf(Scalar scalar)
+    public static YamlScalarKind GetKind(Scalar scalar)
     {
         if (scalar.Tag.IsEmpty || scalar.Tag.IsNonSpecific)
         {
             // The non-specific tag "!" resolves the scalar as if it were plain, even if it is quoted.
-            return scalar.Tag.IsEmpty ? YamlScalarKind.Text : YamlScalars.KindOf(scalar.Value);
+            return scalar.Tag.IsEmpty ? YamlScalarKind.Text : YamlScalars.GetKind(scalar.Value);
         }
 
-        return Name(scalar) switch
+        return GetTagName(scalar) switch
         {
             Prefix + "str" or Prefix + "binary" => YamlScalarKind.Text,
             Prefix + "null" => YamlScalarKind.Null,
@@ -26,22 +26,22 @@ internal static class YamlTags
             Prefix + "float" => YamlScalarKind.Real,
             Prefix + "timestamp" => YamlScalarKind.Timestamp,
             Prefix + "merge" => YamlScalarKind.Merge,
-            _ => throw Unknown(scalar),
+            _ => throw CreateUnknownTagError(scalar),
         };
     }
 
     public static void RequireKnown(NodeEvent collection, params ReadOnlySpan<string> known)
     {
-        if (!collection.Tag.IsEmpty && !collection.Tag.IsNonSpecific && !known.Contains(Name(collection)))
+        if (!collection.Tag.IsEmpty && !collection.Tag.IsNonSpecific && !known.Contains(GetTagName(collection)))
         {
-            throw Unknown(collection);
+            throw CreateUnknownTagError(collection);
         }
     }
 
-    private static string Name(NodeEvent node) =>
+    private static string GetTagName(NodeEvent node) =>
         node.Tag.Value.StartsWith("!!", StringComparison.Ordinal) ? Prefix + node.Tag.Value[2..] : node.Tag.Value;
 
     /// <summary>Creates the error without printing the tag, which is often an unquoted password.</summary>
-    private static SemanticErrorException Unknown(NodeEvent node) =>
+    private static SemanticErrorException CreateUnknownTagError(NodeEvent node) =>
         new(node.Start, node.End, "unknown tag. Put a value that begins with ! in quotes.");
 }

@@ -73,13 +73,13 @@ public sealed record ClusterState
     public Timeline HighestTimeline =>
         Timeline.Max(new Timeline(1), Timelines.Highest, ClusterTimeline, Status.Timeline);
 
-    public NodeName LeaderName => Leader?.Name ?? NodeName.Nobody;
+    public NodeName LeaderName => Leader?.Name ?? NodeName.None;
 
     public bool IsUnlocked => Leader is null;
 
     public bool IsUnreadable(DcsRecord record) => !Unreadable.IsEmpty && Unreadable.Any(key => key.Record == record);
 
-    public Member? Find(NodeName name)
+    public Member? FindMember(NodeName name)
     {
         foreach (var member in Members)
         {
@@ -95,7 +95,8 @@ public sealed record ClusterState
     /// <summary>
     /// The member that holds the leader lock, or null. If its member key is missing, only the name is set.
     /// </summary>
-    public Member? LeaderMember => Leader is { } leader ? Find(leader.Name) ?? new Member { Name = leader.Name } : null;
+    public Member? LeaderMember =>
+        Leader is { } leader ? FindMember(leader.Name) ?? new Member { Name = leader.Name } : null;
 
     /// <summary>Whether <see cref="Initialize"/> holds a system identifier.</summary>
     public bool HasValidInitialize => IsSystemIdentifier(Initialize);
@@ -124,7 +125,7 @@ public sealed record ClusterState
         };
 
     /// <summary>Whether <c>/history</c> records the switch point at which the timeline ended.</summary>
-    public bool TellsTheEndOf(Timeline timeline) =>
+    public bool HasSwitchPointFor(Timeline timeline) =>
         History is { } lines && lines.Any(line => line.ParentTimeline == timeline);
 
     /// <summary>
@@ -134,20 +135,20 @@ public sealed record ClusterState
     /// <returns>
     /// False if the history or the position is unknown. Callers then compare LSNs only, as Patroni does.
     /// </returns>
-    public bool WasLeftBy(Timeline timeline, Lsn position) =>
+    public bool IsOnAbandonedBranch(Timeline timeline, Lsn position) =>
         timeline.IsKnown
         && position.IsKnown
         && History is { } lines
         && (
             lines.Any(line => line.ParentTimeline == timeline && position > line.SwitchPoint)
-            || WasPassedOver(timeline, lines)
+            || WasSkipped(timeline, lines)
         );
 
     /// <summary>
     /// Whether the timeline ID lies between two of the cluster's timelines. Such an ID was used by a server whose WAL
     /// the cluster did not adopt.
     /// </summary>
-    private bool WasPassedOver(Timeline timeline, ImmutableArray<HistoryLine> lines) =>
+    private bool WasSkipped(Timeline timeline, ImmutableArray<HistoryLine> lines) =>
         !lines.IsEmpty
         && timeline > lines[0].ParentTimeline
         && timeline < ClusterTimeline
@@ -173,11 +174,11 @@ public sealed record ConfigDocument(string Json, DcsVersion Version)
     /// Whether the document is empty although settings were in effect, which means that the DCS has lost them. The
     /// <c>pause</c> setting does not count, because resuming a cluster removes it.
     /// </summary>
-    /// <param name="known">The settings in effect.</param>
-    public bool Loses(HaSettings known)
+    /// <param name="current">The settings in effect.</param>
+    public bool HasLostSettings(HaSettings current)
     {
-        ArgumentNullException.ThrowIfNull(known);
-        return IsEmpty && known.KnowsMoreThanPause;
+        ArgumentNullException.ThrowIfNull(current);
+        return IsEmpty && current.HasSettingsBesidesPause;
     }
 }
 
@@ -192,15 +193,15 @@ public sealed record FailoverRequest(
     DcsVersion Version
 )
 {
-    public static readonly FailoverRequest None = new(NodeName.Nobody, NodeName.Nobody, null, DcsVersion.Absent);
+    public static readonly FailoverRequest None = new(NodeName.None, NodeName.None, null, DcsVersion.Absent);
 
     /// <summary>
     /// The operator accepts a candidate without copies of the logical slots (<c>allow_slot_loss</c>).
     /// </summary>
     public bool AllowSlotLoss { get; init; }
 
-    public bool IsPresent => !Leader.IsNobody || !Candidate.IsNobody;
-    public bool IsSwitchover => !Leader.IsNobody;
+    public bool IsPresent => !Leader.IsNone || !Candidate.IsNone;
+    public bool IsSwitchover => !Leader.IsNone;
     public bool IsScheduled => ScheduledAt is not null;
 
     /// <summary>The name of the operation in logs and tools.</summary>
@@ -212,9 +213,9 @@ public sealed record FailoverRequest(
 /// </summary>
 public sealed record SyncState(NodeName Leader, int Quorum, ImmutableArray<string> Voters, DcsVersion Version)
 {
-    public static readonly SyncState Off = new(NodeName.Nobody, 0, [], DcsVersion.Absent);
+    public static readonly SyncState Off = new(NodeName.None, 0, [], DcsVersion.Absent);
 
-    public bool IsActive => !Leader.IsNobody;
+    public bool IsActive => !Leader.IsNone;
 
     /// <summary>
     /// Whether the key is unreadable. It then counts as active and names no member, so no member can win an election.

@@ -11,13 +11,13 @@ public abstract record DcsReading
     /// A consistent snapshot, from a linearizable read or from a cache that a watch has updated since such a read.
     /// </summary>
     /// <param name="AsOf">When the snapshot was last known to be current.</param>
-    public sealed record Answered(ClusterState Cluster, Instant AsOf) : DcsReading;
+    public sealed record Available(ClusterState Cluster, Instant AsOf) : DcsReading;
 
     /// <summary>
     /// The DCS did not respond before the deadline. This proves nothing about the leader lock (S6 in
     /// docs/invariants.md).
     /// </summary>
-    public sealed record Silent(DcsFailure Failure) : DcsReading;
+    public sealed record Unavailable(DcsFailure Failure) : DcsReading;
 }
 
 /// <summary>The reason why the DCS is unavailable.</summary>
@@ -30,5 +30,5 @@ public enum DcsFailure
     Unreachable,
 
     /// <summary>The response was unusable: an unknown status, a stale etcd member, or no quorum.</summary>
-    Unclear,
+    Inconclusive,
 }

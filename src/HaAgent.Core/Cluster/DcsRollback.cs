@@ -13,7 +13,7 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
     public bool WasLeader { get; init; }
 
     /// <summary>The versions of the leader key and of the leader's member key when the rollback was noticed.</summary>
-    public (DcsVersion? Key, DcsVersion? Member) Leader { get; init; }
+    public (DcsVersion? Key, DcsVersion? Member) LeaderVersions { get; init; }
 
     /// <summary>Whether the rollback happened while the agent was down, so that it may have missed changes.</summary>
     public bool WasMissed { get; init; }
@@ -28,37 +28,41 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
     public DcsVersion? StaleSync { get; init; }
 
     /// <summary>Detects a rollback by comparing two successive snapshots.</summary>
-    /// <returns>Null if <paramref name="now"/> is a possible successor of <paramref name="before"/>.</returns>
-    internal static DcsRollback? Between(ClusterState before, ClusterState now, Instant at)
+    /// <returns>Null if <paramref name="current"/> is a possible successor of <paramref name="previous"/>.</returns>
+    internal static DcsRollback? Detect(ClusterState previous, ClusterState current, Instant at)
     {
         // A failed bootstrap deletes its keys, and that is not a loss of data.
-        if (!before.HasValidInitialize || (Compare(before.Mark, now.Mark) ?? Compare(before, now)) is not { } evidence)
+        if (
+            !previous.HasValidInitialize
+            || (FindEvidence(previous.Mark, current.Mark) ?? FindEvidence(previous, current)) is not { } evidence
+        )
         {
             return null;
         }
 
         var isConfigOlder =
-            now.Config is { } config
-            && config.Json != before.Config?.Json
-            && config.Version.Value < before.ConfigVersion.Value;
-        return Noticed(now, at, evidence) with
+            current.Config is { } config
+            && config.Json != previous.Config?.Json
+            && config.Version.Value < previous.ConfigVersion.Value;
+        return Create(current, at, evidence) with
         {
-            StaleConfig = isConfigOlder ? now.ConfigVersion : null,
-            StaleRequest = now.Failover.IsPresent && now.Failover != before.Failover ? now.Failover.Version : null,
+            StaleConfig = isConfigOlder ? current.ConfigVersion : null,
+            StaleRequest =
+                current.Failover.IsPresent && current.Failover != previous.Failover ? current.Failover.Version : null,
         };
     }
 
     /// <summary>
     /// Detects a rollback by comparing the agent's first snapshot with the values that its previous run saved.
     /// </summary>
-    /// <returns>Null if <paramref name="now"/> is a possible successor of the saved values.</returns>
-    internal static DcsRollback? Since(DcsMark mark, Timeline timeline, ClusterState now, Instant at)
+    /// <returns>Null if <paramref name="current"/> is a possible successor of the saved values.</returns>
+    internal static DcsRollback? DetectAtStartup(DcsMark mark, Timeline timeline, ClusterState current, Instant at)
     {
-        var evidence = Compare(mark, now.Mark);
-        if (evidence is null && timeline > now.HighestTimeline)
+        var evidence = FindEvidence(mark, current.Mark);
+        if (evidence is null && timeline > current.HighestTimeline)
         {
             evidence =
-                $"its highest timeline is {now.HighestTimeline}, but the cluster has reached timeline {timeline}";
+                $"its highest timeline is {current.HighestTimeline}, but the cluster has reached timeline {timeline}";
         }
 
         if (evidence is null)
@@ -66,10 +70,10 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
             return null;
         }
 
-        return Noticed(now, at, evidence) with
+        return Create(current, at, evidence) with
         {
             WasMissed = true,
-            StaleRequest = now.Failover.IsPresent ? now.Failover.Version : null,
+            StaleRequest = current.Failover.IsPresent ? current.Failover.Version : null,
         };
     }
 
@@ -80,37 +84,37 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
         && cluster.Failover.Version != StaleRequest
         && cluster.Sync.Version != StaleSync;
 
-    private static DcsRollback Noticed(ClusterState now, Instant at, string evidence) =>
+    private static DcsRollback Create(ClusterState current, Instant at, string evidence) =>
         new(at, evidence)
         {
-            Leader = (now.Leader?.Version, now.LeaderMember?.KeyVersion),
-            StaleSync = now.Sync.IsActive ? now.Sync.Version : null,
+            LeaderVersions = (current.Leader?.Version, current.LeaderMember?.KeyVersion),
+            StaleSync = current.Sync.IsActive ? current.Sync.Version : null,
         };
 
-    private static string? Compare(DcsMark before, DcsMark now)
+    private static string? FindEvidence(DcsMark previous, DcsMark current)
     {
-        if (before.ClusterId != 0 && before.ClusterId != now.ClusterId)
+        if (previous.ClusterId != 0 && previous.ClusterId != current.ClusterId)
         {
-            return $"its cluster ID changed from {before.ClusterId:x} to {now.ClusterId:x}";
+            return $"its cluster ID changed from {previous.ClusterId:x} to {current.ClusterId:x}";
         }
 
-        if (now.Revision >= before.Revision)
+        if (current.Revision >= previous.Revision)
         {
             return null;
         }
 
-        return now.Revision == 0
+        return current.Revision == 0
             ? "the keys of this cluster are gone"
-            : $"the keys of this cluster went from revision {before.Revision} to revision {now.Revision}";
+            : $"the keys of this cluster went from revision {previous.Revision} to revision {current.Revision}";
     }
 
-    private static string? Compare(ClusterState before, ClusterState now)
+    private static string? FindEvidence(ClusterState previous, ClusterState current)
     {
-        if (now.Leader?.Version.Value < before.Leader?.Version.Value)
+        if (current.Leader?.Version.Value < previous.Leader?.Version.Value)
         {
             return "an older leader key has reappeared";
         }
 
-        return now.Epoch != before.Epoch ? "its Raft term or revision decreased" : null;
+        return current.Epoch != previous.Epoch ? "its Raft term or revision decreased" : null;
     }
 }

@@ -21,23 +21,23 @@ public interface IDcs : IAsyncDisposable
     event Action<DcsChange>? Changed;
 
     /// <summary>Returns the cached snapshot. If the cache is not ready, waits for it until the deadline.</summary>
-    Task<DcsReading> ReadAsync(Instant notAfter, CancellationToken stop);
+    Task<DcsReading> ReadAsync(Instant deadline, CancellationToken cancellationToken);
 
     /// <summary>
     /// Performs a linearizable read that bypasses the cache, for operator requests and configuration changes.
     /// </summary>
-    Task<DcsReading> ReadFreshAsync(Instant notAfter, CancellationToken stop);
+    Task<DcsReading> ReadFreshAsync(Instant deadline, CancellationToken cancellationToken);
 
     /// <summary>Acquires the leader lock if it is free. A lease is granted first if this agent has none.</summary>
     /// <remarks>
     /// If the response is lost, the key is read back before <see cref="LeaseOutcome.Unknown"/> is returned.
     /// </remarks>
-    Task<LeaseAnswer> AcquireAsync(Instant notAfter, CancellationToken stop);
+    Task<LeaseResult> AcquireAsync(Instant deadline, CancellationToken cancellationToken);
 
     /// <summary>
     /// Writes the leader key with this agent's lease, overwriting any holder. Used only after a bootstrap.
     /// </summary>
-    Task<LeaseAnswer> TakeAsync(Instant notAfter, CancellationToken stop);
+    Task<LeaseResult> ForceAcquireAsync(Instant deadline, CancellationToken cancellationToken);
 
     /// <summary>
     /// Renews the lease and confirms that this node still holds the leader lock. If the key has this node's name but
@@ -50,16 +50,16 @@ public interface IDcs : IAsyncDisposable
     /// <see cref="LeaseOutcome.Held"/> with the guaranteed TTL; <see cref="LeaseOutcome.NotHeld"/> if the DCS proves
     /// the loss; otherwise <see cref="LeaseOutcome.Unknown"/>.
     /// </returns>
-    Task<LeaseAnswer> RenewAsync(bool mayCreate, Instant notAfter, CancellationToken stop);
+    Task<LeaseResult> RenewAsync(bool mayCreate, Instant deadline, CancellationToken cancellationToken);
 
     /// <summary>
     /// Reclaims the leader lock after a DCS rollback: overwrites the leader key, whichever member it names, if it still
-    /// has the version <paramref name="over"/>. A lease that the DCS no longer knows is replaced.
+    /// has the version <paramref name="expected"/>. A lease that the DCS no longer knows is replaced.
     /// </summary>
-    /// <param name="over">
+    /// <param name="expected">
     /// The expected version of the leader key; <see cref="DcsVersion.Absent"/> if there is no key.
     /// </param>
-    Task<LeaseAnswer> ReclaimAsync(DcsVersion over, Instant notAfter, CancellationToken stop);
+    Task<LeaseResult> ReclaimAsync(DcsVersion expected, Instant deadline, CancellationToken cancellationToken);
 
     /// <summary>
     /// Deletes the leader key if it still has this node's name. If the call fails, the key expires with its lease.
@@ -68,48 +68,58 @@ public interface IDcs : IAsyncDisposable
     /// After <see cref="WriteOutcome.Unknown"/> the deletion may still happen, but never to a key that was acquired or
     /// renewed after this call.
     /// </remarks>
-    Task<WriteOutcome> ReleaseAsync(Instant notAfter, CancellationToken stop);
+    Task<WriteOutcome> ReleaseAsync(Instant deadline, CancellationToken cancellationToken);
 
     /// <summary>
     /// Writes this node's member key with the agent's lease. Does nothing if the key already has this value and lease.
     /// </summary>
-    Task<WriteOutcome> WriteMemberAsync(string json, Instant notAfter, CancellationToken stop);
+    Task<WriteOutcome> WriteMemberAsync(string json, Instant deadline, CancellationToken cancellationToken);
 
     /// <summary>
     /// Renews the lease of the member key on a node that is not the leader. Grants a lease if there is none.
     /// </summary>
-    Task<WriteOutcome> KeepSessionAsync(Instant notAfter, CancellationToken stop);
+    Task<WriteOutcome> RenewSessionAsync(Instant deadline, CancellationToken cancellationToken);
 
-    /// <summary>Creates a key. Returns <see cref="WriteOutcome.Refused"/> if the key exists.</summary>
-    Task<WriteOutcome> CreateAsync(DcsRecord record, string value, Instant notAfter, CancellationToken stop);
+    /// <summary>Creates a key. Returns <see cref="WriteOutcome.Conflict"/> if the key exists.</summary>
+    Task<WriteOutcome> CreateAsync(
+        DcsRecord record,
+        string value,
+        Instant deadline,
+        CancellationToken cancellationToken
+    );
 
     /// <summary>Writes a key. If <paramref name="expected"/> is not null, the key must have that version.</summary>
     Task<WriteOutcome> WriteAsync(
         DcsRecord record,
         string value,
         DcsVersion? expected,
-        Instant notAfter,
-        CancellationToken stop
+        Instant deadline,
+        CancellationToken cancellationToken
     );
 
     /// <summary>Deletes a key. If <paramref name="expected"/> is not null, the key must have that version.</summary>
-    Task<WriteOutcome> DeleteAsync(DcsRecord record, DcsVersion? expected, Instant notAfter, CancellationToken stop);
+    Task<WriteOutcome> DeleteAsync(
+        DcsRecord record,
+        DcsVersion? expected,
+        Instant deadline,
+        CancellationToken cancellationToken
+    );
 
     /// <summary>
     /// Writes or deletes a key if it has the expected version and this agent holds the leader lock. The DCS checks both
     /// conditions atomically, so a delayed request changes nothing after another member has become leader.
     /// </summary>
     /// <param name="value">The new value; null deletes the key.</param>
-    /// <returns><see cref="WriteOutcome.Refused"/> if either condition fails.</returns>
+    /// <returns><see cref="WriteOutcome.Conflict"/> if either condition fails.</returns>
     /// <remarks>
     /// If the response is lost, the key is read back before <see cref="WriteOutcome.Unknown"/> is returned.
     /// </remarks>
-    Task<WriteOutcome> WriteWhileLeadingAsync(
+    Task<WriteOutcome> WriteIfLeaderAsync(
         DcsRecord record,
         string? value,
         DcsVersion expected,
-        Instant notAfter,
-        CancellationToken stop
+        Instant deadline,
+        CancellationToken cancellationToken
     );
 
     /// <summary>
@@ -176,7 +186,7 @@ public enum LeaseOutcome
 /// For how long after <see cref="SentAt"/> the DCS guarantees that no other member can acquire the lock.
 /// </param>
 /// <param name="Detail">A description of the response, for the log.</param>
-public sealed record LeaseAnswer(LeaseOutcome Outcome, Instant SentAt, TimeSpan GuaranteedFor, string Detail)
+public sealed record LeaseResult(LeaseOutcome Outcome, Instant SentAt, TimeSpan GuaranteedFor, string Detail)
 {
     /// <summary>
     /// The ID of the lease of the leader key, for the lease guard's deadline record; 0 if the lock is not held.
@@ -186,9 +196,9 @@ public sealed record LeaseAnswer(LeaseOutcome Outcome, Instant SentAt, TimeSpan 
     /// <summary>With <see cref="LeaseOutcome.NotHeld"/>: whether no other member holds the lock either.</summary>
     public bool IsFree { get; init; }
 
-    public static LeaseAnswer NotHeld(string detail) => new(LeaseOutcome.NotHeld, default, default, detail);
+    public static LeaseResult NotHeld(string detail) => new(LeaseOutcome.NotHeld, default, default, detail);
 
-    public static LeaseAnswer Unknown(string detail) => new(LeaseOutcome.Unknown, default, default, detail);
+    public static LeaseResult Unknown(string detail) => new(LeaseOutcome.Unknown, default, default, detail);
 }
 
 /// <summary>The outcome of a write to the DCS.</summary>
@@ -197,7 +207,7 @@ public enum WriteOutcome
     Written,
 
     /// <summary>The comparison failed: the key does not have the expected version or holder.</summary>
-    Refused,
+    Conflict,
 
     /// <summary>The response was lost or inconclusive. The write may or may not have happened.</summary>
     Unknown,

@@ -48,7 +48,7 @@ public sealed record Member
     /// <summary>
     /// Whether the member supports timing settings below Patroni's minimums (<c>haagent.features</c>).
     /// </summary>
-    public bool CanKeepShortTimes { get; init; }
+    public bool SupportsShortTiming { get; init; }
 
     /// <summary>
     /// The <c>ttl</c> of the member's lease if it uses timing settings below Patroni's minimums; otherwise null.

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
-using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Cluster;
 

@@ -12,7 +12,7 @@ namespace HaAgent.Core.Cluster;
 public sealed class RequiredSlots(ClusterState cluster, ImmutableArray<string> names)
 {
     /// <summary>The configured logical slots whose position the last leader has published in <c>/status</c>.</summary>
-    public static RequiredSlots Published(ClusterState cluster, HaSettings settings)
+    public static RequiredSlots FromStatus(ClusterState cluster, HaSettings settings)
     {
         ArgumentNullException.ThrowIfNull(cluster);
         ArgumentNullException.ThrowIfNull(settings);
@@ -21,14 +21,14 @@ public sealed class RequiredSlots(ClusterState cluster, ImmutableArray<string> n
             return new(cluster, []);
         }
 
-        var memberSlots = cluster.Members.Select(member => member.Name.SlotName()).Concat(cluster.Status.RetainSlots);
+        var memberSlots = cluster.Members.Select(member => member.Name.ToSlotName()).Concat(cluster.Status.RetainSlots);
         var logical = settings.PermanentSlots.Where(slot => !slot.IsPhysical).Select(slot => slot.Name);
         return new(cluster, [.. logical.Except(memberSlots).Where(cluster.Status.Slots.ContainsKey)]);
     }
 
     /// <summary>The slots that a member is known to lack. Empty for a member that does not report its copies.</summary>
-    public ImmutableArray<string> MissingOn(NodeName member) =>
-        cluster.Find(member)?.UsableLogicalSlots is { } usable ? names.RemoveRange(usable) : [];
+    public ImmutableArray<string> GetMissingSlots(NodeName member) =>
+        cluster.FindMember(member)?.UsableLogicalSlots is { } usable ? names.RemoveRange(usable) : [];
 
     /// <summary>Ranks a candidate by its slot copies; lower is better.</summary>
     /// <returns>
@@ -36,25 +36,25 @@ public sealed class RequiredSlots(ClusterState cluster, ImmutableArray<string> n
     /// </returns>
     public int Rank(NodeName member)
     {
-        var missing = MissingOn(member).Length;
-        var isUnknown = !names.IsEmpty && cluster.Find(member)?.UsableLogicalSlots is null;
+        var missing = GetMissingSlots(member).Length;
+        var isUnknown = !names.IsEmpty && cluster.FindMember(member)?.UsableLogicalSlots is null;
         return missing > 0 || isUnknown ? 1 + missing : 0;
     }
 
     /// <summary>Checks whether a switchover to any one of the candidates keeps all slots.</summary>
     /// <returns>The error message for the operator; null if a candidate qualifies or the list is empty.</returns>
-    public string? WhyRefused(IReadOnlyCollection<NodeName> candidates)
+    public string? CheckSwitchover(IReadOnlyCollection<NodeName> candidates)
     {
         ArgumentNullException.ThrowIfNull(candidates);
-        if (candidates.Count == 0 || candidates.Any(name => MissingOn(name).IsEmpty))
+        if (candidates.Count == 0 || candidates.Any(name => GetMissingSlots(name).IsEmpty))
         {
             return null;
         }
 
-        var lacks = candidates.Select(name =>
-            $"{name} has no usable copy of the logical slot {string.Join(", ", MissingOn(name))}"
+        var problems = candidates.Select(name =>
+            $"{name} has no usable copy of the logical slot {string.Join(", ", GetMissingSlots(name))}"
         );
-        return $"switchover is not possible: {string.Join("; ", lacks)}. "
+        return $"switchover is not possible: {string.Join("; ", problems)}. "
             + "Wait for the copy, or accept the loss of unread changes "
             + "with --allow-slot-loss (REST API: allow_slot_loss)";
     }

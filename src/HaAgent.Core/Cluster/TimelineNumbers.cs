@@ -26,7 +26,7 @@ public sealed record TimelineNumbers(
     DcsVersion Version
 )
 {
-    public static readonly TimelineNumbers None = new(default, default, NodeName.Nobody, default, DcsVersion.Absent);
+    public static readonly TimelineNumbers None = new(default, default, NodeName.None, default, DcsVersion.Absent);
 
     /// <summary>
     /// Whether this record describes the timeline that starts at the last line of <c>/history</c>. It does not if a

@@ -2,7 +2,7 @@ namespace HaAgent.Core.Effects;
 
 /// <summary>The components that execute the different kinds of decision.</summary>
 internal sealed record EffectHandlers(
-    StoreEffects Dcs,
+    DcsEffects Dcs,
     RequestEffects Requests,
     FailsafeEffects Failsafe,
     JobRunner Jobs,

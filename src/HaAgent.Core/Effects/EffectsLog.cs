@@ -1,6 +1,6 @@
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
-using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Effects;
@@ -59,17 +59,17 @@ internal static partial class EffectsLog
         Level = LogLevel.Warning,
         Message = "PostgreSQL has been stopping for {Seconds} s; it waits for {WaitsFor}"
     )]
-    public static partial void StopLingers(ILogger logger, int seconds, string waitsFor);
+    public static partial void StopIsSlow(ILogger logger, int seconds, string waitsFor);
 
     [LoggerMessage(EventId = 2050, Level = LogLevel.Information, Message = "Status of member {Peer}: {Answer}")]
-    public static partial void Answer(ILogger logger, NodeName peer, string answer);
+    public static partial void PeerStatus(ILogger logger, NodeName peer, string answer);
 
     [LoggerMessage(
         EventId = 2051,
         Level = LogLevel.Warning,
         Message = "Member {Peer} did not acknowledge the failsafe request: {Detail}"
     )]
-    public static partial void ConsentRefused(ILogger logger, NodeName peer, string detail);
+    public static partial void FailsafeRefused(ILogger logger, NodeName peer, string detail);
 
     [LoggerMessage(
         EventId = 2052,
@@ -84,8 +84,8 @@ internal static partial class EffectsLog
         Level = LogLevel.Information,
         Message = "The agent exits with code {Code}: {Reason}"
     )]
-    public static partial void Ending(ILogger logger, int code, string reason, ReasonId reasonId);
+    public static partial void Exiting(ILogger logger, int code, string reason, ReasonId reasonId);
 
     [LoggerMessage(EventId = 1100, Level = LogLevel.Critical, Message = "The agent exits with code {Code}: {Reason}")]
-    public static partial void GivingUp(ILogger logger, int code, string reason, ReasonId reasonId);
+    public static partial void ExitingWithError(ILogger logger, int code, string reason, ReasonId reasonId);
 }

@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Cluster.Records;
+using HaAgent.Core.Decisions;
 using HaAgent.Core.Election;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
-using HaAgent.Core.Pump;
+using HaAgent.Core.Requests;
+using HaAgent.Core.Threading;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Effects;
@@ -15,8 +17,8 @@ namespace HaAgent.Core.Effects;
 internal sealed class FailsafeEffects(
     IPeers peers,
     IPromiseFile file,
-    LiveNode node,
-    Background background,
+    NodeContext node,
+    BackgroundTasks background,
     TimeProvider clock,
     ILogger logger
 )
@@ -24,15 +26,15 @@ internal sealed class FailsafeEffects(
     private const string Activity = "the failsafe promise file";
 
     /// <summary>The last promise that was saved to disk; null if there is none.</summary>
-    private Promise? _saved;
+    private FailsafePromise? _saved;
 
     /// <summary>Loads the promise of the previous agent process, which binds this process too.</summary>
-    public void Adopt()
+    public void LoadPromise()
     {
         if (file.Read() is { } promise)
         {
             node.Apply(new PromiseGiven(promise));
-            background.RunContained(Activity, () => KeepAsync(promise));
+            background.RunContained(Activity, () => DeleteWhenExpiredAsync(promise));
         }
     }
 
@@ -40,84 +42,84 @@ internal sealed class FailsafeEffects(
     /// Deletes a saved promise that no longer applies. Otherwise it would bind the next agent process, although this
     /// node may be the leader by then.
     /// </summary>
-    public void Follow(NodeState state)
+    public void Update(NodeState state)
     {
         if (_saved is { } saved && state.Failsafe.Promise is null)
         {
             _saved = null;
-            background.RunContained(Activity, () => file.ForgetAsync(saved, CancellationToken.None));
+            background.RunContained(Activity, () => file.DeleteAsync(saved, CancellationToken.None));
         }
     }
 
-    public void Ask(NodeView v, Decision.AskConsent ask)
+    public void RequestPromises(NodeView view, Decision.RequestFailsafe decision)
     {
-        node.Apply(new ConsentAsked(v.At));
-        background.Run(AskAsync(v, ask));
+        node.Apply(new FailsafeRequestSent(view.At));
+        background.Run(RequestPromisesAsync(view, decision));
     }
 
     /// <summary>
     /// Gives a promise. It takes effect immediately, but is acknowledged only after it has been saved to disk.
     /// </summary>
-    public void Promise(Ticket ticket, OperatorRequest.Promise asked)
+    public void GivePromise(PendingRequest pending, OperatorRequest.Failsafe request)
     {
         var now = Instant.Now(clock); // the view may predate the request
-        var promise = new Promise(asked.To, now, now + asked.For);
+        var promise = new FailsafePromise(request.Leader, now, now + request.Duration);
         if (node.State.Failsafe.Promise is not { } last || last.Until < now)
         {
-            EffectsLog.PromiseGiven(logger, promise.To, asked.For);
+            EffectsLog.PromiseGiven(logger, promise.To, request.Duration);
         }
 
         node.Apply(new PromiseGiven(promise));
-        node.Apply(new SlotsPassed(asked.Slots));
-        background.Run(ticket.FailOnExceptionAsync(background.Faults, () => SaveAsync(ticket, promise)));
+        node.Apply(new SlotPositionsReceived(request.Slots));
+        background.Run(pending.FailOnExceptionAsync(background.Faults, () => SaveAsync(pending, promise)));
     }
 
-    private async Task AskAsync(NodeView v, Decision.AskConsent ask)
+    private async Task RequestPromisesAsync(NodeView view, Decision.RequestFailsafe decision)
     {
-        var question = FailsafeRecordWriter.Question(
+        var body = FailsafeRecordWriter.WriteRequest(
             node.Identity,
-            v.Settings.ApiUrl ?? node.Identity.ApiUrl,
-            v.Sql() is { } sql ? SlotPositions.ToPublish(v, sql) : []
+            view.Settings.ApiUrl ?? node.Identity.ApiUrl,
+            view.Sql() is { } sql ? SlotPositions.GetPublished(view, sql) : []
         );
-        var answers = ask.Members.IsEmpty
+        var responses = decision.Members.IsEmpty
             ? []
-            : await peers.AskConsentAsync(ask.Members, question, ask.Timeout, CancellationToken.None);
-        foreach (var refusal in answers.Where(answer => answer.PromisedFor is null))
+            : await peers.RequestFailsafeAsync(decision.Members, body, decision.Timeout, CancellationToken.None);
+        foreach (var refusal in responses.Where(response => response.PromisedFor is null))
         {
-            EffectsLog.ConsentRefused(logger, refusal.Name, refusal.Detail);
+            EffectsLog.FailsafeRefused(logger, refusal.Name, refusal.Detail);
         }
 
         // The shortest promise applies, up to ttl, and only if every member gave one.
-        var allPromised = answers.All(answer => answer.PromisedFor is not null);
+        var allPromised = responses.All(response => response.PromisedFor is not null);
         var promisedFor = allPromised
-            ? answers.Select(answer => answer.PromisedFor).Append(v.Settings.Ttl).Min()
+            ? responses.Select(response => response.PromisedFor).Append(view.Settings.Ttl).Min()
             : null;
 
-        var passed = answers
-            .Where(answer => answer.Position.IsKnown)
-            .Select(answer => KeyValuePair.Create(answer.Name.SlotName(), answer.Position));
+        var positions = responses
+            .Where(response => response.Position.IsKnown)
+            .Select(response => KeyValuePair.Create(response.Name.ToSlotName(), response.Position));
 
         // SetItems tolerates duplicates: two member names can map to the same slot name.
-        node.Report(new SlotsPassed(ImmutableDictionary<string, Lsn>.Empty.SetItems(passed)));
-        node.Report(new ConsentHeard(v.At, promisedFor, Instant.Now(clock)));
+        node.ApplyAndWake(new SlotPositionsReceived(ImmutableDictionary<string, Lsn>.Empty.SetItems(positions)));
+        node.ApplyAndWake(new FailsafeResponsesReceived(view.At, promisedFor, Instant.Now(clock)));
     }
 
-    private async Task SaveAsync(Ticket ticket, Promise promise)
+    private async Task SaveAsync(PendingRequest pending, FailsafePromise promise)
     {
         if (!await file.SaveAsync(promise, CancellationToken.None))
         {
-            ticket.Finish(503, "The promise could not be saved");
+            pending.Finish(503, "The promise could not be saved");
             return;
         }
 
-        ticket.Finish(200, "Accepted");
-        await KeepAsync(promise);
+        pending.Finish(200, "Accepted");
+        await DeleteWhenExpiredAsync(promise);
     }
 
-    private async Task KeepAsync(Promise promise)
+    private async Task DeleteWhenExpiredAsync(FailsafePromise promise)
     {
         _saved = promise;
-        await Task.Delay(promise.Until.WaitFrom(Instant.Now(clock)), clock);
-        await file.ForgetAsync(promise, CancellationToken.None);
+        await Task.Delay(promise.Until.DelayFrom(Instant.Now(clock)), clock);
+        await file.DeleteAsync(promise, CancellationToken.None);
     }
 }

@@ -18,12 +18,13 @@ internal sealed class JobRunner(
     LoopServices loop
 ) : IDisposable
 {
-    private const string OfStandbyCluster = "standby_cluster is set, so no server of this cluster may accept writes";
-    private const string WithoutGuard = "the lease guard is not running, has fired, or its deadline has passed";
+    private const string StandbyClusterMessage =
+        "standby_cluster is set, so no server of this cluster may accept writes";
+    private const string NoGuardMessage = "the lease guard is not running, has fired, or its deadline has passed";
 
-    private readonly JobSteps _steps = new(postgres, new BeforeStop(postgres, scripts, settings), loop.Clock);
-    private CancellationTokenSource? _cancel;
-    private TaskCompletionSource<bool>? _permit;
+    private readonly JobSteps _steps = new(postgres, new BeforeStopScript(postgres, scripts, settings), loop.Clock);
+    private CancellationTokenSource? _cancellation;
+    private TaskCompletionSource<bool>? _permission;
     private long _lastId;
 
     /// <summary>The running job; null when none runs.</summary>
@@ -41,7 +42,7 @@ internal sealed class JobRunner(
     public event Action<JobSpec>? AboutToBecomeWritable;
 
     /// <summary>Returns the command that the lease guard must accept before the server becomes writable.</summary>
-    public required Func<GuardOrder> Order { get; init; }
+    public required Func<GuardOrder> GetGuardOrder { get; init; }
 
     public void Start(JobSpec spec)
     {
@@ -51,117 +52,123 @@ internal sealed class JobRunner(
             spec,
             Instant.Now(loop.Clock),
             Phase: "",
-            Permit: null,
-            CancelRequested: false
+            PendingPermission: null,
+            IsCancelRequested: false
         );
-        _cancel = new CancellationTokenSource();
+        _cancellation = new CancellationTokenSource();
         EffectsLog.JobStarted(loop.Logger, spec.Label);
-        loop.Background.Run(RunAsync(spec, _cancel.Token));
+        loop.Background.Run(RunAsync(spec, _cancellation.Token));
     }
 
     public void Cancel(long id)
     {
-        if (Current is { } job && job.Id == id && !job.CancelRequested)
+        if (Current is { } job && job.Id == id && !job.IsCancelRequested)
         {
-            Current = job with { CancelRequested = true };
-            _cancel!.Cancel(); // set together with Current
-            _permit?.TrySetResult(false);
+            Current = job with { IsCancelRequested = true };
+            _cancellation!.Cancel(); // set together with Current
+            _permission?.TrySetResult(false);
         }
     }
 
-    public void AnswerPermit(long id, bool granted)
+    public void AnswerPermissionRequest(long id, bool granted)
     {
         if (Current is { } job && job.Id == id)
         {
-            Current = job with { Permit = null };
-            _permit?.TrySetResult(granted);
+            Current = job with { PendingPermission = null };
+            _permission?.TrySetResult(granted);
         }
     }
 
-    private async Task RunAsync(JobSpec spec, CancellationToken cancelled)
+    private async Task RunAsync(JobSpec spec, CancellationToken cancellationToken)
     {
         JobResult result;
         try
         {
-            result = await Perform(spec, cancelled);
+            result = await RunStepsAsync(spec, cancellationToken);
         }
-        catch (OperationCanceledException) when (cancelled.IsCancellationRequested)
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
-            result = new JobResult.Cancelled();
+            result = new JobResult.Canceled();
         }
         catch (Exception e) when (!spec.MakesWritable)
         {
             // A failed promotion or start as primary is not caught: the server may accept writes and must be fenced.
             loop.Faults.Report(spec.Label, e);
-            await Task.WhenAny(loop.Faults.BackOffAsync(spec.Label, cancelled)); // ends early if canceled
+            await Task.WhenAny(loop.Faults.BackOffAsync(spec.Label, cancellationToken)); // ends early if canceled
             result = new JobResult.Failed(StepResult.InternalError.Detail);
         }
 
-        var took = Instant.Now(loop.Clock) - Current!.StartedAt; // set until the end of this method
+        var duration = Instant.Now(loop.Clock) - Current!.StartedAt; // set until the end of this method
         Current = null;
-        _cancel!.Dispose(); // set together with Current
-        _cancel = null;
-        Report(spec, result, took);
-        Ended?.Invoke(spec, result, took);
+        _cancellation!.Dispose(); // set together with Current
+        _cancellation = null;
+        LogResult(spec, result, duration);
+        Ended?.Invoke(spec, result, duration);
         Changed?.Invoke();
     }
 
-    public void Dispose() => _cancel?.Dispose();
+    public void Dispose() => _cancellation?.Dispose();
 
-    private async Task<JobResult> Perform(JobSpec spec, CancellationToken cancelled)
+    private async Task<JobResult> RunStepsAsync(JobSpec spec, CancellationToken cancellationToken)
     {
         // Every job that makes the server writable passes this check, which uses the latest settings.
         if (spec.MakesWritable && settings.Current.Standby is not null)
         {
             return spec is JobSpec.StartPrimary
-                ? new JobResult.Started(StartOutcome.TooLate, OfStandbyCluster)
-                : new JobResult.Failed(OfStandbyCluster);
+                ? new JobResult.Started(StartOutcome.DeadlinePassed, StandbyClusterMessage)
+                : new JobResult.Failed(StandbyClusterMessage);
         }
 
         switch (spec)
         {
             case JobSpec.Bootstrap bootstrap:
-                return await _steps.FoundAsync(bootstrap, Phase, cancelled);
+                return await _steps.BootstrapAsync(bootstrap, SetPhase, cancellationToken);
             case JobSpec.BaseBackup backup:
-                return await _steps.BaseBackupAsync(backup, Phase, cancelled);
+                return await _steps.BaseBackupAsync(backup, SetPhase, cancellationToken);
             case JobSpec.StartPrimary start:
-                var primary = new StartPlan(AsPrimary: true, Follow: null, start.Directory, start.CommitNames);
+                var primary = new StartPlan(AsPrimary: true, Follow: null, start.Directory, start.SyncStandbyNames);
 
                 // If the guard cannot be armed, nothing was attempted, so this does not count as a failed start.
-                return Arm(spec)
-                    ? await _steps.StartAsync(primary, start.NotAfter, start.Timeout, cancelled)
-                    : new JobResult.Started(StartOutcome.TooLate, WithoutGuard);
+                return TryArmGuard(spec)
+                    ? await _steps.StartAsync(primary, start.Deadline, start.Timeout, cancellationToken)
+                    : new JobResult.Started(StartOutcome.DeadlinePassed, NoGuardMessage);
             case JobSpec.StartReplica start:
                 var replica = new StartPlan(AsPrimary: false, start.Follow, start.Directory);
-                return await _steps.StartAsync(replica, Instant.Never, start.Timeout, cancelled);
+                return await _steps.StartAsync(replica, Instant.Never, start.Timeout, cancellationToken);
             case JobSpec.PrePromote script:
-                Phase("pre_promote");
-                return JobSteps.Result(await scripts.RunAsync("pre_promote", script.Command, script.Limit, cancelled));
-            case JobSpec.ReceiveRest receive:
-                return await new LastRecords(postgres, loop.Clock).ReceiveAsync(receive.Remote, cancelled);
+                SetPhase("pre_promote");
+                return JobSteps.ToJobResult(
+                    await scripts.RunAsync("pre_promote", script.Command, script.Timeout, cancellationToken)
+                );
+            case JobSpec.ReceiveRemainingWal receive:
+                return await new SourceCatchUp(postgres, loop.Clock).ReceiveAsync(receive.Remote, cancellationToken);
             case JobSpec.CheckPromotion check:
-                return await new LastRecords(postgres, loop.Clock).ReceiveAsync(check.Source, cancelled);
+                return await new SourceCatchUp(postgres, loop.Clock).ReceiveAsync(check.Source, cancellationToken);
             case JobSpec.Promote promote:
-                return Arm(spec)
-                    ? await _steps.PromoteAsync(promote, Phase, cancelled)
-                    : new JobResult.Failed(WithoutGuard);
-            case JobSpec.StopForHandOver stop:
-                return await _steps.StopForHandOverAsync(stop, Phase, StopTakesLong, cancelled);
+                return TryArmGuard(spec)
+                    ? await _steps.PromoteAsync(promote, SetPhase, cancellationToken)
+                    : new JobResult.Failed(NoGuardMessage);
+            case JobSpec.StopForHandover stop:
+                return await _steps.StopForHandoverAsync(stop, SetPhase, LogSlowStop, cancellationToken);
             case JobSpec.StopForRestart stop:
-                return await _steps.StopForRestartAsync(stop, Phase, StopTakesLong, cancelled);
+                return await _steps.StopForRestartAsync(stop, SetPhase, LogSlowStop, cancellationToken);
             case JobSpec.StopForDemotion:
-                return await _steps.StopForDemotionAsync(Phase, cancelled);
+                return await _steps.StopForDemotionAsync(SetPhase, cancellationToken);
             case JobSpec.Stop stop:
-                return await _steps.StopAsync(stop, Phase, cancelled);
-            case JobSpec.Compare check:
-                return await _steps.CompareAsync(check.Leader, cancelled);
+                return await _steps.StopAsync(stop, SetPhase, cancellationToken);
+            case JobSpec.CheckDivergence check:
+                return await _steps.CheckDivergenceAsync(check.Leader, cancellationToken);
             case JobSpec.Rewind rewind:
-                return await _steps.RewindAsync(rewind, () => AskPermit(PermitKind.RewindDataDirectory), cancelled);
+                return await _steps.RewindAsync(
+                    rewind,
+                    () => RequestPermissionAsync(PermissionKind.RewindDataDirectory),
+                    cancellationToken
+                );
             case JobSpec.CopySlots copy:
-                return await _steps.CopySlotsAsync(copy, Phase, cancelled);
+                return await _steps.CopySlotsAsync(copy, SetPhase, cancellationToken);
             case JobSpec.Discard discard:
-                return discard.Leader is null || await AskPermit(PermitKind.DiscardDataDirectory)
-                    ? await _steps.DiscardAsync(discard, GetExpectedSystemIdentifier(discard), cancelled)
+                return discard.Leader is null || await RequestPermissionAsync(PermissionKind.DiscardDataDirectory)
+                    ? await _steps.DiscardAsync(discard, GetExpectedSystemIdentifier(discard), cancellationToken)
                     : new JobResult.Failed(JobSteps.PermissionDenied);
             default:
                 throw new System.Diagnostics.UnreachableException();
@@ -173,9 +180,9 @@ internal sealed class JobRunner(
     /// hangs.
     /// </summary>
     /// <returns>False if the server must not become writable.</returns>
-    private bool Arm(JobSpec spec)
+    private bool TryArmGuard(JobSpec spec)
     {
-        var order = Order();
+        var order = GetGuardOrder();
         if (
             order is GuardOrder.Arm arm
             && (arm.Deadline <= Instant.Now(loop.Clock) || guard.Latest.MissingSince is not null)
@@ -184,7 +191,7 @@ internal sealed class JobRunner(
             return false;
         }
 
-        if (!order.GiveTo(guard))
+        if (!order.ApplyTo(guard))
         {
             return false;
         }
@@ -198,15 +205,15 @@ internal sealed class JobRunner(
             ? discard.SystemIdentifier
             : (postgres.Latest.Directory as DataDirectory.Initialized)?.SystemIdentifier ?? "";
 
-    private Task<bool> AskPermit(PermitKind kind)
+    private Task<bool> RequestPermissionAsync(PermissionKind kind)
     {
-        _permit = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
-        Current = Current! with { Permit = kind }; // a job is running
+        _permission = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+        Current = Current! with { PendingPermission = kind }; // a job is running
         Changed?.Invoke();
-        return _permit.Task;
+        return _permission.Task;
     }
 
-    private void Phase(string phase)
+    private void SetPhase(string phase)
     {
         if (Current is { } job)
         {
@@ -216,24 +223,24 @@ internal sealed class JobRunner(
         }
     }
 
-    private void StopTakesLong(TimeSpan took, string waitsFor) =>
-        EffectsLog.StopLingers(loop.Logger, (int)took.TotalSeconds, waitsFor);
+    private void LogSlowStop(TimeSpan duration, string waitsFor) =>
+        EffectsLog.StopIsSlow(loop.Logger, (int)duration.TotalSeconds, waitsFor);
 
-    private void Report(JobSpec spec, JobResult result, TimeSpan took)
+    private void LogResult(JobSpec spec, JobResult result, TimeSpan duration)
     {
         if (
             result
             is JobResult.Failed
-                or JobResult.Compared { Facts.Unknown.Length: > 0 }
-                or JobResult.Started { Outcome: StartOutcome.Failed or StartOutcome.TooLate }
+                or JobResult.DivergenceChecked { Facts.Error.Length: > 0 }
+                or JobResult.Started { Outcome: StartOutcome.Failed or StartOutcome.DeadlinePassed }
                 or JobResult.Rewound { Outcome: not (RewindOutcome.Done or RewindOutcome.NotNeeded) }
         )
         {
-            EffectsLog.JobFailed(loop.Logger, spec.Label, took, JobSteps.Describe(result));
+            EffectsLog.JobFailed(loop.Logger, spec.Label, duration, JobSteps.Describe(result));
         }
         else
         {
-            EffectsLog.JobEnded(loop.Logger, spec.Label, took, JobSteps.Describe(result));
+            EffectsLog.JobEnded(loop.Logger, spec.Label, duration, JobSteps.Describe(result));
         }
     }
 }

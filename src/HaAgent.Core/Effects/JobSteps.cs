@@ -5,133 +5,145 @@ using HaAgent.Core.Server;
 namespace HaAgent.Core.Effects;
 
 /// <summary>Implements the steps of each job. Every step is safe to repeat, and none makes a decision.</summary>
-internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, TimeProvider clock)
+internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript beforeStop, TimeProvider clock)
 {
     public const string PermissionDenied = "not permitted: no other running primary of this cluster is known";
 
     /// <summary>
     /// If a checkpoint takes longer than this, a second one follows, so that the shutdown has little left to write.
     /// </summary>
-    private static readonly TimeSpan LongCheckpoint = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan CheckpointLimit = TimeSpan.FromMinutes(10);
-    private static readonly TimeSpan OrderlyStop = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan ImmediateStop = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan KillStop = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan FirstStart = TimeSpan.FromMinutes(5);
-    private static readonly TimeSpan ProbeLimit = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan LookAgain = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan LongSave = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan LastLook = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan SecondCheckpointThreshold = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan CheckpointTimeout = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan FastShutdownTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan ImmediateShutdownTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan KillTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan FirstStartTimeout = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan LeaderRecheckThreshold = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan FinalCheckTimeout = TimeSpan.FromMilliseconds(200);
 
     /// <summary>
     /// During a restart, how long the archiver and the WAL senders may run after the shutdown checkpoint.
     /// </summary>
-    private static readonly TimeSpan LastProcesses = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan RestartExitTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
     /// A busy host may take seconds to reload <c>synchronous_standby_names</c>. The step is retried, because there may
     /// be no other candidate.
     /// </summary>
-    private const int TriesToSetNames = 3;
+    private const int MaxSetNamesAttempts = 3;
 
     private Instant Now => Instant.Now(clock);
 
-    public async Task<JobResult> FoundAsync(JobSpec.Bootstrap make, Action<string> phase, CancellationToken cancelled)
+    public async Task<JobResult> BootstrapAsync(
+        JobSpec.Bootstrap bootstrap,
+        Action<string> setPhase,
+        CancellationToken cancellationToken
+    )
     {
-        phase("creating the data directory");
-        var made = await postgres.InitializeAsync(cancelled);
-        if (!made.Done)
+        setPhase("creating the data directory");
+        var initialized = await postgres.InitializeAsync(cancellationToken);
+        if (!initialized.Succeeded)
         {
-            return new JobResult.Failed(made.Detail);
+            return new JobResult.Failed(initialized.Detail);
         }
 
-        phase("first start");
+        setPhase("first start");
         var started = await postgres.StartAsync(
-            new StartPlan(AsPrimary: true, Follow: null, CommitNames: make.CommitNames),
+            new StartPlan(AsPrimary: true, Follow: null, SyncStandbyNames: bootstrap.SyncStandbyNames),
             Instant.Never,
-            FirstStart,
-            cancelled
+            FirstStartTimeout,
+            cancellationToken
         );
         if (started.Outcome != StartOutcome.Running)
         {
             return new JobResult.Failed($"the new cluster did not start: {started.Detail}");
         }
 
-        phase("creating users");
-        var finished = await postgres.FinishInitializeAsync(cancelled);
-        if (!finished.Done)
+        setPhase("creating users");
+        var finished = await postgres.FinishInitializeAsync(cancellationToken);
+        if (!finished.Succeeded)
         {
             return new JobResult.Failed(finished.Detail);
         }
 
         // Replicas take their base backups right away. Each begins with a spread checkpoint, which is quick only if
         // there is nothing left to write.
-        await postgres.CheckpointAsync(CheckpointLimit, cancelled);
+        await postgres.CheckpointAsync(CheckpointTimeout, cancellationToken);
         return new JobResult.Done();
     }
 
     public async Task<JobResult> BaseBackupAsync(
-        JobSpec.BaseBackup copy,
-        Action<string> phase,
-        CancellationToken cancelled
+        JobSpec.BaseBackup spec,
+        Action<string> setPhase,
+        CancellationToken cancellationToken
     )
     {
-        phase("copying");
-        var copied = await postgres.CloneAsync(new CopyPlan(copy.Source, copy.Plain, copy.SystemIdentifier), cancelled);
-        if (!copied.Done)
+        setPhase("copying");
+        var copied = await postgres.CreateReplicaAsync(
+            new ReplicaCreationPlan(spec.Source, spec.ForceBaseBackup, spec.SystemIdentifier),
+            cancellationToken
+        );
+        if (!copied.Succeeded)
         {
             return new JobResult.Failed(copied.Detail);
         }
 
-        phase("first start");
-        return await StartAsync(new StartPlan(AsPrimary: false, copy.Source), Instant.Never, FirstStart, cancelled);
+        setPhase("first start");
+        return await StartAsync(
+            new StartPlan(AsPrimary: false, spec.Source),
+            Instant.Never,
+            FirstStartTimeout,
+            cancellationToken
+        );
     }
 
     public async Task<JobResult> StartAsync(
         StartPlan plan,
-        Instant notAfter,
+        Instant deadline,
         TimeSpan timeout,
-        CancellationToken cancelled
+        CancellationToken cancellationToken
     )
     {
-        var started = await postgres.StartAsync(plan, notAfter, timeout, cancelled);
+        var started = await postgres.StartAsync(plan, deadline, timeout, cancellationToken);
         return new JobResult.Started(started.Outcome, started.Detail);
     }
 
     public async Task<JobResult> PromoteAsync(
         JobSpec.Promote promote,
-        Action<string> phase,
-        CancellationToken cancelled
+        Action<string> setPhase,
+        CancellationToken cancellationToken
     )
     {
-        cancelled.ThrowIfCancellationRequested();
+        cancellationToken.ThrowIfCancellationRequested();
         for (
-            var tries = 1;
-            promote.CommitNames is { } names
-                && await postgres.SetCommitNamesAsync(names, cancelled) is { Done: false } unset;
-            tries++
+            var attempt = 1;
+            promote.SyncStandbyNames is { } names
+                && await postgres.SetSyncStandbyNamesAsync(names, cancellationToken) is { Succeeded: false } failure;
+            attempt++
         )
         {
-            if (tries == TriesToSetNames || Now >= promote.NotAfter)
+            if (attempt == MaxSetNamesAttempts || Now >= promote.Deadline)
             {
                 // Without the setting, the new primary could acknowledge commits that no standby has.
-                return new JobResult.Failed(unset.Detail);
+                return new JobResult.Failed(failure.Detail);
             }
         }
 
-        var issued = await postgres.PromoteAsync(promote.Next, promote.NotAfter, cancelled);
-        if (!issued.Done)
+        var issued = await postgres.PromoteAsync(promote.NextTimeline, promote.Deadline, cancellationToken);
+        if (!issued.Succeeded)
         {
             return new JobResult.Failed(issued.Detail);
         }
 
         // A promotion cannot be undone. From here on, the job ends only when recovery ends or the server exits.
-        phase("promotion issued");
-        var (halted, stuckAt) = (false, Lsn.Unknown);
+        setPhase("promotion issued");
+        var (isReplayStuck, previousLsn) = (false, Lsn.Unknown);
         while (
             !await postgres.WaitForControlStateAsync(
                 [ControlState.InProduction],
-                Now + LookAgain,
+                Now + PollInterval,
                 CancellationToken.None
             )
         )
@@ -139,7 +151,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
             if (await postgres.WaitForExitAsync(Now, CancellationToken.None))
             {
                 return new JobResult.Failed(
-                    halted
+                    isReplayStuck
                         ? "replay was paused because a parameter such as max_connections is too low. "
                             + "PostgreSQL was stopped, and the next start raises the parameter"
                         : "PostgreSQL exited during the promotion"
@@ -149,62 +161,62 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
             // A promotion ends a pause that an operator requested, but not a pause caused by insufficient parameters.
             // Only a shutdown ends that one. Replay can also be reported as paused while it continues (a pending
             // request, or PostgreSQL 13), so check that the replay LSN has really stopped.
-            var replayed = (await postgres.ProbeAsync(Now + ProbeLimit, CancellationToken.None)).Sql
+            var replayed = (await postgres.ProbeAsync(Now + ProbeTimeout, CancellationToken.None)).Sql
                 is SqlReading.Answered { InRecovery: true, ReplayPaused: true } sql
                 ? sql.Replayed
                 : Lsn.Unknown;
-            if (replayed.IsKnown && replayed == stuckAt)
+            if (replayed.IsKnown && replayed == previousLsn)
             {
-                halted = true;
-                await EndAtOnceAsync(CancellationToken.None); // the next pass sees the result
+                isReplayStuck = true;
+                await StopImmediatelyAsync(CancellationToken.None); // the next pass sees the result
             }
 
-            stuckAt = replayed;
+            previousLsn = replayed;
         }
 
-        await postgres.ProbeAsync(Now + ProbeLimit, CancellationToken.None);
+        await postgres.ProbeAsync(Now + ProbeTimeout, CancellationToken.None);
         return new JobResult.Done();
     }
 
     /// <summary>Stops the primary for a handover and returns its final WAL position.</summary>
-    /// <param name="lingers">
+    /// <param name="reportSlowStop">
     /// Called every 10 s during the shutdown, with the elapsed time and what the shutdown is waiting for.
     /// </param>
-    public async Task<JobResult> StopForHandOverAsync(
-        JobSpec.StopForHandOver stop,
-        Action<string> phase,
-        Action<TimeSpan, string> lingers,
-        CancellationToken cancelled
+    public async Task<JobResult> StopForHandoverAsync(
+        JobSpec.StopForHandover stop,
+        Action<string> setPhase,
+        Action<TimeSpan, string> reportSlowStop,
+        CancellationToken cancellationToken
     )
     {
-        phase("checkpoint");
-        var checkpoint = await postgres.CheckpointAsync(CheckpointLimit, cancelled);
-        if (checkpoint.Done && checkpoint.Took > LongCheckpoint)
+        setPhase("checkpoint");
+        var checkpoint = await postgres.CheckpointAsync(CheckpointTimeout, cancellationToken);
+        if (checkpoint.Succeeded && checkpoint.Duration > SecondCheckpointThreshold)
         {
-            phase("second checkpoint");
-            await postgres.CheckpointAsync(CheckpointLimit, cancelled);
+            setPhase("second checkpoint");
+            await postgres.CheckpointAsync(CheckpointTimeout, cancellationToken);
         }
 
-        await beforeStop.RunAsync(phase, cancelled);
-        cancelled.ThrowIfCancellationRequested();
-        var streamed = Streaming(await postgres.ProbeAsync(Now + ProbeLimit, cancelled));
+        await beforeStop.RunAsync(setPhase, cancellationToken);
+        cancellationToken.ThrowIfCancellationRequested();
+        var standbys = GetStreamingStandbys(await postgres.ProbeAsync(Now + ProbeTimeout, cancellationToken));
 
         // A shutdown cannot be undone, so the remaining waits ignore cancellation.
-        phase("stopping");
-        var begun = Now;
-        var limit = stop.Limit is { } longest ? begun + longest : Instant.Never;
+        setPhase("stopping");
+        var startedAt = Now;
+        var deadline = stop.Timeout is { } timeout ? startedAt + timeout : Instant.Never;
         postgres.Signal(StopMode.Fast);
-        while (Now < limit)
+        while (Now < deadline)
         {
             if (
                 await postgres.WaitForControlStateAsync(
                     [ControlState.ShutDown],
-                    Instant.Min(Now + LookAgain, limit),
+                    Instant.Min(Now + PollInterval, deadline),
                     CancellationToken.None
                 )
             )
             {
-                return await DownAsync(streamed);
+                return await ReadShutdownResultAsync(standbys);
             }
 
             if (await postgres.WaitForExitAsync(Now, CancellationToken.None))
@@ -214,58 +226,67 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
                 );
             }
 
-            lingers(Now - begun, await postgres.WhatKeepsAStopAsync(Now + ProbeLimit, CancellationToken.None));
+            reportSlowStop(
+                Now - startedAt,
+                await postgres.DescribeShutdownWaitAsync(Now + ProbeTimeout, CancellationToken.None)
+            );
 
             // Terminating WAL senders is safe in a switchover: if no candidate has all WAL, this server restarts as
             // primary. When the agent shuts down, the lock is released regardless, so the replicas get the full
             // wal_sender_timeout to receive the rest.
             if (!stop.ForShutdown)
             {
-                await postgres.EndHungWalSendersAsync(CancellationToken.None);
+                await postgres.TerminateHungWalSendersAsync(CancellationToken.None);
             }
         }
 
-        if (await postgres.WaitForControlStateAsync([ControlState.ShutDown], Now + LastLook, CancellationToken.None))
+        if (
+            await postgres.WaitForControlStateAsync(
+                [ControlState.ShutDown],
+                Now + FinalCheckTimeout,
+                CancellationToken.None
+            )
+        )
         {
-            return await DownAsync(streamed);
+            return await ReadShutdownResultAsync(standbys);
         }
 
-        return await EndAtOnceAsync(CancellationToken.None) is JobResult.Failed failed
+        return await StopImmediatelyAsync(CancellationToken.None) is JobResult.Failed failed
             ? failed
             : new JobResult.Failed(
-                $"PostgreSQL did not stop within primary_stop_timeout ({stop.Limit}) and was shut down in immediate mode"
+                $"PostgreSQL did not stop within primary_stop_timeout ({stop.Timeout}) and was shut down in immediate mode"
             );
     }
 
     /// <summary>Stops the server for a restart.</summary>
-    /// <param name="lingers">
+    /// <param name="reportSlowStop">
     /// Called every 10 s during the shutdown, with the elapsed time and what the shutdown is waiting for.
     /// </param>
     public async Task<JobResult> StopForRestartAsync(
         JobSpec.StopForRestart stop,
-        Action<string> phase,
-        Action<TimeSpan, string> lingers,
-        CancellationToken cancelled
+        Action<string> setPhase,
+        Action<TimeSpan, string> reportSlowStop,
+        CancellationToken cancellationToken
     )
     {
         if (stop.Checkpoint)
         {
-            phase("checkpoint");
-            await postgres.CheckpointAsync(CheckpointLimit, cancelled);
+            setPhase("checkpoint");
+            await postgres.CheckpointAsync(CheckpointTimeout, cancellationToken);
         }
 
-        await beforeStop.RunAsync(phase, cancelled);
-        cancelled.ThrowIfCancellationRequested();
+        await beforeStop.RunAsync(setPhase, cancellationToken);
+        cancellationToken.ThrowIfCancellationRequested();
 
         // A shutdown cannot be undone, so the remaining waits ignore cancellation.
-        phase("stopping");
-        var begun = Now;
-        var limit = stop.Limit is { } longest ? begun + longest : Instant.Never;
+        setPhase("stopping");
+        var startedAt = Now;
+        var deadline = stop.Timeout is { } timeout ? startedAt + timeout : Instant.Never;
         postgres.Signal(StopMode.Fast);
         while (
             !await postgres.WaitForControlStateAsync(
                 [ControlState.ShutDown, ControlState.ShutDownInRecovery],
-                Instant.Min(Now + LookAgain, limit),
+                Instant.Min(Now + PollInterval, deadline),
                 CancellationToken.None
             )
         )
@@ -275,54 +296,63 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
                 return new JobResult.Done();
             }
 
-            if (Now >= limit)
+            if (Now >= deadline)
             {
-                return await EndAtOnceAsync(CancellationToken.None);
+                return await StopImmediatelyAsync(CancellationToken.None);
             }
 
-            lingers(Now - begun, await postgres.WhatKeepsAStopAsync(Now + ProbeLimit, CancellationToken.None));
-            await postgres.EndHungWalSendersAsync(CancellationToken.None);
+            reportSlowStop(
+                Now - startedAt,
+                await postgres.DescribeShutdownWaitAsync(Now + ProbeTimeout, CancellationToken.None)
+            );
+            await postgres.TerminateHungWalSendersAsync(CancellationToken.None);
         }
 
         // The shutdown checkpoint is on disk. Clients are waiting, so archiving and streaming can resume after the
         // start.
-        return await postgres.WaitForExitAsync(Now + LastProcesses, CancellationToken.None)
+        return await postgres.WaitForExitAsync(Now + RestartExitTimeout, CancellationToken.None)
             ? new JobResult.Done()
-            : await EndAtOnceAsync(CancellationToken.None);
+            : await StopImmediatelyAsync(CancellationToken.None);
     }
 
-    public async Task<JobResult> StopForDemotionAsync(Action<string> phase, CancellationToken cancelled)
+    public async Task<JobResult> StopForDemotionAsync(Action<string> setPhase, CancellationToken cancellationToken)
     {
-        phase("checkpoint");
-        await postgres.CheckpointAsync(CheckpointLimit, cancelled);
-        await beforeStop.RunAsync(phase, cancelled);
-        cancelled.ThrowIfCancellationRequested();
-        phase("stopping");
+        setPhase("checkpoint");
+        await postgres.CheckpointAsync(CheckpointTimeout, cancellationToken);
+        await beforeStop.RunAsync(setPhase, cancellationToken);
+        cancellationToken.ThrowIfCancellationRequested();
+        setPhase("stopping");
         postgres.Signal(StopMode.Fast);
-        return await EndsByItselfAsync(CancellationToken.None)
+        return await WaitWhileProgressingAsync(CancellationToken.None)
             ? new JobResult.Done()
-            : await EndAtOnceAsync(CancellationToken.None);
+            : await StopImmediatelyAsync(CancellationToken.None);
     }
 
     /// <summary>Stops the server with a fast shutdown, and escalates if that does not finish.</summary>
-    public async Task<JobResult> StopAsync(JobSpec.Stop stop, Action<string> phase, CancellationToken cancelled)
+    public async Task<JobResult> StopAsync(
+        JobSpec.Stop stop,
+        Action<string> setPhase,
+        CancellationToken cancellationToken
+    )
     {
         if (stop.IsDown)
         {
-            return await EndsByItselfAsync(cancelled) ? new JobResult.Done() : await EndAtOnceAsync(cancelled);
+            return await WaitWhileProgressingAsync(cancellationToken)
+                ? new JobResult.Done()
+                : await StopImmediatelyAsync(cancellationToken);
         }
 
-        if (!stop.AtOnce)
+        if (!stop.Immediate)
         {
-            await beforeStop.RunAsync(phase, cancelled);
+            await beforeStop.RunAsync(setPhase, cancellationToken);
             postgres.Signal(StopMode.Fast);
-            if (await postgres.WaitForExitAsync(Now + OrderlyStop, cancelled))
+            if (await postgres.WaitForExitAsync(Now + FastShutdownTimeout, cancellationToken))
             {
                 return new JobResult.Done();
             }
         }
 
-        return await EndAtOnceAsync(cancelled);
+        return await StopImmediatelyAsync(cancellationToken);
     }
 
     /// <summary>
@@ -332,81 +362,81 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
     /// <returns>
     /// False if there was no progress for a minute, for example because <c>archive_command</c> hangs.
     /// </returns>
-    private async Task<bool> EndsByItselfAsync(CancellationToken cancelled)
+    private async Task<bool> WaitWhileProgressingAsync(CancellationToken cancellationToken)
     {
-        var (waitsFor, since) = ("", Now);
-        while (!await postgres.WaitForExitAsync(Now + LookAgain, cancelled))
+        var (previous, lastProgressAt) = ("", Now);
+        while (!await postgres.WaitForExitAsync(Now + PollInterval, cancellationToken))
         {
-            var keeps = await postgres.WhatKeepsAStopAsync(Now + ProbeLimit, cancelled);
-            if (keeps != waitsFor && waitsFor.Length > 0)
+            var current = await postgres.DescribeShutdownWaitAsync(Now + ProbeTimeout, cancellationToken);
+            if (current != previous && previous.Length > 0)
             {
-                since = Now;
+                lastProgressAt = Now;
             }
-            else if (Now - since >= OrderlyStop)
+            else if (Now - lastProgressAt >= FastShutdownTimeout)
             {
                 return false;
             }
 
-            waitsFor = keeps;
+            previous = current;
         }
 
         return true;
     }
 
     /// <summary>Compares the timelines, and saves diverged WAL before a restartpoint or a stop recycles it.</summary>
-    public async Task<JobResult> CompareAsync(Upstream leader, CancellationToken cancelled)
+    public async Task<JobResult> CheckDivergenceAsync(Upstream leader, CancellationToken cancellationToken)
     {
-        var facts = await postgres.CompareAsync(leader, cancelled);
-        if (Divergence.Judge(facts) == true || facts.IsSameTimeline == false)
+        var facts = await postgres.CollectDivergenceFactsAsync(leader, cancellationToken);
+        if (DivergenceDetector.HasDiverged(facts) == true || facts.IsSameTimeline == false)
         {
             try
             {
-                await postgres.SaveDivergedWalAsync(facts, cancelled); // a rewind or removal tries again
+                await postgres.SaveDivergedWalAsync(facts, cancellationToken); // a rewind or removal tries again
             }
-            catch (OperationCanceledException) when (cancelled.IsCancellationRequested)
+            catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
             {
                 // Keep the result: it excludes this node from the election that caused the cancellation.
             }
         }
 
-        return new JobResult.Compared(facts);
+        return new JobResult.DivergenceChecked(facts);
     }
 
     /// <summary>Runs crash recovery if necessary, and then pg_rewind.</summary>
-    /// <param name="mayBegin">
+    /// <param name="requestPermission">
     /// Requests permission just before pg_rewind runs. Crash recovery can take hours, and the leader may have changed
     /// since the job began (S5 in docs/invariants.md).
     /// </param>
     public async Task<JobResult> RewindAsync(
         JobSpec.Rewind rewind,
-        Func<Task<bool>> mayBegin,
-        CancellationToken cancelled
+        Func<Task<bool>> requestPermission,
+        CancellationToken cancellationToken
     )
     {
-        if (await postgres.PrepareRewindAsync(cancelled) is { } obstacle)
+        if (await postgres.PrepareRewindAsync(cancellationToken) is { } obstacle)
         {
             return new JobResult.Rewound(obstacle.Outcome, obstacle.Detail);
         }
 
-        if (!await mayBegin())
+        if (!await requestPermission())
         {
             return new JobResult.Failed(PermissionDenied);
         }
 
-        var result = await postgres.RewindAsync(rewind.Leader, cancelled);
+        var result = await postgres.RewindAsync(rewind.Leader, cancellationToken);
         return new JobResult.Rewound(result.Outcome, result.Detail);
     }
 
     public async Task<JobResult> CopySlotsAsync(
-        JobSpec.CopySlots copy,
-        Action<string> phase,
-        CancellationToken cancelled
+        JobSpec.CopySlots spec,
+        Action<string> setPhase,
+        CancellationToken cancellationToken
     )
     {
-        phase("stopping");
-        var stopped = await StopAsync(new JobSpec.Stop(copy.Label), phase, cancelled);
+        setPhase("stopping");
+        var stopped = await StopAsync(new JobSpec.Stop(spec.Label), setPhase, cancellationToken);
         return stopped is JobResult.Done
-            ? Result(await postgres.CopySlotsAsync(copy.Leader, copy.Slots, cancelled))
+            ? ToJobResult(await postgres.CopySlotsAsync(spec.Leader, spec.Slots, cancellationToken))
             : stopped;
     }
 
@@ -417,72 +447,75 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
     public async Task<JobResult> DiscardAsync(
         JobSpec.Discard discard,
         string systemIdentifier,
-        CancellationToken cancelled
+        CancellationToken cancellationToken
     )
     {
         if (discard.Leader is { } leader)
         {
-            var facts = await postgres.CompareAsync(leader, cancelled);
+            var facts = await postgres.CollectDivergenceFactsAsync(leader, cancellationToken);
             if (discard.Reason != DiscardReason.Requested && IsPrimaryOf(facts, systemIdentifier))
             {
-                var saved = await postgres.SaveDivergedWalAsync(facts, cancelled);
-                if (!saved.Done)
+                var saved = await postgres.SaveDivergedWalAsync(facts, cancellationToken);
+                if (!saved.Succeeded)
                 {
-                    return Result(saved);
+                    return ToJobResult(saved);
                 }
 
                 // The leader may have failed while the WAL was being saved.
-                facts = saved.Took > LongSave ? await postgres.CompareAsync(leader, cancelled) : facts;
+                facts =
+                    saved.Duration > LeaderRecheckThreshold
+                        ? await postgres.CollectDivergenceFactsAsync(leader, cancellationToken)
+                        : facts;
             }
 
             if (!IsPrimaryOf(facts, systemIdentifier))
             {
                 return new JobResult.Failed(
                     $"the data directory is kept, because {leader.Name} did not respond as the running primary "
-                        + $"of this cluster ({facts.Unknown})"
+                        + $"of this cluster ({facts.Error})"
                 );
             }
         }
 
-        return Result(await postgres.DiscardDataDirectoryAsync(discard.Reason, cancelled));
+        return ToJobResult(await postgres.DiscardDataDirectoryAsync(discard.Reason, cancellationToken));
     }
 
     private static bool IsPrimaryOf(DivergenceFacts facts, string systemIdentifier) =>
         !facts.LeaderInRecovery && facts.LeaderSystemIdentifier == systemIdentifier && systemIdentifier.Length > 0;
 
-    private async Task<JobResult> EndAtOnceAsync(CancellationToken cancelled)
+    private async Task<JobResult> StopImmediatelyAsync(CancellationToken cancellationToken)
     {
         postgres.Signal(StopMode.Immediate);
-        if (await postgres.WaitForExitAsync(Now + ImmediateStop, cancelled))
+        if (await postgres.WaitForExitAsync(Now + ImmediateShutdownTimeout, cancellationToken))
         {
             return new JobResult.Done();
         }
 
         postgres.Kill();
-        return await postgres.WaitForExitAsync(Now + KillStop, cancelled)
+        return await postgres.WaitForExitAsync(Now + KillTimeout, cancellationToken)
             ? new JobResult.Done()
             : new JobResult.Failed(
                 "PostgreSQL could not be stopped, not even by SIGKILL: a process may hang in the kernel"
             );
     }
 
-    public static JobResult Result(StepResult step) =>
-        step.Done ? new JobResult.Done() : new JobResult.Failed(step.Detail);
+    public static JobResult ToJobResult(StepResult step) =>
+        step.Succeeded ? new JobResult.Done() : new JobResult.Failed(step.Detail);
 
     public static string Describe(JobResult result) =>
         result switch
         {
             JobResult.Done => "done",
-            JobResult.Cancelled => "canceled",
+            JobResult.Canceled => "canceled",
             JobResult.Failed failed => failed.Detail,
             JobResult.Started { Outcome: StartOutcome.Running } => "running",
             JobResult.Started { Outcome: StartOutcome.StillStarting } => "still starting",
-            JobResult.Started { Outcome: StartOutcome.TooLate } started => $"not started: {started.Detail}",
+            JobResult.Started { Outcome: StartOutcome.DeadlinePassed } started => $"not started: {started.Detail}",
             JobResult.Started started => started.Detail,
-            JobResult.Down down =>
-                $"shut down cleanly at {down.Facts.FinalPosition}; streaming standbys: {string.Join(", ", down.Streamed)}",
-            JobResult.Compared { Facts.Unknown.Length: > 0 } compared => $"not known: {compared.Facts.Unknown}",
-            JobResult.Compared compared =>
+            JobResult.ShutDown down =>
+                $"shut down cleanly at {down.Facts.FinalPosition}; streaming standbys: {string.Join(", ", down.StreamingStandbys)}",
+            JobResult.DivergenceChecked { Facts.Error.Length: > 0 } compared => $"not known: {compared.Facts.Error}",
+            JobResult.DivergenceChecked compared =>
                 $"local {compared.Facts.Local}, leader on timeline {compared.Facts.LeaderTimeline}",
             JobResult.Rewound rewound => rewound.Detail.Length > 0
                 ? $"{rewound.Outcome}: {rewound.Detail}"
@@ -490,7 +523,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
             _ => throw new System.Diagnostics.UnreachableException(),
         };
 
-    private async Task<JobResult> DownAsync(ImmutableArray<NodeName> streamed)
+    private async Task<JobResult> ReadShutdownResultAsync(ImmutableArray<NodeName> standbys)
     {
         var facts = await postgres.ReadControlAsync(CancellationToken.None);
         if (facts is not { State: ControlState.ShutDown, FinalPosition.IsKnown: true })
@@ -498,10 +531,10 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStop beforeStop, 
             return new JobResult.Failed("the control file could not be read after the shutdown");
         }
 
-        return new JobResult.Down(facts, streamed, await postgres.WaitForExitAsync(Now, CancellationToken.None));
+        return new JobResult.ShutDown(facts, standbys, await postgres.WaitForExitAsync(Now, CancellationToken.None));
     }
 
-    private static ImmutableArray<NodeName> Streaming(PostgresReading reading) =>
+    private static ImmutableArray<NodeName> GetStreamingStandbys(PostgresReading reading) =>
         reading.Sql is SqlReading.Answered answered
             ?
             [

@@ -12,7 +12,7 @@ internal sealed class PeerPoller(IPeers peers, IPostgresServer postgres, LoopSer
     /// <summary>Starts a poll in the background.</summary>
     public void Start(NodeView view, ImmutableArray<PeerAddress> addresses, TimeSpan timeout)
     {
-        loop.Node.Apply(new PeersAsked(view.At));
+        loop.Node.Apply(new PeerPollStarted(view.At));
         loop.Background.Run(PollAllAsync(addresses, timeout));
     }
 
@@ -25,7 +25,7 @@ internal sealed class PeerPoller(IPeers peers, IPostgresServer postgres, LoopSer
 
         // Poll each member separately, so that an unreachable member does not delay the other responses.
         await Task.WhenAll([localProbe, .. addresses.Select(peer => PollOneAsync(peer, timeout))]);
-        loop.Node.Report(new PeersHeard());
+        loop.Node.ApplyAndWake(new PeerPollEnded());
     }
 
     private async Task PollOneAsync(PeerAddress peer, TimeSpan timeout)
@@ -34,25 +34,25 @@ internal sealed class PeerPoller(IPeers peers, IPostgresServer postgres, LoopSer
         var unknown = new PeerReading(
             peer.Name,
             Instant.Now(loop.Clock),
-            new PeerAnswer.Unreachable(PeerSilence.TimedOut)
+            new PeerResponse.Unreachable(PeerFailure.TimedOut)
         );
         var readings = await loop.Faults.EvaluateAsync(
             "a poll of the members",
-            () => peers.AskAsync([peer], timeout, CancellationToken.None),
+            () => peers.PollAsync([peer], timeout, CancellationToken.None),
             fallback: [unknown]
         );
         foreach (var reading in readings)
         {
-            EffectsLog.Answer(loop.Logger, reading.Name, Describe(reading.Answer));
-            loop.Node.Report(new PeerAnswered(reading));
+            EffectsLog.PeerStatus(loop.Logger, reading.Name, Describe(reading.Response));
+            loop.Node.ApplyAndWake(new PeerResponded(reading));
         }
     }
 
-    private static string Describe(PeerAnswer response)
+    private static string Describe(PeerResponse response)
     {
-        if (response is not PeerAnswer.Answered status)
+        if (response is not PeerResponse.Answered status)
         {
-            return ((PeerAnswer.Unreachable)response).Why.ToString();
+            return ((PeerResponse.Unreachable)response).Failure.ToString();
         }
 
         var role = status.InRecovery ? "in recovery" : "primary";

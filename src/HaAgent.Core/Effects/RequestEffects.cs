@@ -1,8 +1,10 @@
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Cluster.Records;
+using HaAgent.Core.Decisions;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
+using HaAgent.Core.Requests;
 using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Effects;
@@ -13,36 +15,36 @@ namespace HaAgent.Core.Effects;
 internal sealed class RequestEffects(
     IDcs dcs,
     ISettingsSource settings,
-    Mailbox mailbox,
+    RequestQueue queue,
     FailsafeEffects failsafe,
     JobRunner jobs,
     LoopServices loop
 )
 {
-    private static readonly TimeSpan Longest = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan HandoverTimeout = TimeSpan.FromMinutes(5);
 
     /// <summary>
     /// The requests that were written to <c>/failover</c>, each with the leader at the time of its admission.
     /// </summary>
-    private readonly Dictionary<Ticket, NodeName> _written = [];
+    private readonly Dictionary<PendingRequest, NodeName> _written = [];
 
-    public void Admit(NodeView v, long id)
+    public void Admit(NodeView view, long id)
     {
         // A client that has withdrawn its request expects that nothing is done.
-        if (Find(id) is { } ticket && ticket.Admit())
+        if (Find(id) is { } pending && pending.Admit())
         {
-            loop.Background.Run(ticket.FailOnExceptionAsync(loop.Faults, () => PerformAsync(v, ticket)));
+            loop.Background.Run(pending.FailOnExceptionAsync(loop.Faults, () => ExecuteAsync(view, pending)));
         }
     }
 
-    public void Refuse(Decision.Refuse refuse) => Find(refuse.RequestId)?.Refuse(refuse.Code, refuse.Text);
+    public void Refuse(Decision.RejectRequest refuse) => Find(refuse.RequestId)?.Reject(refuse.Code, refuse.Text);
 
     /// <summary>Responds to the request that started the job, if any.</summary>
     public void OnJobEnded(JobSpec job, JobResult result)
     {
         if (job is JobSpec.CheckPromotion check)
         {
-            var (code, text) = PromotionCheck.Answer(result);
+            var (code, text) = PromotionCheck.ToResponse(result);
             Find(check.RequestId)?.Finish(code, text);
         }
     }
@@ -50,65 +52,74 @@ internal sealed class RequestEffects(
     /// <summary>
     /// Responds to restarts, switchovers and failovers that have finished. Called with each new view.
     /// </summary>
-    public void Follow(NodeView v)
+    public void Update(NodeView view)
     {
-        FollowRestart(v);
-        foreach (var (ticket, leader) in _written)
+        CompleteRestarts(view);
+        foreach (var (pending, leader) in _written)
         {
-            if (v.Cluster is { } cluster && Endings.OfHandOver(cluster, ticket.Request, leader) is var (code, text))
+            if (
+                view.Cluster is { } cluster
+                && RequestResults.ForLeaderChange(cluster, pending.Request, leader) is var (code, text)
+            )
             {
-                _written.Remove(ticket);
-                ticket.Finish(code, text);
+                _written.Remove(pending);
+                pending.Finish(code, text);
             }
-            else if (v.At - ticket.AskedAt > Longest)
+            else if (view.At - pending.ReceivedAt > HandoverTimeout)
             {
                 // The client has timed out by now, so free the request's place in the queue.
-                _written.Remove(ticket);
-                ticket.Finish(503, "status unknown: the request did not finish in time");
+                _written.Remove(pending);
+                pending.Finish(503, "status unknown: the request did not finish in time");
             }
         }
     }
 
-    private async Task PerformAsync(NodeView v, Ticket ticket)
+    private async Task ExecuteAsync(NodeView view, PendingRequest pending)
     {
-        switch (ticket.Request)
+        switch (pending.Request)
         {
             case OperatorRequest.Reload:
                 settings.ReloadLocal();
-                ticket.Finish(202, "reload scheduled");
+                pending.Finish(202, "reload scheduled");
                 break;
-            case OperatorRequest.Switchover { At: { } at } later:
-                var record = FailoverRecordWriter.Write(later.Leader, later.Candidate, at, later.AllowSlotLoss);
-                await ScheduleAsync(v, ticket, record);
+            case OperatorRequest.Switchover { At: { } at } scheduled:
+                var record = FailoverRecordWriter.Write(
+                    scheduled.Leader,
+                    scheduled.Candidate,
+                    at,
+                    scheduled.AllowSlotLoss
+                );
+                await ScheduleAsync(view, pending, record);
                 break;
             case OperatorRequest.Switchover switchover:
-                await WriteAsync(v, ticket, switchover.Leader, switchover.Candidate, switchover.AllowSlotLoss);
+                await WriteAsync(view, pending, switchover.Leader, switchover.Candidate, switchover.AllowSlotLoss);
                 break;
             case OperatorRequest.Restart restart:
-                loop.Node.Apply(new OperationBegan(Restart.Of(v, ticket.Id, restart.Timeout)));
+                loop.Node.Apply(new OperationStarted(Restart.Create(view, pending.Id, restart.Timeout)));
                 break;
             case OperatorRequest.ScheduleRestart schedule:
                 loop.Node.Apply(
-                    new RestartScheduled(schedule.Plan with { PostmasterStart = v.Sql()?.PostmasterStartTime })
+                    new RestartScheduled(schedule.Plan with { PostmasterStart = view.Sql()?.PostmasterStartTime })
                 );
-                ticket.Finish(202, "Restart scheduled");
+                pending.Finish(202, "Restart scheduled");
                 break;
             case OperatorRequest.CancelRestart:
                 loop.Node.Apply(new RestartScheduled(Plan: null));
-                ticket.Finish(200, "scheduled restart deleted");
+                pending.Finish(200, "scheduled restart deleted");
                 break;
             case OperatorRequest.Reinitialize reinit:
-                loop.Node.Apply(new OperationBegan(new Reinitialization(reinit.FromLeader)));
-                ticket.Finish(200, "reinitialize started");
+                loop.Node.Apply(new OperationStarted(new Reinitialization(reinit.FromLeader)));
+                pending.Finish(200, "reinitialize started");
                 break;
             case OperatorRequest.CheckPromotion:
-                jobs.Start(new JobSpec.CheckPromotion(v.Remote()!, ticket.Id)); // admitted only on a standby leader
+                // admitted only on a standby leader
+                jobs.Start(new JobSpec.CheckPromotion(view.GetRemotePrimary()!, pending.Id));
                 break;
-            case OperatorRequest.Promise promise:
-                failsafe.Promise(ticket, promise);
+            case OperatorRequest.Failsafe promise:
+                failsafe.GivePromise(pending, promise);
                 break;
             case OperatorRequest.Failover failover:
-                await WriteAsync(v, ticket, NodeName.Nobody, failover.Candidate, allowSlotLoss: false);
+                await WriteAsync(view, pending, NodeName.None, failover.Candidate, allowSlotLoss: false);
                 break;
         }
     }
@@ -116,47 +127,53 @@ internal sealed class RequestEffects(
     /// <summary>
     /// Responds to finished restarts. A restart has no timeout, because a shutdown can take arbitrarily long.
     /// </summary>
-    private void FollowRestart(NodeView v)
+    private void CompleteRestarts(NodeView view)
     {
-        foreach (var ticket in mailbox.Open())
+        foreach (var pending in queue.GetPending())
         {
             if (
-                ticket is { IsAdmitted: true, Request: OperatorRequest.Restart }
-                && (v.State.Operation as Restart)?.RequestId != ticket.Id
+                pending is { IsAdmitted: true, Request: OperatorRequest.Restart }
+                && (view.State.Operation as Restart)?.RequestId != pending.Id
             )
             {
                 var outcome =
-                    v.State.EndedOperation is Restart { Outcome: { } ended } last && last.RequestId == ticket.Id
+                    view.State.LastOperation is Restart { Outcome: { } ended } last && last.RequestId == pending.Id
                         ? ended
                         : RestartOutcome.Failed;
-                var (code, text) = Endings.OfRestart(outcome);
-                ticket.Finish(code, text);
+                var (code, text) = RequestResults.ForRestart(outcome);
+                pending.Finish(code, text);
             }
         }
     }
 
-    private async Task ScheduleAsync(NodeView v, Ticket ticket, string value)
+    private async Task ScheduleAsync(NodeView view, PendingRequest pending, string value)
     {
-        var outcome = await PutAsync(v, value);
-        ticket.Finish(
+        var outcome = await PutAsync(view, value);
+        pending.Finish(
             outcome == WriteOutcome.Written ? 202 : 503,
-            outcome == WriteOutcome.Written ? "Switchover scheduled" : WhyNot(outcome)
+            outcome == WriteOutcome.Written ? "Switchover scheduled" : DescribeFailure(outcome)
         );
     }
 
-    private async Task WriteAsync(NodeView v, Ticket ticket, NodeName leader, NodeName candidate, bool allowSlotLoss)
+    private async Task WriteAsync(
+        NodeView view,
+        PendingRequest pending,
+        NodeName leader,
+        NodeName candidate,
+        bool allowSlotLoss
+    )
     {
         var outcome = await PutAsync(
-            v,
+            view,
             FailoverRecordWriter.Write(leader, candidate, scheduledAt: null, allowSlotLoss)
         );
         if (outcome == WriteOutcome.Written)
         {
-            _written[ticket] = v.Cluster?.LeaderName ?? NodeName.Nobody;
+            _written[pending] = view.Cluster?.LeaderName ?? NodeName.None;
         }
         else
         {
-            ticket.Finish(503, WhyNot(outcome));
+            pending.Finish(503, DescribeFailure(outcome));
         }
 
         loop.Node.Wake();
@@ -166,22 +183,22 @@ internal sealed class RequestEffects(
     /// Writes <c>/failover</c> if it is unchanged since the admission. Another member may have admitted a request at
     /// the same time.
     /// </summary>
-    private Task<WriteOutcome> PutAsync(NodeView v, string value) =>
+    private Task<WriteOutcome> PutAsync(NodeView view, string value) =>
         dcs.WriteAsync(
             DcsRecord.Failover,
             value,
-            v.Cluster?.Failover.Version,
-            v.At + v.Settings.RetryTimeout,
+            view.Cluster?.Failover.Version,
+            view.At + view.Settings.RetryTimeout,
             CancellationToken.None
         );
 
     /// <summary>
     /// Describes a failed write. An unconfirmed write may have succeeded, in which case the request is executed.
     /// </summary>
-    private static string WhyNot(WriteOutcome outcome) =>
-        outcome == WriteOutcome.Refused
+    private static string DescribeFailure(WriteOutcome outcome) =>
+        outcome == WriteOutcome.Conflict
             ? "another switchover or failover already in progress"
             : "The DCS did not confirm the request, but it may still be executed. Check GET /cluster before retrying";
 
-    private Ticket? Find(long id) => Array.Find(mailbox.Open(), ticket => ticket.Id == id);
+    private PendingRequest? Find(long id) => Array.Find(queue.GetPending(), pending => pending.Id == id);
 }

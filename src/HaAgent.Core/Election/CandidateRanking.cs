@@ -7,12 +7,12 @@ namespace HaAgent.Core.Election;
 /// </summary>
 internal static class CandidateRanking
 {
-    public enum Verdict
+    public enum RankingVerdict
     {
         Healthiest,
-        AnotherIsAlive,
+        AnotherIsPrimary,
         AnotherIsAhead,
-        AnotherReplays,
+        AnotherIsReplaying,
         AnotherHasPriority,
     }
 
@@ -20,9 +20,9 @@ internal static class CandidateRanking
     /// Whether WAL replay is paused on this node. A paused node needs longer to promote, because it must first replay
     /// the WAL that it has received.
     /// </summary>
-    public enum Replay
+    public enum ReplayState
     {
-        GoesOn,
+        Running,
 
         /// <summary>Replay is paused. A member at the same LSN whose replay is running takes precedence.</summary>
         Paused,
@@ -30,20 +30,20 @@ internal static class CandidateRanking
         /// <summary>
         /// Replay is paused, but the other members had time to acquire the lock and did not. The pause is ignored.
         /// </summary>
-        PausedAndWaitedFor,
+        PausedAfterWaiting,
     }
 
-    public readonly record struct Outcome(Verdict Verdict, NodeName Node, Lsn Theirs);
+    public readonly record struct RankingResult(RankingVerdict RankingVerdict, NodeName Node, Lsn PeerLsn);
 
     /// <summary>Finds the first member to which this node must yield, if any.</summary>
-    /// <param name="mine">This node's WAL position, measured during this election.</param>
+    /// <param name="position">This node's WAL position, measured during this election.</param>
     /// <param name="replay">This node's replay state.</param>
     /// <param name="priority">This node's <c>failover_priority</c>.</param>
     /// <param name="formerLeader">The leader that failed. Its priority is ignored.</param>
     /// <param name="clusterTimeline">
     /// Known only if <c>check_timeline</c> is on. Members on an older timeline are then ignored.
     /// </param>
-    /// <param name="hasLeft">
+    /// <param name="isOnAbandonedBranch">
     /// Tests whether a member's position is on an abandoned branch. Such a position ranks below any position in the
     /// cluster's history, whatever its LSN.
     /// </param>
@@ -51,28 +51,28 @@ internal static class CandidateRanking
     /// Members that are unreachable, ineligible or without a position are ignored. A separate rule waits for members
     /// that are alive but cannot be queried.
     /// </remarks>
-    public static Outcome Judge(
+    public static RankingResult Rank(
         NodeName self,
-        WalPosition mine,
-        Replay replay,
+        WalPosition position,
+        ReplayState replay,
         int priority,
         NodeName formerLeader,
         Timeline clusterTimeline,
-        Func<NodeName, Timeline, Lsn, bool> hasLeft,
-        IEnumerable<PeerReading> answers
+        Func<NodeName, Timeline, Lsn, bool> isOnAbandonedBranch,
+        IEnumerable<PeerReading> readings
     )
     {
-        var haveLeft = hasLeft(self, mine.Timeline, mine.Lsn);
-        foreach (var reading in answers)
+        var isSelfDiverged = isOnAbandonedBranch(self, position.Timeline, position.Lsn);
+        foreach (var reading in readings)
         {
-            if (reading.Answer is not PeerAnswer.Answered peer)
+            if (reading.Response is not PeerResponse.Answered peer)
             {
                 continue;
             }
 
             if (!peer.InRecovery)
             {
-                return new Outcome(Verdict.AnotherIsAlive, reading.Name, peer.Position);
+                return new RankingResult(RankingVerdict.AnotherIsPrimary, reading.Name, peer.Position);
             }
 
             if (peer.Tags.NoFailover || peer.WatchdogFailed)
@@ -85,35 +85,35 @@ internal static class CandidateRanking
                 continue;
             }
 
-            var itHasLeft = hasLeft(reading.Name, peer.Timeline, peer.Position);
-            if (itHasLeft && !haveLeft)
+            var isPeerDiverged = isOnAbandonedBranch(reading.Name, peer.Timeline, peer.Position);
+            if (isPeerDiverged && !isSelfDiverged)
             {
                 continue;
             }
 
-            var isOnBetterBranch = haveLeft && !itHasLeft && peer.Position.IsKnown && peer.Timeline.IsKnown;
-            if (peer.Position > mine.Lsn || isOnBetterBranch)
+            var isOnBetterBranch = isSelfDiverged && !isPeerDiverged && peer.Position.IsKnown && peer.Timeline.IsKnown;
+            if (peer.Position > position.Lsn || isOnBetterBranch)
             {
-                return new Outcome(Verdict.AnotherIsAhead, reading.Name, peer.Position);
+                return new RankingResult(RankingVerdict.AnotherIsAhead, reading.Name, peer.Position);
             }
 
-            if (!peer.Position.IsKnown || peer.Position != mine.Lsn || reading.Name == formerLeader)
+            if (!peer.Position.IsKnown || peer.Position != position.Lsn || reading.Name == formerLeader)
             {
                 continue;
             }
 
-            if (replay == Replay.Paused && !peer.ReplayPaused)
+            if (replay == ReplayState.Paused && !peer.ReplayPaused)
             {
-                return new Outcome(Verdict.AnotherReplays, reading.Name, peer.Position);
+                return new RankingResult(RankingVerdict.AnotherIsReplaying, reading.Name, peer.Position);
             }
 
-            if (peer.Tags.FailoverPriority > priority && (!peer.ReplayPaused || replay != Replay.GoesOn))
+            if (peer.Tags.FailoverPriority > priority && (!peer.ReplayPaused || replay != ReplayState.Running))
             {
-                return new Outcome(Verdict.AnotherHasPriority, reading.Name, peer.Position);
+                return new RankingResult(RankingVerdict.AnotherHasPriority, reading.Name, peer.Position);
             }
         }
 
-        return new Outcome(Verdict.Healthiest, NodeName.Nobody, Lsn.Unknown);
+        return new RankingResult(RankingVerdict.Healthiest, NodeName.None, Lsn.Unknown);
     }
 
     /// <summary>Whether a member's response shows that it can become leader.</summary>
@@ -131,7 +131,7 @@ internal static class CandidateRanking
     )
     {
         if (
-            reading?.Answer is not PeerAnswer.Answered { InRecovery: true } peer
+            reading?.Response is not PeerResponse.Answered { InRecovery: true } peer
             || peer.Tags.NoFailover
             || peer.WatchdogFailed
         )

@@ -10,22 +10,22 @@ public interface IPeers
 {
     /// <summary>Sends <c>GET /patroni</c> to all given members in parallel.</summary>
     /// <returns>One reading per member, in the given order.</returns>
-    Task<ImmutableArray<PeerReading>> AskAsync(
+    Task<ImmutableArray<PeerReading>> PollAsync(
         ImmutableArray<PeerAddress> peers,
         TimeSpan timeout,
-        CancellationToken stop
+        CancellationToken cancellationToken
     );
 
     /// <summary>
     /// Sends <c>POST /failsafe</c> to all given members in parallel, requesting a failsafe promise from each.
     /// </summary>
-    /// <param name="question">The request body, in JSON.</param>
+    /// <param name="body">The request body, in JSON.</param>
     /// <returns>One reading per member, in the given order.</returns>
-    Task<ImmutableArray<ConsentReading>> AskConsentAsync(
+    Task<ImmutableArray<FailsafeResponse>> RequestFailsafeAsync(
         ImmutableArray<PeerAddress> peers,
-        string question,
+        string body,
         TimeSpan timeout,
-        CancellationToken stop
+        CancellationToken cancellationToken
     );
 
     /// <summary>Opens connections in advance, so that an election does not have to wait for them.</summary>
@@ -37,13 +37,13 @@ public interface IPeers
 /// For how long after the request the member will not become leader; null if it refused or did not respond.
 /// </param>
 /// <param name="Detail">The reason for a missing promise, for the log.</param>
-public readonly record struct ConsentReading(NodeName Name, TimeSpan? PromisedFor, string Detail)
+public readonly record struct FailsafeResponse(NodeName Name, TimeSpan? PromisedFor, string Detail)
 {
     /// <summary>
     /// The assumed duration of a Patroni member's promise. Patroni promises for <c>ttl</c> without reporting the value,
     /// and this is its minimum <c>ttl</c>.
     /// </summary>
-    public static readonly TimeSpan ShortestOfPeers = TimeSpan.FromSeconds(20);
+    public static readonly TimeSpan PatroniMinimumTtl = TimeSpan.FromSeconds(20);
 
     /// <summary>The LSN up to which the member has received WAL; unknown if it is not reported.</summary>
     public Lsn Position { get; init; }

@@ -4,12 +4,12 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Core.Election;
 
 /// <summary>The result of polling one member with <c>GET /patroni</c>.</summary>
-public sealed record PeerReading(NodeName Name, Instant AskedAt, PeerAnswer Answer);
+public sealed record PeerReading(NodeName Name, Instant PolledAt, PeerResponse Response);
 
 /// <summary>A member's status, or the reason why it is unavailable.</summary>
-public abstract record PeerAnswer
+public abstract record PeerResponse
 {
-    private PeerAnswer() { }
+    private PeerResponse() { }
 
     /// <summary>The member reported its status.</summary>
     /// <param name="Position">
@@ -23,7 +23,7 @@ public abstract record PeerAnswer
         bool WatchdogFailed,
         string State,
         string Role
-    ) : PeerAnswer
+    ) : PeerResponse
     {
         /// <summary>
         /// Whether WAL replay is paused. The member must replay the WAL that it has received before it can be promoted.
@@ -34,7 +34,7 @@ public abstract record PeerAnswer
         /// Whether the member is still replaying the WAL that it had at startup, and so has more than
         /// <see cref="Position"/>. Always false for Patroni.
         /// </summary>
-        public bool ReplaysOwnWal { get; init; }
+        public bool IsReplayingLocalWal { get; init; }
 
         /// <summary>
         /// Whether the member has WAL left to replay. That WAL may be on a newer timeline than the reported one.
@@ -49,10 +49,10 @@ public abstract record PeerAnswer
     }
 
     /// <summary>The member gave no usable response.</summary>
-    public sealed record Unreachable(PeerSilence Why) : PeerAnswer;
+    public sealed record Unreachable(PeerFailure Failure) : PeerResponse;
 }
 
-public enum PeerSilence
+public enum PeerFailure
 {
     /// <summary>The connection was refused, so no agent is listening.</summary>
     Refused,

@@ -6,25 +6,25 @@ namespace HaAgent.Core.Leadership;
 /// <summary>
 /// The leader has sent <c>POST /failsafe</c> to the members, asking to stay primary during a DCS outage.
 /// </summary>
-public sealed record ConsentAsked(Instant At) : NodeEvent;
+public sealed record FailsafeRequestSent(Instant At) : NodeEvent;
 
 /// <summary>All members have responded to the failsafe request or timed out.</summary>
 /// <param name="SentAt">The time just before the first request was sent.</param>
 /// <param name="PromisedFor">The duration of the shortest promise; null if any member did not acknowledge.</param>
-public sealed record ConsentHeard(Instant SentAt, TimeSpan? PromisedFor, Instant At) : NodeEvent;
+public sealed record FailsafeResponsesReceived(Instant SentAt, TimeSpan? PromisedFor, Instant At) : NodeEvent;
 
 /// <summary>Slot positions were exchanged through the failsafe requests during a DCS outage.</summary>
 /// <param name="Positions">The LSN before which each slot's consumer needs no WAL, by slot name.</param>
-public sealed record SlotsPassed(ImmutableDictionary<string, Lsn> Positions) : NodeEvent;
+public sealed record SlotPositionsReceived(ImmutableDictionary<string, Lsn> Positions) : NodeEvent;
 
 /// <summary>This node has given a failsafe promise, or found a saved one at startup.</summary>
-public sealed record PromiseGiven(Promise Promise) : NodeEvent;
+public sealed record PromiseGiven(FailsafePromise Promise) : NodeEvent;
 
 /// <summary>
 /// A write of <c>/failsafe</c> has started. The content of the key is unknown until the write completes.
 /// </summary>
-public sealed record FailsafeBeingListed : NodeEvent;
+public sealed record FailsafeListWriteStarted : NodeEvent;
 
 /// <summary>The write of <c>/failsafe</c> has ended.</summary>
 /// <param name="Members">The API URLs by member name; null if the DCS did not confirm the write.</param>
-public sealed record FailsafeListed(ImmutableSortedDictionary<string, string>? Members) : NodeEvent;
+public sealed record FailsafeListWriteEnded(ImmutableSortedDictionary<string, string>? Members) : NodeEvent;

@@ -14,22 +14,22 @@ public sealed record FailsafeState
     /// <summary>
     /// The delay after a failed round. It is short because a restarting agent is back within seconds.
     /// </summary>
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// The content of <c>/failsafe</c> that this leader wrote under its current write authority: API URLs by member
     /// name, including its own. Null if the content is uncertain.
     /// </summary>
-    public ImmutableSortedDictionary<string, string>? Listed { get; private init; }
+    public ImmutableSortedDictionary<string, string>? WrittenMembers { get; private init; }
 
     /// <summary>When the current round of failsafe requests was sent; null if none is in progress.</summary>
-    public Instant? AskingSince { get; private init; }
+    public Instant? RequestSentAt { get; private init; }
 
     /// <summary>The earliest time for the next round.</summary>
-    public Instant AskAgainAt { get; private init; }
+    public Instant NextRequestAt { get; private init; }
 
     /// <summary>The last promise that this node gave, which may have expired.</summary>
-    public Promise? Promise { get; private init; }
+    public FailsafePromise? Promise { get; private init; }
 
     /// <summary>
     /// Whether there is no leader key and this node may be missing from <c>/failsafe</c>. The last leader may then
@@ -40,75 +40,92 @@ public sealed record FailsafeState
     /// <summary>
     /// The slot positions received through failsafe requests since a leader key was last seen, by slot name.
     /// </summary>
-    public ImmutableDictionary<string, Lsn> Passed { get; private init; } = ImmutableDictionary<string, Lsn>.Empty;
+    public ImmutableDictionary<string, Lsn> SlotPositions { get; private init; } =
+        ImmutableDictionary<string, Lsn>.Empty;
 
-    private bool IsListing { get; init; }
+    private bool IsWritingList { get; init; }
 
     /// <summary>
     /// Whether failsafe mode was ever on under the last leader, which may not know that it was turned off.
     /// </summary>
-    private bool MayRelyOnMembers { get; init; }
+    private bool LeaderMayUseFailsafe { get; init; }
 
-    private long LeaderKey { get; init; }
+    private long LeaderKeyRevision { get; init; }
 
     /// <summary>The last <c>/failsafe</c> that was seen. It still applies if the DCS loses the key.</summary>
     private ImmutableSortedDictionary<string, string>? LastList { get; init; }
 
-    internal FailsafeState Asked(Instant at) => this with { AskingSince = at };
+    internal FailsafeState WithRequestSent(Instant at) => this with { RequestSentAt = at };
 
     /// <summary>Whether the responses belong to the latest round under the current write authority.</summary>
-    internal bool Awaits(ConsentHeard heard) => AskingSince == heard.SentAt;
+    internal bool IsWaitingFor(FailsafeResponsesReceived responses) => RequestSentAt == responses.SentAt;
 
-    internal FailsafeState Heard(ConsentHeard heard) =>
+    internal FailsafeState Apply(FailsafeResponsesReceived responses) =>
         this with
         {
-            AskingSince = null,
-            AskAgainAt = heard.PromisedFor is null ? heard.At + Pause : default,
+            RequestSentAt = null,
+            NextRequestAt = responses.PromisedFor is null ? responses.At + RetryDelay : default,
         };
 
-    internal FailsafeState Heard(SlotsPassed slots) => this with { Passed = Passed.SetItems(slots.Positions) };
+    internal FailsafeState Apply(SlotPositionsReceived slots) =>
+        this with
+        {
+            SlotPositions = SlotPositions.SetItems(slots.Positions),
+        };
 
-    internal FailsafeState Promises(Promise promise) => this with { Promise = promise.After(Promise) };
+    internal FailsafeState WithPromise(FailsafePromise promise) => this with { Promise = promise.MergeWith(Promise) };
 
-    internal FailsafeState BeingListed() => this with { Listed = null, IsListing = true };
+    internal FailsafeState WithListWriteStarted() => this with { WrittenMembers = null, IsWritingList = true };
 
     /// <summary>
     /// Records the end of a write of <c>/failsafe</c>. A write that began under an earlier write authority is ignored,
     /// because another leader may have overwritten the key since.
     /// </summary>
-    internal FailsafeState ListedAs(ImmutableSortedDictionary<string, string>? members) =>
+    internal FailsafeState WithListWritten(ImmutableSortedDictionary<string, string>? members) =>
         this with
         {
-            Listed = IsListing ? members : null,
-            IsListing = false,
+            WrittenMembers = IsWritingList ? members : null,
+            IsWritingList = false,
         };
 
     /// <summary>Resets the leader's state when this node gains a new write authority.</summary>
-    internal FailsafeState LeadsAnew() => this with { Listed = null, IsListing = false, AskingSince = null };
+    internal FailsafeState WithNewAuthority() =>
+        this with
+        {
+            WrittenMembers = null,
+            IsWritingList = false,
+            RequestSentAt = null,
+        };
 
     /// <summary>Updates the state from a DCS snapshot.</summary>
-    /// <param name="isOn">Whether failsafe mode is on in this node's settings.</param>
+    /// <param name="isFailsafeOn">Whether failsafe mode is on in this node's settings.</param>
     /// <param name="asOf">When the snapshot was last known to be current.</param>
-    /// <param name="isGivenAway">
+    /// <param name="wasLockReleased">
     /// Whether the last leader released the lock itself, and so no longer accepts writes.
     /// </param>
-    internal FailsafeState Looked(ClusterState cluster, NodeName self, bool isOn, Instant asOf, bool isGivenAway)
+    internal FailsafeState WithSnapshot(
+        ClusterState cluster,
+        NodeName self,
+        bool isFailsafeOn,
+        Instant asOf,
+        bool wasLockReleased
+    )
     {
         var list = cluster.Failsafe ?? LastList;
-        if (cluster.Leader is { CreateRevision: var key })
+        if (cluster.Leader is { CreateRevision: var revision })
         {
             return this with
             {
-                LeaderKey = key,
+                LeaderKeyRevision = revision,
                 LastList = list,
-                Passed = Passed.Clear(),
-                MayRelyOnMembers = isOn || (MayRelyOnMembers && LeaderKey == key),
+                SlotPositions = SlotPositions.Clear(),
+                LeaderMayUseFailsafe = isFailsafeOn || (LeaderMayUseFailsafe && LeaderKeyRevision == revision),
                 IsUnlisted = false,
                 Promise =
-                    Promise is { IsKeySeen: false } promise && asOf > promise.GivenAt
+                    Promise is { HasSeenLeaderKey: false } promise && asOf > promise.GivenAt
                         ? promise with
                         {
-                            IsKeySeen = true,
+                            HasSeenLeaderKey = true,
                         }
                         : Promise,
             };
@@ -120,10 +137,10 @@ public sealed record FailsafeState
         return this with
         {
             LastList = list,
-            IsUnlisted = !isGivenAway && (isOn || MayRelyOnMembers) && mayBeLeftOut,
+            IsUnlisted = !wasLockReleased && (isFailsafeOn || LeaderMayUseFailsafe) && mayBeLeftOut,
 
             // A leader that releases the lock has stopped accepting writes and no longer relies on any promise.
-            Promise = isGivenAway && Promise is { IsKeySeen: true } ? null : Promise,
+            Promise = wasLockReleased && Promise is { HasSeenLeaderKey: true } ? null : Promise,
         };
     }
 }

@@ -8,7 +8,7 @@ public abstract record GuardOrder
     private GuardOrder() { }
 
     /// <summary>Leaves the guard unchanged.</summary>
-    public sealed record Leave : GuardOrder;
+    public sealed record NoChange : GuardOrder;
 
     /// <summary>Makes the guard stop the server at <see cref="Deadline"/>.</summary>
     public sealed record Arm(Instant Deadline, Instant LeaseEnd, long LeaseId) : GuardOrder;
@@ -24,7 +24,7 @@ public abstract record GuardOrder
     /// <returns>
     /// False if the guard has fired or rejected the command. After a firing, this node has no write authority.
     /// </returns>
-    public bool GiveTo(ILeaseGuard guard)
+    public bool ApplyTo(ILeaseGuard guard)
     {
         ArgumentNullException.ThrowIfNull(guard);
         switch (this)
@@ -37,7 +37,7 @@ public abstract record GuardOrder
                 guard.Reset();
                 return true;
             default:
-                return !guard.Latest.Fired;
+                return !guard.Latest.HasFired;
         }
     }
 }

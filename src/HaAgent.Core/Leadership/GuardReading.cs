@@ -3,14 +3,14 @@ using HaAgent.Core.Model;
 namespace HaAgent.Core.Leadership;
 
 /// <summary>The state of the lease guard and the watchdog device.</summary>
-/// <param name="Fired">
+/// <param name="HasFired">
 /// Whether the guard has stopped the server or is stopping it. This voids any write authority.
 /// </param>
-/// <param name="NothingRuns">Whether no server process is left. Checked only after the guard has fired.</param>
+/// <param name="IsServerGone">Whether no server process is left. Checked only after the guard has fired.</param>
 /// <param name="MissingSince">
 /// Since when no guard process has been running; null if one runs or the guard is disabled.
 /// </param>
-public sealed record GuardReading(bool Fired, bool NothingRuns, Instant? MissingSince)
+public sealed record GuardReading(bool HasFired, bool IsServerGone, Instant? MissingSince)
 {
     /// <summary>Whether the operator has disabled the guard.</summary>
     public bool IsOff { get; init; }
@@ -19,14 +19,14 @@ public sealed record GuardReading(bool Fired, bool NothingRuns, Instant? Missing
     /// Whether the guard fired before this agent started. The server was then a primary, although this agent never saw
     /// it as one.
     /// </summary>
-    public bool HadFired { get; init; }
+    public bool FiredBeforeStartup { get; init; }
 
     /// <summary>Whether the host's watchdog device is active.</summary>
-    public bool IsHostWatched { get; init; }
+    public bool IsWatchdogActive { get; init; }
 
     /// <summary>Why the required watchdog device is unusable; null if it is usable or not required.</summary>
     public string? WatchdogProblem { get; init; }
 
     /// <summary>A guard that is running and has not fired.</summary>
-    public static readonly GuardReading Watching = new(Fired: false, NothingRuns: false, MissingSince: null);
+    public static readonly GuardReading Watching = new(HasFired: false, IsServerGone: false, MissingSince: null);
 }

@@ -14,7 +14,7 @@ public interface ILeaseGuard
     /// <summary>
     /// The deadline that a previous agent process left for this data directory since the last boot; otherwise null.
     /// </summary>
-    Instant? Predecessor { get; }
+    Instant? InheritedDeadline { get; }
 
     /// <summary>The current state of the guard.</summary>
     GuardReading Latest { get; }

@@ -7,14 +7,14 @@ public interface IPromiseFile
     /// Reads the last promise. If it is unreadable or from an earlier boot, its duration restarts now.
     /// </summary>
     /// <returns>Null if no promise is saved.</returns>
-    Promise? Read();
+    FailsafePromise? Read();
 
     /// <summary>Saves a promise durably, unless a saved promise ends later.</summary>
     /// <returns>False if the promise could not be written to disk.</returns>
-    Task<bool> SaveAsync(Promise promise, CancellationToken stop);
+    Task<bool> SaveAsync(FailsafePromise promise, CancellationToken cancellationToken);
 
     /// <summary>
     /// Deletes a promise that has ended, so that it does not delay the node after a reboot. A later promise is kept.
     /// </summary>
-    Task ForgetAsync(Promise promise, CancellationToken stop);
+    Task DeleteAsync(FailsafePromise promise, CancellationToken cancellationToken);
 }

@@ -5,39 +5,40 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Core.Leadership;
 
 /// <summary>The kinds of DCS request that the next decision depends on. At most one is in flight.</summary>
-public enum StoreRequest
+public enum DcsRequest
 {
     None,
     Renewing,
     Acquiring,
-    Taking,
+    ForceAcquiring,
     Releasing,
 
     /// <summary>A compare-and-set of a key other than the leader key.</summary>
-    Recording,
+    WritingRecord,
 }
 
 /// <summary>A request about the leader lock was sent.</summary>
-public sealed record LeaseAsked(StoreRequest Request) : NodeEvent;
+public sealed record LeaseRequestSent(DcsRequest Request) : NodeEvent;
 
 /// <summary>A request about the leader lock has completed or timed out.</summary>
 /// <param name="Timing">The timing settings in effect when the request was sent.</param>
-public sealed record LeaseAnswered(StoreRequest Request, LeaseAnswer Answer, Timing Timing, Instant At) : NodeEvent;
+public sealed record LeaseRequestCompleted(DcsRequest Request, LeaseResult Result, Timing Timing, Instant At)
+    : NodeEvent;
 
 /// <summary>A compare-and-set of another key has completed or timed out. The next snapshot shows its result.</summary>
-public sealed record RecordAnswered : NodeEvent;
+public sealed record RecordWriteCompleted : NodeEvent;
 
 /// <summary>
 /// The leader lock is about to be released. Write authority ends now, whether or not the request succeeds.
 /// </summary>
-public sealed record KeyBeingReleased : NodeEvent;
+public sealed record LockReleaseStarted : NodeEvent;
 
 /// <summary>The request to release the leader lock has ended.</summary>
-/// <param name="IsKnown">Whether the DCS confirmed the release. Otherwise the key expires with its lease.</param>
-/// <param name="HoldBack">
+/// <param name="IsConfirmed">Whether the DCS confirmed the release. Otherwise the key expires with its lease.</param>
+/// <param name="AbstainFor">
 /// How long this node abstains from elections; <see cref="TimeSpan.MaxValue"/> means forever.
 /// </param>
-public sealed record KeyReleased(bool IsKnown, TimeSpan HoldBack, TimeSpan Ttl, Instant At) : NodeEvent;
+public sealed record LockReleased(bool IsConfirmed, TimeSpan AbstainFor, TimeSpan Ttl, Instant At) : NodeEvent;
 
 /// <summary>This node has created the <c>/initialize</c> key and will bootstrap the cluster.</summary>
 public sealed record BootstrapClaimed : NodeEvent;
@@ -46,13 +47,14 @@ public sealed record BootstrapClaimed : NodeEvent;
 /// The first leader key is about to be written. From now on, other members can copy this primary and succeed it.
 /// </summary>
 /// <param name="WritableUntil">When write authority ends if the write is not confirmed.</param>
-public sealed record FirstKeyAsked(Instant WritableUntil) : NodeEvent;
+public sealed record FirstLockRequested(Instant WritableUntil) : NodeEvent;
 
 /// <summary>The request to reserve the next timeline ID has completed or timed out.</summary>
-public sealed record TimelineAnswered(Timeline Next, WriteOutcome Outcome, TimeSpan LoopWait, Instant At) : NodeEvent;
+public sealed record TimelineReservationCompleted(Timeline Next, WriteOutcome Outcome, TimeSpan LoopWait, Instant At)
+    : NodeEvent;
 
 /// <summary>
 /// The DCS client has received new timing settings. Write authority is capped at the length of a lease with the new
 /// <c>ttl</c>.
 /// </summary>
-public sealed record TimingTold(Timing Timing, Instant At) : NodeEvent;
+public sealed record TimingConfigured(Timing Timing, Instant At) : NodeEvent;

@@ -8,31 +8,31 @@ namespace HaAgent.Core.Leadership;
 /// <remarks>Only the methods in this file grant or revoke write authority.</remarks>
 public sealed record LeadershipState
 {
-    private static readonly TimeSpan ShortPause = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(500);
 
     /// <summary>If the loop is awake anyway, it renews a lease whose last renewal is at least this old.</summary>
-    private static readonly TimeSpan RenewalAge = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan EarlyRenewalAge = TimeSpan.FromSeconds(1);
 
     /// <summary>The write authority, ignoring pause mode.</summary>
-    public NodeAuthority Authority { get; private init; } = new NodeAuthority.None();
+    public WriteAuthority Authority { get; private init; } = new WriteAuthority.None();
 
     /// <summary>The DCS ID of the last confirmed lease; 0 if there was none.</summary>
     public long LeaseId { get; private init; }
 
     /// <summary>The timing settings of the DCS client; null until the loop has configured it.</summary>
-    public Timing? StoreTiming { get; private init; }
+    public Timing? DcsTiming { get; private init; }
 
     /// <summary>When the next renewal is due; zero means immediately.</summary>
     public Instant RenewAt { get; private init; }
 
     /// <summary>Whether the outcome of the last renewal is unknown.</summary>
-    public bool IsUnanswered { get; private init; }
+    public bool IsRenewalUnconfirmed { get; private init; }
 
     /// <summary>This node must not acquire the leader lock before this time.</summary>
-    public Instant HoldBackUntil { get; private init; }
+    public Instant AbstainUntil { get; private init; }
 
     /// <summary>The request in flight. No other request is sent until it completes.</summary>
-    public StoreRequest Pending { get; private init; }
+    public DcsRequest Pending { get; private init; }
 
     /// <summary>How the lock was obtained, or is being obtained.</summary>
     public LockOrigin Origin { get; private init; }
@@ -46,27 +46,33 @@ public sealed record LeadershipState
     /// </summary>
     private Instant? RefusedDeadline { get; init; }
 
-    internal LeadershipState ObtainedBy(LockOrigin origin) => this with { Origin = origin };
+    internal LeadershipState WithOrigin(LockOrigin origin) => this with { Origin = origin };
 
     /// <summary>
     /// Handles a DCS rollback while the server may be writable. The existing deadline remains safe, because the other
     /// members wait for a full <c>ttl</c> after they detect the rollback.
     /// </summary>
-    internal LeadershipState PrimaryRolledBack(Instant at)
+    internal LeadershipState AfterDcsRollback(Instant at)
     {
-        var deadline = IsUnbroken || Authority is NodeAuthority.Provisional ? Authority.GuardAt : RefusedDeadline;
-        return deadline is { } until && at < until ? Reclaims(until).NotKnown(until) : this;
+        var deadline =
+            HasConfirmedAuthority || Authority is WriteAuthority.Provisional ? Authority.GuardAt : RefusedDeadline;
+        return deadline is { } until && at < until ? WithReclaimDeadline(until).WithProvisionalAuthority(until) : this;
     }
 
-    internal LeadershipState Reclaims(Instant until) => this with { ReclaimUntil = until, RenewAt = default };
+    internal LeadershipState WithReclaimDeadline(Instant until) =>
+        this with
+        {
+            ReclaimUntil = until,
+            RenewAt = default,
+        };
 
     /// <summary>
     /// Moves the next renewal forward when the loop wakes up, so that the leader's other DCS writes closely follow a
     /// renewal. This is skipped while the DCS is unavailable: each failed attempt wakes the loop, and the retry delay
     /// must still apply.
     /// </summary>
-    internal LeadershipState Woken(Instant at) =>
-        Authority is NodeAuthority.Lease lease && !IsUnanswered && at - lease.Times.SentAt >= RenewalAge
+    internal LeadershipState AfterWakeUp(Instant at) =>
+        Authority is WriteAuthority.Lease lease && !IsRenewalUnconfirmed && at - lease.Times.SentAt >= EarlyRenewalAge
             ? this with
             {
                 RenewAt = Instant.Min(RenewAt, at),
@@ -74,65 +80,74 @@ public sealed record LeadershipState
             : this;
 
     /// <summary>Grants provisional authority to a running primary whose lease may still be valid.</summary>
-    internal LeadershipState NotKnown(Instant until) => this with { Authority = new NodeAuthority.Provisional(until) };
+    internal LeadershipState WithProvisionalAuthority(Instant until) =>
+        this with
+        {
+            Authority = new WriteAuthority.Provisional(until),
+        };
 
     /// <summary>Gives a primary without a lease one attempt to obtain one when a pause ends.</summary>
-    internal LeadershipState MayTry(Instant at, TimeSpan within) => NotKnown(at + within) with { RenewAt = at };
+    internal LeadershipState AfterPauseEnded(Instant at, TimeSpan timeout) =>
+        WithProvisionalAuthority(at + timeout) with
+        {
+            RenewAt = at,
+        };
 
     /// <summary>Revokes write authority.</summary>
-    internal LeadershipState Lost() => WithoutLock() with { RenewAt = default };
+    internal LeadershipState WithoutAuthority() => WithoutLock() with { RenewAt = default };
 
     /// <summary>
     /// Grants write authority to the bootstrapping node. No other member can have a copy of its data yet.
     /// </summary>
-    internal LeadershipState Bootstraps() => this with { Authority = new NodeAuthority.Bootstrap() };
+    internal LeadershipState WithBootstrapAuthority() => this with { Authority = new WriteAuthority.Bootstrap() };
 
-    internal LeadershipState Asked(StoreRequest request) => this with { Pending = request };
+    internal LeadershipState WithPendingRequest(DcsRequest request) => this with { Pending = request };
 
     /// <summary>Applies the result of a request to acquire or renew the leader lock.</summary>
-    internal LeadershipState Answered(LeaseAnswered answered)
+    internal LeadershipState WithLeaseResult(LeaseRequestCompleted completed)
     {
-        var idle = this with { Pending = StoreRequest.None };
-        var retryAt = answered.At + ShortPause;
-        switch (answered.Answer.Outcome)
+        var idle = this with { Pending = DcsRequest.None };
+        var retryAt = completed.At + RetryDelay;
+        switch (completed.Result.Outcome)
         {
             case LeaseOutcome.Held:
-                return idle.WithConfirmedLease(answered.Answer, answered.Timing);
+                return idle.WithConfirmedLease(completed.Result, completed.Timing);
 
-            case LeaseOutcome.NotHeld when answered.At < ReclaimUntil:
-                return idle with { RenewAt = retryAt, IsUnanswered = false };
+            case LeaseOutcome.NotHeld when completed.At < ReclaimUntil:
+                return idle with { RenewAt = retryAt, IsRenewalUnconfirmed = false };
 
-            case LeaseOutcome.NotHeld when answered.Answer.IsFree && Authority is NodeAuthority.Consent:
+            case LeaseOutcome.NotHeld when completed.Result.IsFree && Authority is WriteAuthority.FailsafePromises:
                 // The key expired during a DCS outage. The failsafe promises kept all other members from becoming
                 // leader, so this node may acquire the lock again.
-                return idle with { RenewAt = retryAt, IsUnanswered = false };
+                return idle with { RenewAt = retryAt, IsRenewalUnconfirmed = false };
 
             case LeaseOutcome.NotHeld:
                 return idle.WithoutLock() with
                 {
                     RenewAt = retryAt,
-                    IsUnanswered = false,
-                    RefusedDeadline = IsUnbroken || Authority is NodeAuthority.Provisional ? Authority.GuardAt : null,
+                    IsRenewalUnconfirmed = false,
+                    RefusedDeadline =
+                        HasConfirmedAuthority || Authority is WriteAuthority.Provisional ? Authority.GuardAt : null,
                 };
 
             default:
                 // An unknown outcome proves nothing, so the last confirmed lease remains valid.
-                return idle with { RenewAt = retryAt, IsUnanswered = true };
+                return idle with { RenewAt = retryAt, IsRenewalUnconfirmed = true };
         }
     }
 
-    private LeadershipState WithConfirmedLease(LeaseAnswer result, Timing timing)
+    private LeadershipState WithConfirmedLease(LeaseResult result, Timing timing)
     {
         // If ttl was lowered after this request was sent, assume the shorter ttl. The next request may move the key
         // to a shorter lease, and its response may be lost.
-        var ttl = StoreTiming is { } current && current.Ttl < result.GuaranteedFor ? current.Ttl : result.GuaranteedFor;
+        var ttl = DcsTiming is { } current && current.Ttl < result.GuaranteedFor ? current.Ttl : result.GuaranteedFor;
         var times = LeaseTimes.From(result.SentAt, ttl);
         return this with
         {
-            Authority = new NodeAuthority.Lease(times),
+            Authority = new WriteAuthority.Lease(times),
             LeaseId = result.LeaseId,
-            RenewAt = result.SentAt + times.RenewEvery(timing.LoopWait, timing.RetryTimeout),
-            IsUnanswered = false,
+            RenewAt = result.SentAt + times.GetRenewalInterval(timing.LoopWait, timing.RetryTimeout),
+            IsRenewalUnconfirmed = false,
             ReclaimUntil = null,
             RefusedDeadline = null,
         };
@@ -141,25 +156,26 @@ public sealed record LeadershipState
     /// <summary>
     /// Revokes write authority before the lock is released, whether or not the release then succeeds.
     /// </summary>
-    internal LeadershipState BeingReleased() =>
+    internal LeadershipState BeforeRelease() =>
         WithoutLock() with
         {
-            Pending = StoreRequest.Releasing,
+            Pending = DcsRequest.Releasing,
             ReclaimUntil = null,
         };
 
-    internal LeadershipState Released(KeyReleased released)
+    internal LeadershipState AfterRelease(LockReleased released)
     {
         // After an unconfirmed release, the key may remain until its lease expires. Abstain at least that long, because
         // the reason for the release may still apply.
-        var holdBack = released.IsKnown || released.HoldBack > released.Ttl ? released.HoldBack : released.Ttl;
+        var abstainFor =
+            released.IsConfirmed || released.AbstainFor > released.Ttl ? released.AbstainFor : released.Ttl;
         return this with
         {
-            Pending = StoreRequest.None,
-            HoldBackUntil = holdBack == TimeSpan.MaxValue ? Instant.Never : released.At + holdBack,
+            Pending = DcsRequest.None,
+            AbstainUntil = abstainFor == TimeSpan.MaxValue ? Instant.Never : released.At + abstainFor,
 
             // After a confirmed release there is no retry delay: an operator may immediately fail over to this node.
-            RenewAt = released.IsKnown ? default : RenewAt,
+            RenewAt = released.IsConfirmed ? default : RenewAt,
         };
     }
 
@@ -167,25 +183,25 @@ public sealed record LeadershipState
     /// Whether the other members have continuously respected this node's authority, through a lease or failsafe
     /// promises.
     /// </summary>
-    internal bool IsUnbroken => Authority is NodeAuthority.Lease or NodeAuthority.Consent;
+    internal bool HasConfirmedAuthority => Authority is WriteAuthority.Lease or WriteAuthority.FailsafePromises;
 
     /// <summary>
     /// Extends write authority after all members have acknowledged a failsafe request. An expired authority is not
     /// revived.
     /// </summary>
-    internal LeadershipState Agreed(LeaseTimes times, Instant at) =>
-        IsUnbroken && !Authority.HasRunOut(at) && times.LeaseEnd > Authority.Until
+    internal LeadershipState WithFailsafeAuthority(LeaseTimes times, Instant at) =>
+        HasConfirmedAuthority && !Authority.HasExpired(at) && times.LeaseEnd > Authority.Until
             ? this with
             {
-                Authority = new NodeAuthority.Consent(times),
+                Authority = new WriteAuthority.FailsafePromises(times),
             }
             : this;
 
     /// <summary>
     /// Revokes write authority after fencing, unless the lease was only close to expiry and is still valid.
     /// </summary>
-    internal LeadershipState Fenced(bool mayKeepLease, Instant at) =>
-        mayKeepLease && Authority is NodeAuthority.Lease && !Authority.HasRunOut(at)
+    internal LeadershipState AfterFence(bool mayKeepLease, Instant at) =>
+        mayKeepLease && Authority is WriteAuthority.Lease && !Authority.HasExpired(at)
             ? this
             : WithoutLock() with
             {
@@ -195,7 +211,7 @@ public sealed record LeadershipState
     private LeadershipState WithoutLock() =>
         this with
         {
-            Authority = new NodeAuthority.None(),
+            Authority = new WriteAuthority.None(),
             Origin = LockOrigin.Inherited,
             RefusedDeadline = null,
         };
@@ -203,18 +219,18 @@ public sealed record LeadershipState
     /// <summary>
     /// Records new timing settings. If <c>ttl</c> changes, write authority is capped at the length of a new lease.
     /// </summary>
-    internal LeadershipState Retimed(Timing timing, Instant at)
+    internal LeadershipState WithTiming(Timing timing, Instant at)
     {
-        if (StoreTiming?.Ttl == timing.Ttl)
+        if (DcsTiming?.Ttl == timing.Ttl)
         {
-            return this with { StoreTiming = timing };
+            return this with { DcsTiming = timing };
         }
 
         return this with
         {
-            StoreTiming = timing,
-            Authority = Authority.NoLongerThan(LeaseTimes.From(at, timing.Ttl)),
-            RenewAt = Authority is NodeAuthority.Lease ? Instant.Min(RenewAt, at) : RenewAt,
+            DcsTiming = timing,
+            Authority = Authority.LimitTo(LeaseTimes.From(at, timing.Ttl)),
+            RenewAt = Authority is WriteAuthority.Lease ? Instant.Min(RenewAt, at) : RenewAt,
         };
     }
 }

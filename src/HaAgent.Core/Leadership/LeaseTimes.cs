@@ -20,7 +20,7 @@ public readonly record struct LeaseTimes(Instant SentAt, Instant FenceAt, Instan
     /// <summary>The largest assumed relative difference between the clock rates of two hosts.</summary>
     public const double ClockRateError = 0.001;
 
-    private static readonly TimeSpan SmallestMargin = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan MinMargin = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan MinRenewalInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Computes the deadlines of a lease.</summary>
@@ -29,8 +29,8 @@ public readonly record struct LeaseTimes(Instant SentAt, Instant FenceAt, Instan
     public static LeaseTimes From(Instant sentAt, TimeSpan guaranteedFor)
     {
         var leaseEnd = sentAt + (guaranteedFor * (1 - ClockRateError));
-        var guardAt = leaseEnd - Larger(SmallestMargin, guaranteedFor / 20);
-        var fenceAt = guardAt - Larger(SmallestMargin, guaranteedFor / 6);
+        var guardAt = leaseEnd - Max(MinMargin, guaranteedFor / 20);
+        var fenceAt = guardAt - Max(MinMargin, guaranteedFor / 6);
         return new(sentAt, fenceAt, guardAt, leaseEnd);
     }
 
@@ -39,12 +39,12 @@ public readonly record struct LeaseTimes(Instant SentAt, Instant FenceAt, Instan
     /// The interval is <c>loop_wait</c>, shortened if necessary to leave a full <c>retry_timeout</c> before
     /// <see cref="FenceAt"/>. It is at least 100 ms.
     /// </remarks>
-    public TimeSpan RenewEvery(TimeSpan loopWait, TimeSpan retryTimeout)
+    public TimeSpan GetRenewalInterval(TimeSpan loopWait, TimeSpan retryTimeout)
     {
         var latest = FenceAt - SentAt - retryTimeout;
-        var every = latest < loopWait ? latest : loopWait;
-        return Larger(every, MinRenewalInterval);
+        var interval = latest < loopWait ? latest : loopWait;
+        return Max(interval, MinRenewalInterval);
     }
 
-    private static TimeSpan Larger(TimeSpan a, TimeSpan b) => a > b ? a : b;
+    private static TimeSpan Max(TimeSpan a, TimeSpan b) => a > b ? a : b;
 }

@@ -28,4 +28,4 @@ public enum LockOrigin
 }
 
 /// <summary>This node is about to try to acquire the leader lock.</summary>
-public sealed record LockSought(LockOrigin Origin) : NodeEvent;
+public sealed record LockAttemptStarted(LockOrigin Origin) : NodeEvent;

@@ -10,32 +10,32 @@ namespace HaAgent.Core.Leadership;
 public sealed record SafetyConstants
 {
     /// <summary>Computes the lease deadlines from the send time of a renewal and the guaranteed TTL.</summary>
-    public Func<Instant, TimeSpan, LeaseTimes> Times { get; init; } = LeaseTimes.From;
+    public Func<Instant, TimeSpan, LeaseTimes> ComputeLeaseTimes { get; init; } = LeaseTimes.From;
 
     /// <summary>The time reserved for a fast shutdown before provisional authority expires.</summary>
-    public TimeSpan AdoptionMargin { get; init; } = NodeAuthority.Provisional.Margin;
+    public TimeSpan ProvisionalMargin { get; init; } = WriteAuthority.Provisional.Margin;
 
     /// <summary>A fast shutdown is attempted only if more than this time remains.</summary>
-    public TimeSpan ShortestOrderlyStop { get; init; } = FenceLadder.ShortestOrderly;
+    public TimeSpan MinFastShutdownTime { get; init; } = FenceEscalation.MinFastShutdownTime;
 
     /// <summary>The minimum time that an immediate shutdown gets before SIGKILL.</summary>
-    public TimeSpan LastChance { get; init; } = FenceLadder.LastChance;
+    public TimeSpan ImmediateShutdownGrace { get; init; } = FenceEscalation.ImmediateShutdownGrace;
 
     /// <summary>The interval between two rounds of SIGKILL.</summary>
-    public TimeSpan BetweenKills { get; init; } = FenceLadder.BetweenKills;
+    public TimeSpan KillInterval { get; init; } = FenceEscalation.KillInterval;
 
     /// <summary>A lease that expires at most this early counts as on time.</summary>
-    public TimeSpan ExpirySlack { get; init; } = LeaderLoss.ExpirySlack;
+    public TimeSpan ExpiryTolerance { get; init; } = LeaderLoss.ExpiryTolerance;
 
     /// <summary>The longest time from the decision to kill until every server process has been sent SIGKILL.</summary>
-    public required TimeSpan LongestBeforeKill { get; init; }
+    public required TimeSpan MaxKillLatency { get; init; }
 
     /// <summary>The guard divides its margin by this number to get the timeout of an immediate shutdown.</summary>
-    public required int GuardOrderlyShare { get; init; }
+    public required int GuardShutdownDivisor { get; init; }
 
     /// <summary>The smallest margin that the guard assumes between its deadline and the end of the lease.</summary>
-    public required TimeSpan GuardSmallestMargin { get; init; }
+    public required TimeSpan GuardMinMargin { get; init; }
 
     /// <summary>The longest delay of a timer after the host resumes from suspension.</summary>
-    public required TimeSpan LatestAlarm { get; init; }
+    public required TimeSpan MaxTimerDelay { get; init; }
 }

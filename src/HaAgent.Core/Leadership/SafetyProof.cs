@@ -17,25 +17,25 @@ public static class SafetyProof
     /// <returns>
     /// A message that names the settings, the constant and the first failed condition; null if all conditions hold.
     /// </returns>
-    public static string? Problem(HaSettings settings, SafetyConstants constants)
+    public static string? FindViolation(HaSettings settings, SafetyConstants constants)
     {
         ArgumentNullException.ThrowIfNull(settings);
-        return Problem(settings.Timing, constants)
-            ?? (settings.Short is { } shorter ? Problem(shorter, constants) : null);
+        return FindViolation(settings.Timing, constants)
+            ?? (settings.ShortTiming is { } shorter ? FindViolation(shorter, constants) : null);
     }
 
-    /// <inheritdoc cref="Problem(HaSettings, SafetyConstants)"/>
-    public static string? Problem(Timing timing, SafetyConstants constants)
+    /// <inheritdoc cref="FindViolation(HaSettings, SafetyConstants)"/>
+    public static string? FindViolation(Timing timing, SafetyConstants constants)
     {
         ArgumentNullException.ThrowIfNull(timing);
         ArgumentNullException.ThrowIfNull(constants);
-        foreach (var (constant, promise, holds) in Steps(timing, constants))
+        foreach (var (constant, description, holds) in GetConditions(timing, constants))
         {
             if (!holds)
             {
                 return string.Create(
                     CultureInfo.InvariantCulture,
-                    $"With {timing}, a safety condition of this build fails ({constant}: {promise}). "
+                    $"With {timing}, a safety condition of this build fails ({constant}: {description}). "
                         + $"Writes might continue after the lease expires. Use another version of haagent."
                 );
             }
@@ -44,9 +44,9 @@ public static class SafetyProof
         return null;
     }
 
-    private static IEnumerable<ProofCondition> Steps(Timing timing, SafetyConstants constants)
+    private static IEnumerable<ProofCondition> GetConditions(Timing timing, SafetyConstants constants)
     {
-        var times = constants.Times(Instant.Zero, timing.Ttl);
+        var times = constants.ComputeLeaseTimes(Instant.Zero, timing.Ttl);
         return GetLeaseConditions(timing, times).Concat(GetFencingConditions(timing, times, constants));
     }
 
@@ -74,9 +74,9 @@ public static class SafetyProof
             times.LeaseEnd - sent <= timing.Ttl * (1 - 0.001)
         );
 
-        var interval = times.RenewEvery(timing.LoopWait, timing.RetryTimeout);
+        var interval = times.GetRenewalInterval(timing.LoopWait, timing.RetryTimeout);
         yield return new ProofCondition(
-            nameof(LeaseTimes.RenewEvery),
+            nameof(LeaseTimes.GetRenewalInterval),
             "a renewal is due within loop_wait and has a full retry_timeout before the fence",
             interval > TimeSpan.Zero
                 && interval <= timing.LoopWait
@@ -92,46 +92,48 @@ public static class SafetyProof
     {
         var fenceWindow = times.GuardAt - times.FenceAt;
         var guardMargin = times.LeaseEnd - times.GuardAt;
-        var killLatency = constants.LongestBeforeKill;
+        var killLatency = constants.MaxKillLatency;
         yield return new ProofCondition(
-            nameof(constants.ShortestOrderlyStop),
+            nameof(constants.MinFastShutdownTime),
             "fencing has time to attempt a fast shutdown",
-            constants.ShortestOrderlyStop < fenceWindow
+            constants.MinFastShutdownTime < fenceWindow
         );
         yield return new ProofCondition(
-            nameof(constants.LastChance),
+            nameof(constants.ImmediateShutdownGrace),
             "an immediate shutdown that begins halfway through fencing times out before the guard fires",
-            constants.LastChance <= fenceWindow / 2
+            constants.ImmediateShutdownGrace <= fenceWindow / 2
         );
         yield return new ProofCondition(
-            nameof(constants.BetweenKills),
+            nameof(constants.KillInterval),
             "two rounds of SIGKILL fit between the guard's deadline and the end of the lease",
-            (2 * killLatency) + constants.BetweenKills < guardMargin
+            (2 * killLatency) + constants.KillInterval < guardMargin
         );
         yield return new ProofCondition(
-            nameof(constants.LatestAlarm),
+            nameof(constants.MaxTimerDelay),
             "after a late timer, an immediate shutdown and SIGKILL still finish before the lease expires",
-            times.FenceAt + constants.LatestAlarm + constants.LastChance + killLatency < times.LeaseEnd
+            times.FenceAt + constants.MaxTimerDelay + constants.ImmediateShutdownGrace + killLatency < times.LeaseEnd
         );
         yield return new ProofCondition(
-            nameof(constants.GuardSmallestMargin),
+            nameof(constants.GuardMinMargin),
             "the guard does not assume a larger margin than it has",
-            constants.GuardSmallestMargin <= guardMargin
+            constants.GuardMinMargin <= guardMargin
         );
         yield return new ProofCondition(
-            nameof(constants.GuardOrderlyShare),
+            nameof(constants.GuardShutdownDivisor),
             "the guard's immediate shutdown and SIGKILL finish before the lease expires",
-            constants.GuardOrderlyShare > 1 && (guardMargin / constants.GuardOrderlyShare) + killLatency < guardMargin
+            constants.GuardShutdownDivisor > 1
+                && (guardMargin / constants.GuardShutdownDivisor) + killLatency < guardMargin
         );
         yield return new ProofCondition(
-            nameof(constants.AdoptionMargin),
+            nameof(constants.ProvisionalMargin),
             "a restarted agent has time to query the DCS and then to run a fast shutdown",
-            constants.ShortestOrderlyStop < constants.AdoptionMargin && constants.AdoptionMargin < timing.RetryTimeout
+            constants.MinFastShutdownTime < constants.ProvisionalMargin
+                && constants.ProvisionalMargin < timing.RetryTimeout
         );
         yield return new ProofCondition(
-            nameof(constants.ExpirySlack),
+            nameof(constants.ExpiryTolerance),
             "an early lease expiry can be distinguished from a regular one",
-            constants.ExpirySlack < timing.Ttl
+            constants.ExpiryTolerance < timing.Ttl
         );
     }
 

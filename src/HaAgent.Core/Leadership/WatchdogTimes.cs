@@ -8,13 +8,13 @@ namespace HaAgent.Core.Leadership;
 /// derived from the remaining lease time at each keepalive.
 /// <para>
 /// When the process that has the device open is killed, the kernel sends one more keepalive with the last timeout.
-/// Keepalives are frequent and their timeouts decrease, so this adds at most <see cref="BetweenFeeds"/>. The proof is
-/// in docs/safety.md.
+/// Keepalives are frequent and their timeouts decrease, so this adds at most <see cref="KeepaliveInterval"/>. The proof
+/// is in docs/safety.md.
 /// </para>
 /// </remarks>
 public static class WatchdogTimes
 {
-    public static readonly TimeSpan BetweenFeeds = TimeSpan.FromMilliseconds(500);
+    public static readonly TimeSpan KeepaliveInterval = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
     /// The device times out at least this long before the lease expires. This is twice the keepalive interval.
@@ -24,10 +24,10 @@ public static class WatchdogTimes
     /// <summary>
     /// An agent that cannot renew its lease starts to use the safety margin this long before the reset.
     /// </summary>
-    private static readonly TimeSpan ShortlyBefore = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MinPreferredTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Returns the timeout for the next keepalive.</summary>
-    /// <param name="left">The time until the lease expires.</param>
+    /// <param name="remaining">The time until the lease expires.</param>
     /// <param name="margin">
     /// The time between the reset and the end of the lease while renewals succeed. A running agent that cannot renew
     /// uses this time to shut PostgreSQL down.
@@ -35,12 +35,14 @@ public static class WatchdogTimes
     /// <returns>
     /// Whole seconds. A value below 1 means that it is too late for a keepalive, and the previous timeout stands.
     /// </returns>
-    public static int Seconds(TimeSpan left, TimeSpan margin)
+    public static int GetTimeoutSeconds(TimeSpan remaining, TimeSpan margin)
     {
-        var (wanted, longest) = (left - margin, left - Reserve);
-        return (int)Math.Floor((wanted < ShortlyBefore || wanted > longest ? longest : wanted).TotalSeconds);
+        var (preferred, longest) = (remaining - margin, remaining - Reserve);
+        return (int)
+            Math.Floor((preferred < MinPreferredTimeout || preferred > longest ? longest : preferred).TotalSeconds);
     }
 
     /// <summary>Whether a timeout is safe. Used for devices that support only certain timeout values.</summary>
-    public static bool IsInTime(int seconds, TimeSpan left) => TimeSpan.FromSeconds(seconds) <= left - Reserve;
+    public static bool IsSafeTimeout(int seconds, TimeSpan remaining) =>
+        TimeSpan.FromSeconds(seconds) <= remaining - Reserve;
 }

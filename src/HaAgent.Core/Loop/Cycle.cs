@@ -1,37 +1,38 @@
 using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Decisions;
 using HaAgent.Core.Effects;
+using HaAgent.Core.Housekeeping;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
-using HaAgent.Core.Rules;
-using HaAgent.Core.Server;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Reasons;
 using HaAgent.Core.Settings;
-using HaAgent.Core.Upkeep;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Loop;
 
 /// <summary>Runs one cycle of the HA loop: observes, decides and acts until the decision is to wait.</summary>
 internal sealed class Cycle(
-    AgentParts parts,
+    HaLoopDependencies dependencies,
     EffectHandlers handlers,
-    Executor executor,
+    DecisionExecutor executor,
     Housekeepers housekeepers,
     StatusPublisher publisher,
     LoopServices loop
 )
 {
     /// <summary>A cycle that needs more iterations than this indicates a bug in the rules.</summary>
-    private const int Bound = 16;
+    private const int MaxIterations = 16;
 
-    private readonly ILogger _heartbeat = parts.Loggers.CreateLogger(LoopLog.HeartbeatCategory);
-    private readonly KnownLines _known = new(loop.Logger);
-    private readonly TimesInForce _timing = new(parts, loop.Node, loop.Logger);
+    private readonly ILogger _heartbeat = dependencies.Loggers.CreateLogger(LoopLog.HeartbeatCategory);
+    private readonly PatroniLogLines _patroniLog = new(loop.Logger);
+    private readonly TimingUpdater _timing = new(dependencies, loop.Node, loop.Logger);
     private readonly UnreadableRecordReporter _unreadable = new(loop.Logger);
-    private ConfigDocument? _configSeen;
+    private ConfigDocument? _appliedConfig;
     private (string RuleId, ReasonId Reason) _lastLogged;
-    private bool _firingSeen;
+    private bool _guardFiringLogged;
     private bool _heartbeatDue;
     private bool _tickDue;
 
@@ -48,18 +49,18 @@ internal sealed class Cycle(
         _heartbeatDue |= isTick;
         _tickDue |= isTick;
         IsUnsettled = false;
-        var chain = new List<string>(4);
-        for (var turn = 0; turn < Bound; turn++)
+        var ruleIds = new List<string>(4);
+        for (var iteration = 0; iteration < MaxIterations; iteration++)
         {
             var view = Observe();
-            var ruled = Decider.Decide(view, Decider.Tables, loop.Faults);
-            chain.Add(ruled.RuleId);
-            loop.Faults.Run("the status for the REST API", () => publisher.Publish(view, ruled, nextTick));
-            loop.Faults.Run("the log of decisions", () => Journal(view, ruled));
-            executor.Perform(view, ruled.Decision);
-            if (ruled.Decision is Decision.Wait wait)
+            var result = Decider.Decide(view, Decider.RuleSets, loop.Faults);
+            ruleIds.Add(result.RuleId);
+            loop.Faults.Run("the status for the REST API", () => publisher.Publish(view, result, nextTick));
+            loop.Faults.Run("the log of decisions", () => LogDecision(view, result));
+            executor.Execute(view, result.Decision);
+            if (result.Decision is Decision.Wait wait)
             {
-                StartUpkeep(view);
+                StartHousekeeping(view);
                 return wait.Until;
             }
 
@@ -70,42 +71,47 @@ internal sealed class Cycle(
         }
 
         IsUnsettled = true;
-        LoopLog.DidNotSettle(loop.Logger, Bound, string.Join(" ", chain));
-        return Instant.Now(parts.Clock) + TimeSpan.FromSeconds(1);
+        LoopLog.DidNotSettle(loop.Logger, MaxIterations, string.Join(" ", ruleIds));
+        return Instant.Now(dependencies.Clock) + TimeSpan.FromSeconds(1);
     }
 
     /// <summary>Builds a view of the current state. A changed dynamic configuration is applied first.</summary>
-    public NodeView Look()
+    public NodeView BuildView()
     {
-        var dcs = parts.Dcs.Latest;
+        var dcs = dependencies.Dcs.Latest;
         if (
-            dcs is DcsReading.Answered { Cluster: { Config: { } config } cluster }
-            && config != _configSeen
-            && !loop.Node.State.RejectsConfigOf(cluster, parts.Identity.Name, Instant.Now(parts.Clock))
+            dcs is DcsReading.Available { Cluster: { Config: { } config } cluster }
+            && config != _appliedConfig
+            && !loop.Node.State.RejectsConfigOf(cluster, dependencies.Identity.Name, Instant.Now(dependencies.Clock))
         )
         {
             loop.Faults.Run("the dynamic configuration", () => Accept(config));
         }
 
         return new NodeView(
-            parts.Identity.Name,
-            Instant.Now(parts.Clock),
+            dependencies.Identity.Name,
+            Instant.Now(dependencies.Clock),
             dcs,
-            parts.Postgres.Latest,
-            Effective(parts.Settings.Current),
+            dependencies.Postgres.Latest,
+            GetEffectiveSettings(dependencies.Settings.Current),
             loop.Node.State,
             handlers.Jobs.Current,
             [
-                .. parts
-                    .Mailbox.Open()
-                    .Select(ticket => new RequestView(ticket.Id, ticket.Request, ticket.AskedAt, ticket.IsAdmitted)),
+                .. dependencies
+                    .Requests.GetPending()
+                    .Select(pending => new RequestView(
+                        pending.Id,
+                        pending.Request,
+                        pending.ReceivedAt,
+                        pending.IsAdmitted
+                    )),
             ],
-            parts.Random.Next()
+            dependencies.Random.Next()
         )
         {
             IsTick = _tickDue,
-            Guard = parts.Guard.Latest,
-            Utc = parts.Clock.GetUtcNow(),
+            Guard = dependencies.Guard.Latest,
+            Utc = dependencies.Clock.GetUtcNow(),
         };
     }
 
@@ -113,14 +119,16 @@ internal sealed class Cycle(
     /// Applies short timing if it is active, and adds the tags that reflect this node's state. A node that cannot
     /// become leader publishes <c>nofailover</c>, so that other candidates do not wait for it.
     /// </summary>
-    private HaSettings Effective(HaSettings settings)
+    private HaSettings GetEffectiveSettings(HaSettings settings)
     {
         settings =
-            loop.Node.State.Store.ShortTimes.InForce && settings.Short is { } shorter
+            loop.Node.State.Dcs.ShortTiming.IsActive && settings.ShortTiming is { } shorter
                 ? settings.With(shorter)
                 : settings;
-        settings = SyncRelease.Announced(settings, loop.Node.State);
-        return !settings.Tags.NoFailover && WhyNotLead.Barred(loop.Node.State, settings, parts.Guard.Latest) is not null
+        settings = SyncRelease.GetPublishedSettings(settings, loop.Node.State);
+        return
+            !settings.Tags.NoFailover
+            && Disqualification.Find(loop.Node.State, settings, dependencies.Guard.Latest) is not null
             ? settings with
             {
                 Tags = settings.Tags.WithNoFailover(),
@@ -131,12 +139,12 @@ internal sealed class Cycle(
     /// <summary>Publishes this node's final state. The member key then expires with its lease.</summary>
     public async Task WriteFinalStatusAsync()
     {
-        var view = Look();
-        if (!view.StoreIsSilent() && !view.IsForeignCluster() && !view.State.NameIsTaken)
+        var view = BuildView();
+        if (!view.IsDcsUnavailable() && !view.IsForeignCluster() && !view.State.IsNameTaken)
         {
-            await parts.Dcs.WriteMemberAsync(
-                MemberRecordDuty.Json(view, parts.Identity),
-                Instant.Now(parts.Clock) + TimeSpan.FromSeconds(1),
+            await dependencies.Dcs.WriteMemberAsync(
+                MemberRecordTask.BuildJson(view, dependencies.Identity),
+                Instant.Now(dependencies.Clock) + TimeSpan.FromSeconds(1),
                 CancellationToken.None
             );
         }
@@ -144,16 +152,19 @@ internal sealed class Cycle(
 
     private void Accept(ConfigDocument config)
     {
-        parts.Settings.Accept(config);
-        _configSeen = config;
+        dependencies.Settings.Accept(config);
+        _appliedConfig = config;
     }
 
-    private void StartUpkeep(NodeView view)
+    private void StartHousekeeping(NodeView view)
     {
         // Publish positions after the tick's renewal has completed, not concurrently with it.
         if (
-            view.State.Leadership.Pending == StoreRequest.None
-            && housekeepers.Runner.Start(view, DueUpkeep.Due(view, parts.Identity, loop.Faults))
+            view.State.Leadership.Pending == DcsRequest.None
+            && housekeepers.Runner.Start(
+                view,
+                HousekeepingPlanner.GetDueTasks(view, dependencies.Identity, loop.Faults)
+            )
         )
         {
             _tickDue = false;
@@ -165,64 +176,81 @@ internal sealed class Cycle(
 
     private NodeView Observe()
     {
-        var view = Look();
+        var view = BuildView();
         loop.Node.Apply(new Observed(view));
-        loop.Faults.Run("the retention of slots", () => loop.Node.Apply(new SlotsRetained(SlotsDuty.Retained(view))));
-        view = _timing.Follow(view with { State = loop.Node.State, Settings = Effective(parts.Settings.Current) });
-        loop.Faults.Run("the responses to requests", () => handlers.Requests.Follow(view));
-        loop.Faults.Run("the callbacks", () => housekeepers.Callbacks.Follow(view));
-        loop.Faults.Run("the node record", () => housekeepers.NodeRecord.Follow(view));
+        loop.Faults.Run("the retention of slots", () =>
+            loop.Node.Apply(new SlotsRetained(SlotsTask.GetRetainedSlots(view)))
+        );
+        view = _timing.Update(
+            view with
+            {
+                State = loop.Node.State,
+                Settings = GetEffectiveSettings(dependencies.Settings.Current),
+            }
+        );
+        loop.Faults.Run("the responses to requests", () => handlers.Requests.Update(view));
+        loop.Faults.Run("the callbacks", () => housekeepers.Callbacks.Update(view));
+        loop.Faults.Run("the node record", () => housekeepers.NodeRecord.Update(view));
         LastView = view;
         return view;
     }
 
-    private void Journal(NodeView v, Ruled ruled)
+    private void LogDecision(NodeView view, RuleDecision result)
     {
-        if (v.Guard.Fired && !_firingSeen)
+        if (view.Guard.HasFired && !_guardFiringLogged)
         {
             LoopLog.GuardFired(loop.Logger);
         }
 
-        _firingSeen = v.Guard.Fired;
-        _unreadable.Report(v.Cluster);
-        _known.Write(v, ruled.Decision);
-        var reason = ruled.Decision.Reason;
-        var text = ReasonText.Render(v.Self, reason, v.Settings.Pause);
-        if (ruled.Decision is Decision.Fence fence)
+        _guardFiringLogged = view.Guard.HasFired;
+        _unreadable.Report(view.Cluster);
+        _patroniLog.Write(view, result.Decision);
+        var reason = result.Decision.Reason;
+        var text = ReasonText.Render(view.Self, reason, view.Settings.Pause);
+        if (result.Decision is Decision.Fence fence)
         {
-            var left = v.Authority is NodeAuthority.None ? TimeSpan.Zero : v.Authority.Until - v.At;
-            LoopLog.Fencing(loop.Logger, v.Self, fence.Deadline - v.At, text, ruled.RuleId, left, reason.Id);
+            var remaining = view.Authority is WriteAuthority.None ? TimeSpan.Zero : view.Authority.Until - view.At;
+            LoopLog.Fencing(
+                loop.Logger,
+                view.Self,
+                fence.Deadline - view.At,
+                text,
+                result.RuleId,
+                remaining,
+                reason.Id
+            );
         }
-        else if (IsNews(ruled))
+        else if (IsNewDecision(result))
         {
-            LoopLog.Decided(loop.Logger, text, ruled.RuleId, reason.Id);
+            LoopLog.Decided(loop.Logger, text, result.RuleId, reason.Id);
         }
 
-        if (!IsPassing(ruled))
+        if (!IsRoutine(result))
         {
-            _lastLogged = (ruled.RuleId, reason.Id);
+            _lastLogged = (result.RuleId, reason.Id);
         }
 
-        if (_heartbeatDue && ruled.Decision is Decision.Wait && reason.Id is not ReasonId.LeaseRequestUnderWay)
+        if (_heartbeatDue && result.Decision is Decision.Wait && reason.Id is not ReasonId.DcsRequestPending)
         {
             _heartbeatDue = false;
-            LoopLog.LockOwner(_heartbeat, v.Cluster?.Leader is { } leader ? leader.Name.Value : "None", v.Self);
-            LoopLog.Heartbeat(_heartbeat, text, ruled.RuleId, reason.Id);
+            LoopLog.LockOwner(_heartbeat, view.Cluster?.Leader is { } leader ? leader.Name.Value : "None", view.Self);
+            LoopLog.Heartbeat(_heartbeat, text, result.RuleId, reason.Id);
         }
     }
 
     /// <summary>
     /// Whether the decision differs from the last logged one. Routine decisions, such as renewals, are never logged.
     /// </summary>
-    private bool IsNews(Ruled ruled) => !IsPassing(ruled) && _lastLogged != (ruled.RuleId, ruled.Decision.Reason.Id);
+    private bool IsNewDecision(RuleDecision result) =>
+        !IsRoutine(result) && _lastLogged != (result.RuleId, result.Decision.Reason.Id);
 
-    private static bool IsPassing(Ruled ruled) =>
-        ruled.Decision.Reason.Id
+    private static bool IsRoutine(RuleDecision result) =>
+        result.Decision.Reason.Id
             is ReasonId.RenewalDue
-                or ReasonId.LeaseRequestUnderWay
-                or ReasonId.HandOverWaiting
-                or ReasonId.HandOverAsk
-                or ReasonId.RacePeersAsked
-                or ReasonId.MembersAsked
-                or ReasonId.PromiseAdmitted;
+                or ReasonId.DcsRequestPending
+                or ReasonId.HandoverAwaitsCandidate
+                or ReasonId.HandoverPollingCandidates
+                or ReasonId.WaitingForPeers
+                or ReasonId.RequestingFailsafe
+                or ReasonId.FailsafeAcknowledged;
 }

@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
+using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
-using HaAgent.Core.Pump;
+using HaAgent.Core.Reasons;
 using HaAgent.Core.Rules;
 using HaAgent.Core.Server;
+using HaAgent.Core.Threading;
 
 namespace HaAgent.Core.Loop;
 
@@ -18,13 +20,13 @@ public static class Decider
     private const string FailedRuleId = "E10";
 
     /// <summary>The rule sets in evaluation order. The first decision wins.</summary>
-    public static ImmutableArray<RuleTable> Tables { get; } =
+    public static ImmutableArray<RuleSet> RuleSets { get; } =
     [
         new(
             "Fencing",
             "Evaluated first in every iteration, these rules stop a server that must no longer accept writes.",
             _ => true,
-            Fencing.All
+            FencingRules.All
         )
         {
             OnFailure = RuleFailure.Exit,
@@ -33,7 +35,7 @@ public static class Decider
             "Renewal",
             "Evaluated in every iteration, these rules renew or release the lease of the leader lock.",
             _ => true,
-            Renewal.All
+            RenewalRules.All
         )
         {
             OnFailure = RuleFailure.Exit,
@@ -42,7 +44,7 @@ public static class Decider
             "Requests",
             "Evaluated in every iteration, this rule handles requests that arrive through the REST API.",
             _ => true,
-            Requests.All
+            RequestRules.All
         )
         {
             OnFailure = RuleFailure.Skip,
@@ -57,13 +59,13 @@ public static class Decider
             "Running job",
             "These rules apply while a job such as a start, a stop, pg_rewind or a base backup is running.",
             view => view.Job is not null,
-            RunningJob.All
+            RunningJobRules.All
         ),
         new(
             "Shutdown",
             "These rules apply after the agent has been asked to exit.",
-            view => view.State.ShutdownRequested,
-            Shutdown.All
+            view => view.State.IsShutdownRequested,
+            ShutdownRules.All
         ),
         new(
             "Bootstrap",
@@ -75,7 +77,7 @@ public static class Decider
             "Scheduled restart",
             "These rules apply while a restart is scheduled.",
             view => view.State.ScheduledRestart is not null,
-            Schedule.All
+            ScheduledRestartRules.All
         )
         {
             OnFailure = RuleFailure.Skip,
@@ -96,7 +98,7 @@ public static class Decider
             "Preconditions",
             "These rules check the member name, the lease guard, the data directory and the cluster's keys in the DCS.",
             _ => true,
-            Gates.All
+            PreconditionRules.All
         ),
         new(
             "Handover",
@@ -107,43 +109,43 @@ public static class Decider
         new(
             "Empty directory",
             "These rules apply when the data directory is empty and PostgreSQL is not running.",
-            view => !view.Running() && view.Postgres.Directory is DataDirectory.Empty,
-            EmptyDirectory.All
+            view => !view.IsRunning() && view.Postgres.Directory is DataDirectory.Empty,
+            EmptyDirectoryRules.All
         ),
         new(
             "Stopped server",
             "These rules apply when there is a data directory but PostgreSQL is not running.",
-            view => !view.Running(),
-            StoppedServer.All
+            view => !view.IsRunning(),
+            StoppedServerRules.All
         ),
         new(
             "Running primary",
             "These rules apply when PostgreSQL runs as primary.",
-            view => view.IsPrimary() && (!view.IsStartingUp() || view.Paused()),
-            RunningPrimary.All
+            view => view.IsPrimary() && (!view.IsStartingUp() || view.IsPaused()),
+            PrimaryRules.All
         ),
         new(
             "Standby leader",
             "These rules apply when PostgreSQL runs in recovery and this node leads a standby cluster.",
-            view => view.IsReplica() && view.HasKey() && view.Settings.Standby is not null,
-            StandbyLeader.All
+            view => view.IsReplica() && view.HasLeaderKey() && view.Settings.Standby is not null,
+            StandbyLeaderRules.All
         ),
         new(
             "Running replica",
             "These rules apply when PostgreSQL runs in recovery, and cover promotion, replication and the election.",
             view => view.IsReplica(),
-            RunningReplica.All
+            ReplicaRules.All
         ),
         new(
             "Starting server",
             "These rules apply when PostgreSQL is starting up or does not respond to queries.",
             _ => true,
-            StartingServer.All
+            StartingServerRules.All
         ),
     ];
 
     /// <summary>Evaluates the rules for a view. An exception in a rule propagates to the caller.</summary>
-    public static Ruled Decide(NodeView view) => Decide(view, Tables, faults: null);
+    public static RuleDecision Decide(NodeView view) => Decide(view, RuleSets, faults: null);
 
     /// <summary>Evaluates the given rule sets for a view.</summary>
     /// <param name="view">The current view.</param>
@@ -151,14 +153,14 @@ public static class Decider
     /// <param name="faults">
     /// Receives the exceptions after which the agent can safely continue. If null, all exceptions propagate.
     /// </param>
-    internal static Ruled Decide(NodeView view, ImmutableArray<RuleTable> ruleSets, FaultBarrier? faults)
+    internal static RuleDecision Decide(NodeView view, ImmutableArray<RuleSet> ruleSets, FaultBarrier? faults)
     {
         ArgumentNullException.ThrowIfNull(view);
         foreach (var ruleSet in ruleSets)
         {
             try
             {
-                if (ruleSet.IsReadFor(view) && ruleSet.Decide(view) is { } decision)
+                if (ruleSet.AppliesTo(view) && ruleSet.Decide(view) is { } decision)
                 {
                     return decision;
                 }
@@ -169,7 +171,7 @@ public static class Decider
                 if (ruleSet.OnFailure == RuleFailure.Wait)
                 {
                     var reason = new Reason(ReasonId.RuleFailed, new Facts { Text = ruleSet.Name });
-                    return new Ruled(FailedRuleId, new Decision.Wait(reason));
+                    return new RuleDecision(FailedRuleId, new Decision.Wait(reason));
                 }
             }
         }
@@ -177,17 +179,17 @@ public static class Decider
         throw new UnreachableException("No rule returned a decision, although the last rule always does.");
     }
 
-    private static bool MayContinueAfterFailure(RuleTable ruleSet, NodeView view) =>
+    private static bool MayContinueAfterFailure(RuleSet ruleSet, NodeView view) =>
         ruleSet.OnFailure switch
         {
             RuleFailure.Skip => true,
 
             // Waiting must not ignore a request to exit, or hold the lock for a server that is not acting as the
             // leader.
-            RuleFailure.Wait => !view.State.ShutdownRequested && (!view.HasKey() || RunsAsLeader(view)),
+            RuleFailure.Wait => !view.State.IsShutdownRequested && (!view.HasLeaderKey() || RunsAsLeader(view)),
             _ => false,
         };
 
     private static bool RunsAsLeader(NodeView view) =>
-        view.Settings.Standby is null ? view.IsPrimary() : view.Running();
+        view.Settings.Standby is null ? view.IsPrimary() : view.IsRunning();
 }

@@ -1,5 +1,5 @@
 using HaAgent.Core.Model;
-using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
 using HaAgent.Core.Settings;
 using Microsoft.Extensions.Logging;
 
@@ -28,7 +28,7 @@ internal static partial class LoopLog
         Level = LogLevel.Critical,
         Message = "Internal error in the lease or fencing code; fencing the local PostgreSQL and exiting"
     )]
-    public static partial void BrokenPromise(ILogger logger, Exception exception);
+    public static partial void FatalError(ILogger logger, Exception exception);
 
     [LoggerMessage(
         EventId = 1006,
@@ -50,28 +50,33 @@ internal static partial class LoopLog
         Level = LogLevel.Warning,
         Message = "Cannot use {Configured}, because member {Node} does not support it (feature short-ttl). Using {Current}"
     )]
-    public static partial void ShortTimesHindered(ILogger logger, Timing configured, NodeName node, Timing current);
+    public static partial void ShortTimingBlocked(ILogger logger, Timing configured, NodeName node, Timing current);
 
     [LoggerMessage(
         EventId = 1021,
         Level = LogLevel.Information,
         Message = "{Configured} will take effect after all members have supported it for {Seconds} s. Using {Current}"
     )]
-    public static partial void ShortTimesAwaited(ILogger logger, Timing configured, double seconds, Timing current);
+    public static partial void ShortTimingPending(ILogger logger, Timing configured, double seconds, Timing current);
 
     [LoggerMessage(
         EventId = 1022,
         Level = LogLevel.Information,
         Message = "{Configured} will take effect when the leader {Leader} uses it. Using {Current}"
     )]
-    public static partial void ShortTimesNotLed(ILogger logger, Timing configured, NodeName leader, Timing current);
+    public static partial void ShortTimingWaitsForLeader(
+        ILogger logger,
+        Timing configured,
+        NodeName leader,
+        Timing current
+    );
 
     [LoggerMessage(
         EventId = 1023,
         Level = LogLevel.Information,
         Message = "{Current} is now in effect, because every member seen in the last hour supports it"
     )]
-    public static partial void ShortTimesInForce(ILogger logger, Timing current);
+    public static partial void ShortTimingActive(ILogger logger, Timing current);
 
     [LoggerMessage(EventId = 2001, Level = LogLevel.Information, Message = "{Reason} (rule {RuleId})")]
     public static partial void Decided(ILogger logger, string reason, string ruleId, ReasonId reasonId);
@@ -99,7 +104,7 @@ internal static partial class LoopLog
     public static partial void GuardFired(ILogger logger);
 
     [LoggerMessage(EventId = 1101, Level = LogLevel.Error, Message = "Error communicating with DCS")]
-    public static partial void StoreNotReached(ILogger logger);
+    public static partial void DcsUnavailable(ILogger logger);
 
     [LoggerMessage(EventId = 1102, Level = LogLevel.Information, Message = "Demoting self ({Kind})")]
     public static partial void Demoting(ILogger logger, string kind);

@@ -1,26 +1,29 @@
+using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
+using HaAgent.Core.Status;
 
 namespace HaAgent.Core.Loop;
 
 /// <summary>Collects metrics about decisions, cycles and leader changes. No decision depends on them.</summary>
 internal sealed class LoopMeter
 {
-    private readonly HandOverMeter _handOver = new();
+    private readonly HandoverMeter _handover = new();
 
-    public LoopFigures Figures { get; private set; } = LoopFigures.None;
+    public LoopStatistics Statistics { get; private set; } = LoopStatistics.None;
 
-    public void Decided(NodeView v, Decision decision)
+    public void RecordDecision(NodeView view, Decision decision)
     {
-        _handOver.Look(v, decision);
+        _handover.Update(view, decision);
         var reason = decision.Reason.Id;
-        Figures = Figures with
+        Statistics = Statistics with
         {
-            Decisions = Figures.Decisions.SetItem(reason, Figures.Decisions.GetValueOrDefault(reason) + 1),
-            LastHandOver = _handOver.Last,
+            Decisions = Statistics.Decisions.SetItem(reason, Statistics.Decisions.GetValueOrDefault(reason) + 1),
+            LastHandover = _handover.Last,
         };
     }
 
     /// <summary>Records the end of a cycle.</summary>
-    /// <param name="took">How long the loop was awake.</param>
-    public void CycleEnded(TimeSpan took) => Figures = Figures with { Cycles = Figures.Cycles.With(took) };
+    /// <param name="duration">How long the loop was awake.</param>
+    public void RecordCycle(TimeSpan duration) =>
+        Statistics = Statistics with { Cycles = Statistics.Cycles.With(duration) };
 }

@@ -1,76 +1,83 @@
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Housekeeping;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
-using HaAgent.Core.Pump;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Reasons;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
-using HaAgent.Core.Upkeep;
+using HaAgent.Core.Status;
+using HaAgent.Core.Threading;
 
 namespace HaAgent.Core.Loop;
 
 /// <summary>Publishes the status that the REST API serves, built from a view and its decision.</summary>
 internal sealed class StatusPublisher(
-    StatusBoard board,
+    StatusCache statusCache,
     NodeIdentity identity,
-    StallMeter stall,
+    RenewalMeter renewalMeter,
     LoopMeter meter,
     FaultBarrier faults,
     TimeProvider clock
 )
 {
     private DateTimeOffset? _dcsLastSeen;
-    private DcsReading.Answered? _lastPicture;
+    private DcsReading.Available? _lastSnapshot;
     private (int Pid, string? State) _replication;
 
-    public void Publish(NodeView v, Ruled ruled, Instant nextRun)
+    public void Publish(NodeView view, RuleDecision result, Instant nextRun)
     {
-        if (v.Dcs is DcsReading.Answered answered)
+        if (view.Dcs is DcsReading.Available snapshot)
         {
             _dcsLastSeen = clock.GetUtcNow();
-            _lastPicture = answered;
+            _lastSnapshot = snapshot;
         }
 
-        faults.Run("the loop's metrics", () => meter.Decided(v, ruled.Decision));
-        board.Publish(
+        faults.Run("the loop's metrics", () => meter.RecordDecision(view, result.Decision));
+        statusCache.Publish(
             new NodeStatus
             {
-                Name = v.Self,
+                Name = view.Self,
                 Scope = identity.Scope,
-                PublishedAt = v.At,
-                ValidUntil = v.At + Validity(v.Settings),
-                LeaderUntil = LeaderUntil(v),
+                PublishedAt = view.At,
+                ValidUntil = view.At + GetValidity(view.Settings),
+                LeaderUntil = GetLeaderDeadline(view),
                 NextRun = nextRun,
-                State = PublishedState.State(v),
-                Role = PublishedState.Role(v),
-                Postgres = v.Postgres,
+                State = PublishedState.GetState(view),
+                Role = PublishedState.GetRole(view),
+                Postgres = view.Postgres,
                 IsFailsafeActive =
-                    v.Authority is NodeAuthority.Consent || (v.Promised() is not null && v.Cluster?.Leader is null),
-                WithholdsPosition = AbandonedBranch.MustNotBeWaitedFor(v) || Eligibility.MustWithholdPosition(v),
-                ClusterTimeline = v.State.Data.Record.ClusterTimeline,
+                    view.Authority is WriteAuthority.FailsafePromises
+                    || (view.GetFailsafePromise() is not null && view.Cluster?.Leader is null),
+                WithholdsPosition =
+                    AbandonedBranch.MustWithholdPosition(view) || Eligibility.MustWithholdPosition(view),
+                ClusterTimeline = view.State.Data.Record.ClusterTimeline,
 
                 // Use the last snapshot during a DCS outage, because the new leader may still be accepting writes.
-                RefusesReaders = PublishedState.RefusesReaders(v with { Dcs = _lastPicture ?? v.Dcs }),
-                AreCommitsDelayed = SyncView.AreCommitsDelayed(v) == true,
-                Settings = v.Settings,
-                Cluster = v.Cluster,
-                LastCluster = _lastPicture?.Cluster,
-                LastClusterUntil = _lastPicture is { AsOf: var asOf } ? asOf + v.Settings.Ttl : default,
-                LastReplicationState = LastReplicationState(v),
+                IsUnsafeForReads = PublishedState.IsUnsafeForReads(view with { Dcs = _lastSnapshot ?? view.Dcs }),
+                AreCommitsDelayed = SyncPolicy.AreCommitsDelayed(view) == true,
+                Settings = view.Settings,
+                Cluster = view.Cluster,
+                LastCluster = _lastSnapshot?.Cluster,
+                LastClusterUntil = _lastSnapshot is { AsOf: var asOf } ? asOf + view.Settings.Ttl : default,
+                LastReplicationState = GetLastReplicationState(view),
                 DcsLastSeen = _dcsLastSeen,
-                PendingRestart = v.State.Server.PendingRestart,
-                ScheduledRestart = v.State.ScheduledRestart,
-                Decision = ruled.Decision,
-                MayNotLead = Describe(() => MayNotLead(v)),
-                Trouble = Describe(() => Trouble.Of(v)),
-                RuleId = ruled.RuleId,
-                ReasonText = Describe(() => ReasonText.Render(v.Self, ruled.Decision.Reason, v.Settings.Pause)) ?? "",
-                Job = v.Job?.Label,
-                RenewalDelays = stall.Delays,
-                RenewalAnswers = stall.Answers,
-                Guard = v.Guard,
-                Figures = meter.Figures with { InternalErrors = faults.Count },
+                PendingRestart = view.State.Server.PendingRestart,
+                ScheduledRestart = view.State.ScheduledRestart,
+                Decision = result.Decision,
+                IneligibilityReason = Describe(() => DescribeIneligibility(view)),
+                Problem = Describe(() => NodeProblem.Describe(view)),
+                RuleId = result.RuleId,
+                ReasonText = Describe(() => ReasonText.Render(view.Self, result.Decision.Reason, view.Settings.Pause))
+                    ?? "",
+                Job = view.Job?.Label,
+                RenewalDelays = renewalMeter.Delays,
+                RenewalLatencies = renewalMeter.Latencies,
+                Guard = view.Guard,
+                Statistics = meter.Statistics with { InternalErrors = faults.Count },
             }
         );
     }
@@ -79,20 +86,20 @@ internal sealed class StatusPublisher(
     private string? Describe(Func<string?> describe) =>
         faults.Evaluate("a status description", describe, fallback: null);
 
-    private static string? MayNotLead(NodeView v) =>
-        WhyNotLead.Barred(v) is { } barred ? ReasonText.Render(v.Self, barred, paused: false) : null;
+    private static string? DescribeIneligibility(NodeView view) =>
+        Disqualification.Find(view) is { } reason ? ReasonText.Render(view.Self, reason, isPaused: false) : null;
 
     /// <summary>
     /// Returns the last known replication state of the running postmaster. A restart or a promotion invalidates it.
     /// </summary>
-    private string? LastReplicationState(NodeView v)
+    private string? GetLastReplicationState(NodeView view)
     {
-        if (v.Postgres.Process is not ServerProcess.Running { Pid: var pid } || v.State.Server.IsPromotionIssued)
+        if (view.Postgres.Process is not ServerProcess.Running { Pid: var pid } || view.State.Server.IsPromotionIssued)
         {
             return null;
         }
 
-        if (v.Sql() is { } sql)
+        if (view.Sql() is { } sql)
         {
             _replication = (pid, sql.InRecovery ? sql.ReplicationState : null);
         }
@@ -103,20 +110,20 @@ internal sealed class StatusPublisher(
     /// <summary>
     /// Returns how long a published status stays valid. This matches what <c>/liveness</c> allows a primary.
     /// </summary>
-    private static TimeSpan Validity(HaSettings settings) => settings.Ttl + settings.LoopWait;
+    private static TimeSpan GetValidity(HaSettings settings) => settings.Ttl + settings.LoopWait;
 
-    private static Instant LeaderUntil(NodeView v)
+    private static Instant GetLeaderDeadline(NodeView view)
     {
-        if (v.State.Operation is Switchover { Step: SwitchoverStep.Released } || v.State.Server.IsBeingFenced)
+        if (view.State.Operation is Switchover { Step: SwitchoverStep.Released } || view.State.Server.IsBeingFenced)
         {
             return Instant.Zero;
         }
 
-        if (v.State.Leadership.IsUnbroken && !v.LeaderIsAnother())
+        if (view.State.Leadership.HasConfirmedAuthority && !view.HasOtherLeader())
         {
-            return v.State.Leadership.Authority.Until;
+            return view.State.Leadership.Authority.Until;
         }
 
-        return v.Settings.Pause && v.HasKey() ? Instant.Never : Instant.Zero;
+        return view.Settings.Pause && view.HasLeaderKey() ? Instant.Never : Instant.Zero;
     }
 }

@@ -27,32 +27,32 @@ public sealed class DelayHistogram
 
     private readonly ImmutableArray<long> _counts;
 
-    private DelayHistogram(ImmutableArray<long> counts, TimeSpan sum, TimeSpan worst) =>
-        (_counts, Sum, Worst) = (counts, sum, worst);
+    private DelayHistogram(ImmutableArray<long> counts, TimeSpan sum, TimeSpan max) =>
+        (_counts, Sum, Max) = (counts, sum, max);
 
     /// <summary>The sum of all delays.</summary>
     public TimeSpan Sum { get; }
 
     /// <summary>The longest delay; zero if the histogram is empty.</summary>
-    public TimeSpan Worst { get; }
+    public TimeSpan Max { get; }
 
     public long Count => _counts.Sum();
 
     /// <summary>Returns the number of delays that do not exceed the given bound.</summary>
-    /// <param name="bound">An index into <see cref="Bounds"/>.</param>
-    public long CountUpTo(int bound) => _counts.Take(bound + 1).Sum();
+    /// <param name="boundIndex">An index into <see cref="Bounds"/>.</param>
+    public long CountUpTo(int boundIndex) => _counts.Take(boundIndex + 1).Sum();
 
     /// <summary>Returns a histogram that also contains the given delay.</summary>
     /// <param name="delay">A negative delay counts as zero.</param>
     public DelayHistogram With(TimeSpan delay)
     {
-        var late = delay > TimeSpan.Zero ? delay : TimeSpan.Zero;
-        var place = 0;
-        while (place < Bounds.Length && late > Bounds[place])
+        var clamped = delay > TimeSpan.Zero ? delay : TimeSpan.Zero;
+        var bucket = 0;
+        while (bucket < Bounds.Length && clamped > Bounds[bucket])
         {
-            place++;
+            bucket++;
         }
 
-        return new(_counts.SetItem(place, _counts[place] + 1), Sum + late, late > Worst ? late : Worst);
+        return new(_counts.SetItem(bucket, _counts[bucket] + 1), Sum + clamped, clamped > Max ? clamped : Max);
     }
 }

@@ -27,7 +27,7 @@ public readonly record struct Instant(long Ticks) : IComparable<Instant>
     /// <remarks>
     /// The delay is rounded up to whole milliseconds, because timers truncate and would fire too early.
     /// </remarks>
-    public TimeSpan WaitFrom(Instant now) =>
+    public TimeSpan DelayFrom(Instant now) =>
         TimeSpan.FromMilliseconds(Math.Max(0, Math.Ceiling(Since(now).TotalMilliseconds)));
 
     public static Instant operator +(Instant at, TimeSpan span) =>

@@ -6,13 +6,13 @@ namespace HaAgent.Core.Model;
 /// <remarks>In the lease or fencing code, a failed assertion makes the agent fence PostgreSQL and exit.</remarks>
 public static class Invariant
 {
-    public static void Check([DoesNotReturnIf(false)] bool condition, string promise)
+    public static void Check([DoesNotReturnIf(false)] bool condition, string description)
     {
         if (!condition)
         {
-            throw new BrokenInvariantException(promise);
+            throw new BrokenInvariantException(description);
         }
     }
 }
 
-public sealed class BrokenInvariantException(string promise) : Exception($"broken invariant: {promise}");
+public sealed class BrokenInvariantException(string description) : Exception($"broken invariant: {description}");

@@ -9,13 +9,13 @@ public readonly record struct NodeName(string Value)
     /// <summary>The longest identifier that PostgreSQL accepts (<c>NAMEDATALEN - 1</c>).</summary>
     private const int MaxSlotNameLength = 63;
 
-    public static readonly NodeName Nobody = new("");
+    public static readonly NodeName None = new("");
 
     /// <summary>The placeholder for the name in an unreadable record. It is not empty and matches no member.</summary>
     /// <remarks>A member's name is one segment of its DCS key, so it cannot contain a slash.</remarks>
     public static readonly NodeName Unreadable = new("n/a (unreadable)");
 
-    public bool IsNobody => string.IsNullOrEmpty(Value);
+    public bool IsNone => string.IsNullOrEmpty(Value);
 
     public override string ToString() => Value ?? "";
 
@@ -25,7 +25,7 @@ public readonly record struct NodeName(string Value)
     /// <c>[a-z0-9_]</c> becomes <c>u</c> followed by its decimal code point, padded to four digits. The result is
     /// truncated to 63 characters.
     /// </remarks>
-    public string SlotName()
+    public string ToSlotName()
     {
         var slot = new System.Text.StringBuilder();
         foreach (var rune in Value.EnumerateRunes())

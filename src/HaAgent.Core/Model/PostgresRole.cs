@@ -1,6 +1,6 @@
 namespace HaAgent.Core.Model;
 
-/// <summary>The role that a member publishes. <see cref="Wire.RoleText"/> returns its text.</summary>
+/// <summary>The role that a member publishes. <see cref="WireFormat.RoleText"/> returns its text.</summary>
 public enum PostgresRole
 {
     /// <summary>The member has no usable data directory.</summary>
@@ -44,7 +44,7 @@ public enum PostgresState
 }
 
 /// <summary>The text of roles and states in member records, the REST API and the CLI.</summary>
-public static class Wire
+public static class WireFormat
 {
     public static string RoleText(PostgresRole role) =>
         role switch

@@ -7,25 +7,25 @@ public readonly record struct Timeline(uint Value) : IComparable<Timeline>
     public static readonly Timeline Unknown;
 
     /// <summary>The highest ID that is accepted as input. The limit prevents arithmetic overflow.</summary>
-    public const uint Limit = 0xFFFFFF;
+    public const uint MaxId = 0xFFFFFF;
 
     public bool IsKnown => Value != 0;
 
     /// <summary>
-    /// Converts an untrusted number. Returns <see cref="Unknown"/> unless it is between 1 and <see cref="Limit"/>.
+    /// Converts an untrusted number. Returns <see cref="Unknown"/> unless it is between 1 and <see cref="MaxId"/>.
     /// </summary>
-    public static Timeline FromInput(long? number) => number is > 0 and <= Limit ? new((uint)number) : Unknown;
+    public static Timeline FromInput(long? number) => number is > 0 and <= MaxId ? new((uint)number) : Unknown;
 
     /// <summary>Returns the highest of the timelines; <see cref="Unknown"/> if the list is empty.</summary>
     public static Timeline Max(params ReadOnlySpan<Timeline> timelines)
     {
-        var most = Unknown;
+        var highest = Unknown;
         foreach (var timeline in timelines)
         {
-            most = timeline > most ? timeline : most;
+            highest = timeline > highest ? timeline : highest;
         }
 
-        return most;
+        return highest;
     }
 
     public int CompareTo(Timeline other) => Value.CompareTo(other.Value);

@@ -1,4 +1,4 @@
-using HaAgent.Core.Pump;
+using HaAgent.Core.Threading;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Node;
@@ -7,7 +7,7 @@ namespace HaAgent.Core.Node;
 /// <param name="Node">Holds the node's state and applies events to it.</param>
 /// <param name="Background">Tracks the tasks that the loop does not await.</param>
 /// <param name="Clock">The monotonic clock.</param>
-internal sealed record LoopServices(LiveNode Node, Background Background, TimeProvider Clock, ILogger Logger)
+internal sealed record LoopServices(NodeContext Node, BackgroundTasks Background, TimeProvider Clock, ILogger Logger)
 {
     public FaultBarrier Faults => Background.Faults;
 }

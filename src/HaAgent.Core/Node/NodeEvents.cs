@@ -1,33 +1,32 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Requests;
 
 namespace HaAgent.Core.Node;
 
 /// <summary>The agent has inspected the local server for the first time since it started.</summary>
-/// <param name="Seen">The readings. Their <see cref="NodeView.State"/> is ignored.</param>
+/// <param name="View">The readings. Their <see cref="NodeView.State"/> is ignored.</param>
 /// <param name="Deadline">The lease guard deadline that the previous agent process left behind, or null.</param>
-public sealed record Adopted(NodeView Seen, Instant? Deadline) : NodeEvent;
+public sealed record ServerAdopted(NodeView View, Instant? Deadline) : NodeEvent;
 
 /// <summary>The node record that the previous agent process saved has been read.</summary>
 public sealed record RecordLoaded(Server.NodeRecord Record) : NodeEvent;
 
 /// <summary>The readings of an iteration have been taken, and the rules are about to be evaluated.</summary>
-/// <param name="Seen">The readings. Their <see cref="NodeView.State"/> is ignored.</param>
-public sealed record Observed(NodeView Seen) : NodeEvent;
+/// <param name="View">The readings. Their <see cref="NodeView.State"/> is ignored.</param>
+public sealed record Observed(NodeView View) : NodeEvent;
 
 /// <summary>The HA loop has woken up.</summary>
 /// <param name="At">The current instant.</param>
-/// <param name="IsEndAsked">Whether SIGTERM or SIGINT has been received.</param>
+/// <param name="IsShutdownRequested">Whether SIGTERM or SIGINT has been received.</param>
 /// <param name="IsNameTaken">Whether another running agent uses this node's name.</param>
-public sealed record Woken(Instant At, bool IsEndAsked, bool IsNameTaken) : NodeEvent;
+public sealed record LoopWoken(Instant At, bool IsShutdownRequested, bool IsNameTaken) : NodeEvent;
 
 /// <summary>The agent has decided to exit, and will do so after stopping PostgreSQL.</summary>
-public sealed record EndBegun : NodeEvent;
+public sealed record ShutdownStarted : NodeEvent;
 
 /// <summary>An operation has started. It replaces any operation in progress.</summary>
-public sealed record OperationBegan(Operation Operation) : NodeEvent;
+public sealed record OperationStarted(Operation Operation) : NodeEvent;
 
 /// <summary>A restart has been scheduled. A null plan removes the schedule.</summary>
 public sealed record RestartScheduled(ScheduledRestart? Plan) : NodeEvent;

@@ -15,28 +15,27 @@ public sealed partial record NodeState
             JobSpec.BaseBackup => AfterBaseBackup(ended),
             JobSpec.StartPrimary => AfterStart(asPrimary: true, ended.Result, ended.At),
             JobSpec.StartReplica => AfterStart(asPrimary: false, ended.Result, ended.At),
-            JobSpec.PrePromote or JobSpec.ReceiveRest or JobSpec.CheckPromotion or JobSpec.Promote => AfterPromotionJob(
-                ended
-            ),
-            JobSpec.Compare or JobSpec.Rewind or JobSpec.Discard => AfterRepairJob(ended),
-            JobSpec.StopForHandOver stop when ended.Result is JobResult.Down => this with
+            JobSpec.PrePromote or JobSpec.ReceiveRemainingWal or JobSpec.CheckPromotion or JobSpec.Promote =>
+                AfterPromotionJob(ended),
+            JobSpec.CheckDivergence or JobSpec.Rewind or JobSpec.Discard => AfterRepairJob(ended),
+            JobSpec.StopForHandover stop when ended.Result is JobResult.ShutDown => this with
             {
                 Server = Server.Stopped(),
-                RequestTried = stop.Request,
-                Lineage = Lineage.InDoubt(),
-                Peers = Peers.Anew(),
+                AttemptedRequest = stop.Request,
+                Divergence = Divergence.WithCheckDue(),
+                Peers = Peers.WithoutReadings(),
             },
-            JobSpec.StopForHandOver stop => this with { Server = Server.Stopped(), RequestTried = stop.Request },
+            JobSpec.StopForHandover stop => this with { Server = Server.Stopped(), AttemptedRequest = stop.Request },
 
             // The next comparison of slots shows whether any are still missing.
             JobSpec.CopySlots => this with
             {
                 Server = ended.Result is JobResult.Done ? Server.Stopped() : Server.Stopped().RepairFailed(ended.At),
-                UpkeepDone = UpkeepDone.ComparedSlots([]),
+                Housekeeping = Housekeeping.WithSlotsToCopy([]),
             },
 
             // The remote primary may have diverged from this server.
-            JobSpec.StopForDemotion => this with { Server = Server.Stopped(), Lineage = Lineage.InDoubt() },
+            JobSpec.StopForDemotion => this with { Server = Server.Stopped(), Divergence = Divergence.WithCheckDue() },
             JobSpec.Stop or JobSpec.StopForRestart => this with { Server = Server.Stopped() },
             _ => this,
         };
@@ -46,48 +45,52 @@ public sealed partial record NodeState
         {
             JobResult.Started { Outcome: not StartOutcome.Failed } => this with
             {
-                Lineage = Lineage.Copied(),
-                Server = Server.StartedOnCopy(),
+                Divergence = Divergence.AfterReplicaCreated(),
+                Server = Server.AfterReplicaCreated(),
             },
 
             // A failed bootstrap is cleaned up immediately, without a backoff.
             _ when Operation is { CreatesCluster: true } => this,
-            JobResult.Started failed => DidNotStart(asPrimary: false, failed.Detail, ended.At).RepairFailed(ended.At),
+            JobResult.Started failed => AfterStartFailure(asPrimary: false, failed.Detail, ended.At)
+                .AfterRepairFailure(ended.At),
             JobResult.Failed => this with
             {
-                Server = Server.CopyFailed(
+                Server = Server.ReplicaCreationFailed(
                     ended.At,
-                    Store.LastLed?.LeaderName ?? NodeName.Nobody,
-                    ended.Took,
+                    Dcs.LastWithLeader?.LeaderName ?? NodeName.None,
+                    ended.Duration,
                     ended.Settings.LoopWait
                 ),
             },
-            _ => RepairFailed(ended.At), // The job was canceled.
+            _ => AfterRepairFailure(ended.At), // The job was canceled.
         };
 
     private NodeState AfterPromotionJob(JobEnded ended) =>
         (ended.Job, ended.Result) switch
         {
-            (JobSpec.PrePromote, JobResult.Done) => this with { Promotion = Promotion.Came(PromotionStep.Agreed) },
-            (JobSpec.PrePromote, JobResult.Cancelled) => this with
+            (JobSpec.PrePromote, JobResult.Done) => this with
             {
-                Promotion = Promotion.Came(PromotionStep.CalledOff),
+                Promotion = Promotion.WithStep(PromotionStep.Approved),
             },
-            (JobSpec.PrePromote, _) => this with { Promotion = Promotion.Came(PromotionStep.Refused) },
+            (JobSpec.PrePromote, JobResult.Canceled) => this with
+            {
+                Promotion = Promotion.WithStep(PromotionStep.Canceled),
+            },
+            (JobSpec.PrePromote, _) => this with { Promotion = Promotion.WithStep(PromotionStep.Refused) },
 
             // These two jobs may have pointed the server at another host, so its configuration must be applied again.
-            (JobSpec.ReceiveRest, var result) => this with
+            (JobSpec.ReceiveRemainingWal, var result) => this with
             {
-                FormerRemote = result is JobResult.Cancelled ? FormerRemote : null,
-                Server = Server.ConfigurationBegun(),
+                FormerRemote = result is JobResult.Canceled ? FormerRemote : null,
+                Server = Server.ConfigurationStarted(),
             },
-            (JobSpec.CheckPromotion, _) => this with { Server = Server.ConfigurationBegun() },
+            (JobSpec.CheckPromotion, _) => this with { Server = Server.ConfigurationStarted() },
 
             (JobSpec.Promote, not JobResult.Done) => this with
             {
                 Server = Server.PromotionFailed(),
-                Promotion = Promotion.Came(PromotionStep.Failed),
-                UpkeepDone = UpkeepDone.CheckpointIs(CheckpointState.NotNeeded),
+                Promotion = Promotion.WithStep(PromotionStep.Failed),
+                Housekeeping = Housekeeping.WithCheckpoint(CheckpointState.NotNeeded),
             },
             _ => this,
         };
@@ -95,7 +98,7 @@ public sealed partial record NodeState
     private NodeState AfterRepairJob(JobEnded ended) =>
         (ended.Job, ended.Result) switch
         {
-            (JobSpec.Compare check, JobResult.Compared result) => AfterComparison(
+            (JobSpec.CheckDivergence check, JobResult.DivergenceChecked result) => AfterComparison(
                 check.Leader.Name,
                 result.Facts,
                 ended.At
@@ -103,15 +106,15 @@ public sealed partial record NodeState
             (JobSpec.Rewind, JobResult.Rewound result) => AfterRewind(ended.Settings, result.Outcome, ended.At),
             (JobSpec.Discard discard, JobResult.Done) => this with
             {
-                Lineage = Lineage.Removed(),
-                Server = Server.MayRepair(),
-                DiscardedUnfinished = discard.Reason == DiscardReason.CreationFailed,
-                VoidClaim = DcsVersion.Absent,
+                Divergence = Divergence.AfterDirectoryRemoved(),
+                Server = Server.WithoutRepairBackoff(),
+                HasAbandonedBootstrap = discard.Reason == DiscardReason.CreationFailed,
+                AbandonedInitializeVersion = DcsVersion.Absent,
             },
-            _ => RepairFailed(ended.At),
+            _ => AfterRepairFailure(ended.At),
         };
 
-    private NodeState RepairFailed(Instant at) => this with { Server = Server.RepairFailed(at) };
+    private NodeState AfterRepairFailure(Instant at) => this with { Server = Server.RepairFailed(at) };
 
     private NodeState AfterStart(bool asPrimary, JobResult result, Instant at) =>
         result switch
@@ -119,35 +122,42 @@ public sealed partial record NodeState
             JobResult.Started { Outcome: StartOutcome.Running or StartOutcome.StillStarting } => this with
             {
                 Server = Server.Started(asPrimary, at),
-                Lineage = asPrimary ? Lineage.Settled() : Lineage,
+                Divergence = asPrimary ? Divergence.WithoutDivergence() : Divergence,
                 Replication = Replication.Started(),
             },
-            JobResult.Started { Outcome: StartOutcome.TooLate } => this,
-            JobResult.Started failed => DidNotStart(asPrimary, failed.Detail, at),
-            JobResult.Failed failed => DidNotStart(asPrimary, failed.Detail, at),
+            JobResult.Started { Outcome: StartOutcome.DeadlinePassed } => this,
+            JobResult.Started failed => AfterStartFailure(asPrimary, failed.Detail, at),
+            JobResult.Failed failed => AfterStartFailure(asPrimary, failed.Detail, at),
             _ => this,
         };
 
-    private NodeState DidNotStart(bool asPrimary, string detail, Instant at) =>
+    private NodeState AfterStartFailure(bool asPrimary, string detail, Instant at) =>
         this with
         {
-            Server = Server.DidNotStart(asPrimary, detail, at),
+            Server = Server.AfterStartFailed(asPrimary, detail, at),
         };
 
     private NodeState AfterComparison(NodeName leader, DivergenceFacts facts, Instant at)
     {
-        var isTwin = Divergence.IsForkOfOneNumber(facts, Lineage.WroteOn);
-        if (!isTwin && Divergence.Judge(facts) is null)
+        var hasTimelineCollision = DivergenceDetector.HasTimelineCollision(facts, Divergence.LastPrimaryTimeline);
+        if (!hasTimelineCollision && DivergenceDetector.HasDiverged(facts) is null)
         {
-            return RepairFailed(at);
+            return AfterRepairFailure(at);
         }
 
-        var judged = new Comparison(leader, facts.LeaderTimeline, Store.LastLed?.LeaderMember?.Timeline ?? default);
+        var checkedLeader = new CheckedLeader(
+            leader,
+            facts.LeaderTimeline,
+            Dcs.LastWithLeader?.LeaderMember?.Timeline ?? default
+        );
         return this with
         {
-            Lineage = Lineage.Compared(judged, isTwin ? null : Divergence.Judge(facts)),
-            Server = Server.MayRepair(),
-            Data = DataAfterComparison(facts, isTwin),
+            Divergence = Divergence.AfterCheck(
+                checkedLeader,
+                hasTimelineCollision ? null : DivergenceDetector.HasDiverged(facts)
+            ),
+            Server = Server.WithoutRepairBackoff(),
+            Data = GetDataAfterComparison(facts, hasTimelineCollision),
         };
     }
 
@@ -156,28 +166,28 @@ public sealed partial record NodeState
         {
             RewindOutcome.Done => this with
             {
-                Lineage = Lineage.Rewound(isChanged: true),
-                Server = Server.MayRepair(),
+                Divergence = Divergence.AfterRewind(isChanged: true),
+                Server = Server.WithoutRepairBackoff(),
                 Data = Data.Rewound(),
             },
 
             // The divergence check and pg_rewind disagree, so run the check again.
-            RewindOutcome.NotNeeded when Lineage.State == RewindState.Needed => RepairFailed(at) with
+            RewindOutcome.NotNeeded when Divergence.State == RewindState.Needed => AfterRepairFailure(at) with
             {
-                Lineage = Lineage.InDoubt(),
+                Divergence = Divergence.WithCheckDue(),
             },
             RewindOutcome.NotNeeded => this with
             {
-                Lineage = Lineage.Rewound(isChanged: false),
-                Server = Server.MayRepair(),
+                Divergence = Divergence.AfterRewind(isChanged: false),
+                Server = Server.WithoutRepairBackoff(),
             },
-            RewindOutcome.NotBegun => RepairFailed(at),
+            RewindOutcome.NotStarted => AfterRepairFailure(at),
             _ => this with
             {
-                Lineage = Lineage.Broken(),
+                Divergence = Divergence.AfterRepairFailed(),
                 Server =
                     settings.RemoveDataDirectoryOnRewindFailure || settings.RemoveDataDirectoryOnDivergedTimelines
-                        ? Server.MayRepair()
+                        ? Server.WithoutRepairBackoff()
                         : Server.RepairFailed(at),
             },
         };

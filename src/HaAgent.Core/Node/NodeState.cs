@@ -4,6 +4,7 @@ using HaAgent.Core.Election;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Replication;
+using HaAgent.Core.Requests;
 using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Node;
@@ -14,9 +15,9 @@ namespace HaAgent.Core.Node;
 /// </summary>
 public sealed partial record NodeState
 {
-    public StoreState Store { get; private init; } = new();
+    public DcsState Dcs { get; private init; } = new();
     public ServerState Server { get; private init; } = new();
-    public Lineage Lineage { get; private init; } = new();
+    public DivergenceState Divergence { get; private init; } = new();
     public DataEvidence Data { get; private init; } = new();
 
     public LeadershipState Leadership { get; private init; } = new();
@@ -35,33 +36,33 @@ public sealed partial record NodeState
     public WalStandstill? Standstill { get; private init; }
 
     /// <summary>Null unless the local server is a replica that should be streaming but is missing WAL.</summary>
-    public Starvation? Starvation { get; private init; }
+    public ReplicationStall? ReplicationStall { get; private init; }
 
-    public PeerSurvey Peers { get; private init; } = new();
+    public PeerPollState Peers { get; private init; } = new();
     public StandbyProgress Replication { get; private init; } = StandbyProgress.None;
-    public UpkeepState UpkeepDone { get; private init; } = new();
+    public HousekeepingState Housekeeping { get; private init; } = new();
 
     /// <summary>The multi-step operation in progress, or null.</summary>
     public Operation? Operation { get; private init; }
 
     /// <summary>The last operation that finished with a result.</summary>
-    public Operation? EndedOperation { get; private init; }
+    public Operation? LastOperation { get; private init; }
 
     /// <summary>
     /// The version of the request for which a switchover was last attempted. The same request is not attempted twice.
     /// </summary>
-    public DcsVersion RequestTried { get; private init; }
+    public DcsVersion AttemptedRequest { get; private init; }
 
     /// <summary>
     /// Whether this agent has removed a data directory that it failed to create, so that its initialize key is
     /// obsolete.
     /// </summary>
-    public bool DiscardedUnfinished { get; private init; }
+    public bool HasAbandonedBootstrap { get; private init; }
 
     /// <summary>
     /// The version of that obsolete initialize key, or <see cref="DcsVersion.Absent"/> if it has not been read yet.
     /// </summary>
-    public DcsVersion VoidClaim { get; private init; }
+    public DcsVersion AbandonedInitializeVersion { get; private init; }
 
     /// <summary>The scheduled restart, or null.</summary>
     public ScheduledRestart? ScheduledRestart { get; private init; }
@@ -78,11 +79,11 @@ public sealed partial record NodeState
     public Upstream? FormerRemote { get; private init; }
 
     /// <summary>Whether SIGTERM or SIGINT has been received, or the agent has decided to exit.</summary>
-    public bool ShutdownRequested { get; private init; }
+    public bool IsShutdownRequested { get; private init; }
 
     /// <summary>Since when a stop of the running server has been planned, or null if none is.</summary>
-    public Instant? LeavingSince { get; private init; }
+    public Instant? StopPlannedSince { get; private init; }
 
     /// <summary>Whether another running agent uses this node's name.</summary>
-    public bool NameIsTaken { get; private init; }
+    public bool IsNameTaken { get; private init; }
 }

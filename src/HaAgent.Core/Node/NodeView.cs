@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
+using HaAgent.Core.Requests;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
 
@@ -16,7 +17,7 @@ namespace HaAgent.Core.Node;
 /// <param name="State">What the node remembers from earlier iterations.</param>
 /// <param name="Job">The running job, or null.</param>
 /// <param name="Requests">The unfinished REST requests, oldest first.</param>
-/// <param name="Dice">
+/// <param name="RandomNumber">
 /// A non-negative random number for arbitrary choices, so that the rules remain pure functions.
 /// </param>
 public sealed record NodeView(
@@ -28,7 +29,7 @@ public sealed record NodeView(
     NodeState State,
     JobView? Job,
     ImmutableArray<RequestView> Requests,
-    int Dice
+    int RandomNumber
 )
 {
     /// <summary>
@@ -45,27 +46,29 @@ public sealed record NodeView(
     /// <summary>
     /// The current write authority. During a pause it has no deadline, because the operator is in control.
     /// </summary>
-    public NodeAuthority Authority =>
-        Settings.Pause && State.Leadership.Authority is not NodeAuthority.Bootstrap
-            ? new NodeAuthority.Pause()
+    public WriteAuthority Authority =>
+        Settings.Pause && State.Leadership.Authority is not WriteAuthority.Bootstrap
+            ? new WriteAuthority.Pause()
             : State.Leadership.Authority;
 
     /// <summary>The DCS snapshot, or null while the DCS is unavailable.</summary>
-    public ClusterState? Cluster => (Dcs as DcsReading.Answered)?.Cluster;
+    public ClusterState? Cluster => (Dcs as DcsReading.Available)?.Cluster;
 }
 
 /// <summary>A request from the REST API as the rules see it.</summary>
-public sealed record RequestView(long Id, OperatorRequest Request, Instant AskedAt, bool Admitted);
+public sealed record RequestView(long Id, OperatorRequest Request, Instant ReceivedAt, bool IsAdmitted);
 
 /// <summary>The running job as the rules see it. At most one job runs at a time.</summary>
-/// <param name="Permit">The permission that the job is waiting for before a destructive step, or null.</param>
+/// <param name="PendingPermission">
+/// The permission that the job is waiting for before a destructive step, or null.
+/// </param>
 public sealed record JobView(
     long Id,
     Server.JobSpec Spec,
     Instant StartedAt,
     string Phase,
-    Server.PermitKind? Permit,
-    bool CancelRequested
+    Server.PermissionKind? PendingPermission,
+    bool IsCancelRequested
 )
 {
     public string Label => Spec.Label;

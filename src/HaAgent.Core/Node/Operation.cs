@@ -11,15 +11,15 @@ public abstract record Operation
     public abstract string Label { get; }
 
     /// <summary>
-    /// Whether the operation has finished. It is then kept in <see cref="NodeState.EndedOperation"/>.
+    /// Whether the operation has finished. It is then kept in <see cref="NodeState.LastOperation"/>.
     /// </summary>
-    public virtual bool IsOver => false;
+    public virtual bool IsFinished => false;
 
     /// <summary>
     /// Whether an operator has requested this operation for the local server, which resets the backoff after earlier
     /// failures.
     /// </summary>
-    public virtual bool IsAskedFor => false;
+    public virtual bool IsOperatorRequested => false;
 
     /// <summary>Whether the operation will stop the local server as soon as it can.</summary>
     public virtual bool IsAboutToStop => false;
@@ -31,16 +31,16 @@ public abstract record Operation
     public virtual bool CreatesCluster => false;
 
     /// <summary>When the server completed a clean shutdown for this operation, or null if it has not.</summary>
-    public virtual Instant? DownSince => null;
+    public virtual Instant? ShutdownCompletedAt => null;
 
     /// <summary>Returns the state to publish during the operation, or null to publish the observed state.</summary>
-    public virtual PostgresState? StateToShow(NodeView view) => null;
+    public virtual PostgresState? GetPublishedState(NodeView view) => null;
 
     /// <summary>Returns the role to publish during the operation, or null to publish the observed role.</summary>
-    public virtual PostgresRole? RoleToShow(NodeView view) => null;
+    public virtual PostgresRole? GetPublishedRole(NodeView view) => null;
 
     /// <summary>Returns the operation after an event, or null if it has ended without a result to keep.</summary>
-    /// <param name="happened">The event.</param>
+    /// <param name="nodeEvent">The event.</param>
     /// <param name="state">The node's state after the event, except for this operation.</param>
-    internal abstract Operation? After(NodeEvent happened, NodeState state);
+    internal abstract Operation? After(NodeEvent nodeEvent, NodeState state);
 }

@@ -10,16 +10,16 @@ internal static class SlotPositions
     /// Returns the positions that the leader publishes in <c>/status</c>, by slot name. The leader's own slot name is
     /// included with its current position.
     /// </summary>
-    public static IEnumerable<KeyValuePair<string, Lsn>> ToPublish(NodeView view, SqlReading.Answered sql)
+    public static IEnumerable<KeyValuePair<string, Lsn>> GetPublished(NodeView view, SqlReading.Answered sql)
     {
-        var own = view.Self.SlotName();
+        var ownSlotName = view.Self.ToSlotName();
         var positions = sql
-            .Slots.Where(slot => slot.Name != own && !slot.IsFailover)
-            .Where(slot => slot.IsPhysical || view.Settings.PermanentSlots.Any(slot.Is))
+            .Slots.Where(slot => slot.Name != ownSlotName && !slot.IsFailover)
+            .Where(slot => slot.IsPhysical || view.Settings.PermanentSlots.Any(slot.Matches))
             .Select(slot => KeyValuePair.Create(slot.Name, slot.IsPhysical ? slot.Restart : slot.ConfirmedFlush))
             .Where(slot => slot.Value.IsKnown)
-            .Concat(OfLostLogicalSlots(view, sql))
-            .Append(KeyValuePair.Create(own, sql.Position));
+            .Concat(GetLostLogicalSlots(view, sql))
+            .Append(KeyValuePair.Create(ownSlotName, sql.Position));
         return view.Settings.MemberSlotsTtl > TimeSpan.Zero
             ? positions
             : positions.Where(slot => view.Settings.PermanentSlots.Any(permanent => permanent.Name == slot.Key));
@@ -29,17 +29,17 @@ internal static class SlotPositions
     /// Keeps the last published position of a missing logical slot, because it is the only evidence that the slot was
     /// lost rather than never created.
     /// </summary>
-    private static IEnumerable<KeyValuePair<string, Lsn>> OfLostLogicalSlots(NodeView view, SqlReading.Answered sql) =>
+    private static IEnumerable<KeyValuePair<string, Lsn>> GetLostLogicalSlots(NodeView view, SqlReading.Answered sql) =>
         from wanted in view.Settings.PermanentSlots
         where
             !wanted.IsPhysical
-            && wanted.Name != view.Self.SlotName()
+            && wanted.Name != view.Self.ToSlotName()
             && !sql.Slots.Any(slot => slot.Name == wanted.Name)
         let last = view.Cluster?.Status.Slots.GetValueOrDefault(wanted.Name) ?? Lsn.Unknown
         where last.IsKnown
         select KeyValuePair.Create(wanted.Name, last);
 
     /// <summary>Limits a slot position to the WAL that the local server has.</summary>
-    public static Lsn Here(SqlReading.Answered sql, Lsn passed) =>
-        Lsn.Min(passed, sql.InRecovery ? sql.Replayed : sql.Flushed);
+    public static Lsn LimitToLocalWal(SqlReading.Answered sql, Lsn position) =>
+        Lsn.Min(position, sql.InRecovery ? sql.Replayed : sql.Flushed);
 }

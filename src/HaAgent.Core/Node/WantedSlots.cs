@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
+using HaAgent.Core.Reasons;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
 
@@ -11,8 +12,8 @@ namespace HaAgent.Core.Node;
 /// Whether the slot's consumer streams from this node, or should. PostgreSQL then advances the slot, and the agent does
 /// not.
 /// </param>
-/// <param name="Passed">The LSN before which the consumer needs no WAL from this node.</param>
-internal sealed record WantedSlot(bool IsUsedHere, Lsn Passed);
+/// <param name="ConsumedLsn">The LSN before which the consumer needs no WAL from this node.</param>
+internal sealed record WantedSlot(bool IsUsedHere, Lsn ConsumedLsn);
 
 /// <summary>
 /// Determines which replication slots this node should have: one for each member, and the permanent slots of the
@@ -22,7 +23,7 @@ internal sealed record WantedSlot(bool IsUsedHere, Lsn Passed);
 internal static class WantedSlots
 {
     /// <summary>Returns the physical slots by name.</summary>
-    public static SortedDictionary<string, WantedSlot> Physical(
+    public static SortedDictionary<string, WantedSlot> GetPhysical(
         NodeView view,
         SqlReading.Answered sql,
         ClusterState cluster
@@ -34,20 +35,23 @@ internal static class WantedSlots
         );
         foreach (var member in streamingMembers)
         {
-            var isFedByMe = IsFedByMe(view, sql, cluster, member);
-            if (MayFeedAnybody(view) || isFedByMe)
+            var isDownstream = IsDownstream(view, sql, cluster, member);
+            if (KeepsSlotsForAllMembers(view) || isDownstream)
             {
-                wanted.TryAdd(member.Name.SlotName(), new WantedSlot(isFedByMe, GetConsumedLsn(sql, cluster, member)));
+                wanted.TryAdd(
+                    member.Name.ToSlotName(),
+                    new WantedSlot(isDownstream, GetConsumedLsn(sql, cluster, member))
+                );
             }
         }
 
-        foreach (var slot in Permanent(view, sql).Where(slot => slot.IsPhysical))
+        foreach (var slot in GetPermanent(view, sql).Where(slot => slot.IsPhysical))
         {
-            var position = SlotPositions.Here(sql, cluster.Status.Slots.GetValueOrDefault(slot.Name));
-            wanted.TryAdd(slot.Name, new WantedSlot(IsUsedHere: Leads(view, sql), position));
+            var position = SlotPositions.LimitToLocalWal(sql, cluster.Status.Slots.GetValueOrDefault(slot.Name));
+            wanted.TryAdd(slot.Name, new WantedSlot(IsUsedHere: IsDefaultUpstream(view, sql), position));
         }
 
-        wanted.Remove(view.Self.SlotName());
+        wanted.Remove(view.Self.ToSlotName());
         return wanted;
     }
 
@@ -55,85 +59,89 @@ internal static class WantedSlots
     /// Returns the logical slots, which exist on the primary and on every replica that may become leader. A standby
     /// cluster has none.
     /// </summary>
-    public static IEnumerable<PermanentSlot> Logical(NodeView view, SqlReading.Answered sql, ClusterState cluster) =>
-        view.Settings.Standby is not null || (sql.InRecovery && SlotOnPrimary(view, cluster) is null)
+    public static IEnumerable<PermanentSlot> GetLogical(NodeView view, SqlReading.Answered sql, ClusterState cluster) =>
+        view.Settings.Standby is not null || (sql.InRecovery && FindSlotOnPrimary(view, cluster) is null)
             ? []
-            : Permanent(view, sql).Where(slot => !slot.IsPhysical && !IsOfMember(slot, view, cluster));
+            : GetPermanent(view, sql).Where(slot => !slot.IsPhysical && !ConflictsWithMemberSlot(slot, view, cluster));
 
     /// <summary>Returns the leader's logical slots that this replica does not have.</summary>
-    public static IEnumerable<PermanentSlot> Missing(NodeView view)
+    public static IEnumerable<PermanentSlot> GetMissing(NodeView view)
     {
-        var followsLeaderWithSlots = view.LeaderIsAnother() && view.Settings.UseSlots;
+        var followsLeaderWithSlots = view.HasOtherLeader() && view.Settings.UseSlots;
         if (!followsLeaderWithSlots || view.Sql() is not { InRecovery: true } sql || view.Cluster is not { } cluster)
         {
             return [];
         }
 
-        return Logical(view, sql, cluster)
+        return GetLogical(view, sql, cluster)
             .Where(slot =>
                 cluster.Status.Slots.ContainsKey(slot.Name) && !sql.Slots.Any(present => present.Name == slot.Name)
             );
     }
 
     /// <summary>Returns the logical slots that this replica should copy now, which requires a restart.</summary>
-    public static ImmutableArray<PermanentSlot> ToCopy(NodeView view)
+    public static ImmutableArray<PermanentSlot> GetSlotsToCopy(NodeView view)
     {
-        var slotsToCopy = view.State.UpkeepDone.SlotsToCopy;
-        if (slotsToCopy.IsEmpty || view.Paused() || view.State.Operation is not null)
+        var slotsToCopy = view.State.Housekeeping.SlotsToCopy;
+        if (slotsToCopy.IsEmpty || view.IsPaused() || view.State.Operation is not null)
         {
             return [];
         }
 
-        if (!view.LeaderIsRunningPrimary() || view.Sql() is not { ReplicationState: "streaming" } || !IsMyTurn(view))
+        if (
+            !view.IsLeaderRunningPrimary()
+            || view.Sql() is not { ReplicationState: "streaming" }
+            || !IsInRestartWindow(view)
+        )
         {
             return [];
         }
 
-        return [.. Missing(view).Where(slot => slotsToCopy.Contains(slot.Name))];
+        return [.. GetMissing(view).Where(slot => slotsToCopy.Contains(slot.Name))];
     }
 
     /// <summary>
     /// Returns the names of the logical slots that cannot be created because a member's slot has the same name.
     /// </summary>
-    public static IEnumerable<string> NamedLikeMembers(NodeView view, ClusterState cluster) =>
+    public static IEnumerable<string> GetConflictingNames(NodeView view, ClusterState cluster) =>
         view
-            .Settings.PermanentSlots.Where(slot => !slot.IsPhysical && IsOfMember(slot, view, cluster))
+            .Settings.PermanentSlots.Where(slot => !slot.IsPhysical && ConflictsWithMemberSlot(slot, view, cluster))
             .Select(slot => slot.Name);
 
     /// <summary>Returns whether the slot's name is that of a current or recently absent member's slot.</summary>
-    public static bool IsOfMember(PermanentSlot slot, NodeView view, ClusterState cluster) =>
-        cluster.Members.Any(member => member.Name.SlotName() == slot.Name)
+    public static bool ConflictsWithMemberSlot(PermanentSlot slot, NodeView view, ClusterState cluster) =>
+        cluster.Members.Any(member => member.Name.ToSlotName() == slot.Name)
         || cluster.Status.RetainSlots.Contains(slot.Name)
-        || view.Self.SlotName() == slot.Name;
+        || view.Self.ToSlotName() == slot.Name;
 
     /// <summary>
     /// Returns the names of the physical slots that are kept because their members have been absent for less than
     /// <c>member_slots_ttl</c>.
     /// </summary>
-    public static ImmutableHashSet<string> Absent(NodeView view, SqlReading.Answered sql, ClusterState cluster)
+    public static ImmutableHashSet<string> GetRetained(NodeView view, SqlReading.Answered sql, ClusterState cluster)
     {
-        if (sql.InRecovery && !MayFeedAnybody(view))
+        if (sql.InRecovery && !KeepsSlotsForAllMembers(view))
         {
             return [];
         }
 
-        var retained = cluster.Status.RetainSlots.Union(view.State.UpkeepDone.RetainedSlots.Keys);
-        return [.. retained.Where(name => name != view.Self.SlotName())];
+        var retained = cluster.Status.RetainSlots.Union(view.State.Housekeeping.RetainedSlots.Keys);
+        return [.. retained.Where(name => name != view.Self.ToSlotName())];
     }
 
     /// <summary>
     /// Returns the name of the slot on the primary through which this node gets its WAL, directly or through cascading
     /// replicas. Returns null if there is none.
     /// </summary>
-    public static string? SlotOnPrimary(NodeView view, ClusterState cluster)
+    public static string? FindSlotOnPrimary(NodeView view, ClusterState cluster)
     {
         var (name, tags) = (view.Self, view.Settings.Tags);
         var visited = new HashSet<NodeName>();
         while (!tags.NoStream && visited.Add(name))
         {
-            if (tags.ReplicateFrom == cluster.LeaderName || cluster.Find(tags.ReplicateFrom) is not { } source)
+            if (tags.ReplicateFrom == cluster.LeaderName || cluster.FindMember(tags.ReplicateFrom) is not { } source)
             {
-                return name.SlotName();
+                return name.ToSlotName();
             }
 
             (name, tags) = (source.Name, source.Tags);
@@ -146,8 +154,8 @@ internal static class WantedSlots
     /// A replica with <c>nofailover</c> has no permanent slots. A replica that is only temporarily ineligible keeps
     /// them, and so does the primary regardless of its tags.
     /// </summary>
-    private static IEnumerable<PermanentSlot> Permanent(NodeView view, SqlReading.Answered sql) =>
-        sql.InRecovery && WhyNotLead.Barred(view)?.Id == ReasonId.NotAllowed ? [] : view.Settings.PermanentSlots;
+    private static IEnumerable<PermanentSlot> GetPermanent(NodeView view, SqlReading.Answered sql) =>
+        sql.InRecovery && Disqualification.Find(view)?.Id == ReasonId.NoFailoverTag ? [] : view.Settings.PermanentSlots;
 
     /// <summary>
     /// Keeps replicas from restarting at the same time. Each has its own recurring wall-clock window, and waits while
@@ -156,7 +164,7 @@ internal static class WantedSlots
     /// <remarks>
     /// A window is longer than the time that a synchronous standby waits to be removed from <c>/sync</c>.
     /// </remarks>
-    private static bool IsMyTurn(NodeView view)
+    private static bool IsInRestartWindow(NodeView view)
     {
         // The caller has checked that there is a leader, so the DCS is available.
         var replicas = view.Cluster!.Members.Where(member => member.Name != view.LeaderName()).ToList();
@@ -177,20 +185,21 @@ internal static class WantedSlots
     /// <summary>
     /// A node that may become leader keeps a slot for every member, so that it has the WAL they need after a failover.
     /// </summary>
-    private static bool MayFeedAnybody(NodeView view) =>
+    private static bool KeepsSlotsForAllMembers(NodeView view) =>
         view.Settings.MemberSlotsTtl > TimeSpan.Zero && !view.Settings.Tags.NoFailover;
 
     /// <summary>Returns whether the member streams from this node, or should.</summary>
-    private static bool IsFedByMe(NodeView view, SqlReading.Answered sql, ClusterState cluster, Member member)
+    private static bool IsDownstream(NodeView view, SqlReading.Answered sql, ClusterState cluster, Member member)
     {
-        var cascades = !member.Tags.ReplicateFrom.IsNobody && cluster.Find(member.Tags.ReplicateFrom) is not null;
-        return Leads(view, sql)
+        var cascades = !member.Tags.ReplicateFrom.IsNone && cluster.FindMember(member.Tags.ReplicateFrom) is not null;
+        return IsDefaultUpstream(view, sql)
             ? !cascades || member.Tags.ReplicateFrom == view.Self
             : member.Tags.ReplicateFrom == view.Self && member.Name != cluster.LeaderName;
     }
 
     /// <summary>Returns whether this node is the upstream of all members without a <c>replicatefrom</c> tag.</summary>
-    private static bool Leads(NodeView view, SqlReading.Answered sql) => !sql.InRecovery || view.LeadsStandbyCluster();
+    private static bool IsDefaultUpstream(NodeView view, SqlReading.Answered sql) =>
+        !sql.InRecovery || view.IsStandbyLeader();
 
     /// <summary>
     /// The leader publishes the positions of the members that stream from it. For cascading replicas, or if the leader
@@ -198,10 +207,10 @@ internal static class WantedSlots
     /// </summary>
     private static Lsn GetConsumedLsn(SqlReading.Answered sql, ClusterState cluster, Member member)
     {
-        var told = cluster.Status.Slots.GetValueOrDefault(member.Name.SlotName());
-        return SlotPositions.Here(
+        var published = cluster.Status.Slots.GetValueOrDefault(member.Name.ToSlotName());
+        return SlotPositions.LimitToLocalWal(
             sql,
-            told.IsKnown && member.Tags.ReplicateFrom.IsNobody ? told : Lsn.Max(told, member.Position)
+            published.IsKnown && member.Tags.ReplicateFrom.IsNone ? published : Lsn.Max(published, member.Position)
         );
     }
 }

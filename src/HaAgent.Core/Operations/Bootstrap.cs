@@ -20,9 +20,9 @@ public sealed record Bootstrap : Operation
 
     public override bool CreatesCluster => true;
 
-    public override PostgresRole? RoleToShow(NodeView view)
+    public override PostgresRole? GetPublishedRole(NodeView view)
     {
-        if (Step != BootstrapStep.Making)
+        if (Step != BootstrapStep.CreatingDataDirectory)
         {
             return null;
         }
@@ -34,10 +34,10 @@ public sealed record Bootstrap : Operation
         nodeEvent switch
         {
             JobEnded { Job: JobSpec.Bootstrap or JobSpec.BaseBackup } ended => HasSucceeded(ended)
-                ? WithStep(BootstrapStep.Recording)
+                ? WithStep(BootstrapStep.WritingKeys)
                 : WithStep(BootstrapStep.Failed),
-            FirstKeyAsked => null, // From now on, this node is an ordinary leader.
-            Observed { Seen: var view } when Step == BootstrapStep.Recording && MustAbort(view) => WithStep(
+            FirstLockRequested => null, // From now on, this node is an ordinary leader.
+            Observed { View: var view } when Step == BootstrapStep.WritingKeys && MustAbort(view) => WithStep(
                 BootstrapStep.Failed
             ),
             _ => this,
@@ -53,7 +53,7 @@ public sealed record Bootstrap : Operation
     /// overwritten.
     /// </summary>
     private static bool MustAbort(NodeView view) =>
-        !view.Running() || view.LeaderIsAnother() || view.IsNamedOtherwise();
+        !view.IsRunning() || view.HasOtherLeader() || view.HasSystemIdMismatch();
 
     private Bootstrap WithStep(BootstrapStep step) => this with { Step = step };
 }
@@ -62,10 +62,10 @@ public sealed record Bootstrap : Operation
 public enum BootstrapStep
 {
     /// <summary>This node holds the <c>initialize</c> key and is creating the data directory.</summary>
-    Making,
+    CreatingDataDirectory,
 
     /// <summary>The server is running, and the cluster's keys are being written to the DCS.</summary>
-    Recording,
+    WritingKeys,
 
     /// <summary>
     /// The bootstrap has failed. The agent removes the data directory, deletes the <c>initialize</c> key, and exits.

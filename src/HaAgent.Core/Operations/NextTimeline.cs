@@ -1,7 +1,10 @@
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Decisions;
 using HaAgent.Core.Election;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Reasons;
 
 namespace HaAgent.Core.Operations;
 
@@ -23,44 +26,47 @@ internal static class NextTimeline
     /// skipped after one <c>loop_wait</c> so that the cluster gets a primary. It is not skipped if the DCS is
     /// unavailable, because another member could then become leader before the ID is recorded.
     /// </remarks>
-    public static bool MustBeReserved(NodeView view) => !IsReserved(view) && !view.State.Promotion.MayGoWithoutNumber;
+    public static bool MustBeReserved(NodeView view) => !IsReserved(view) && !view.State.Promotion.CanSkipReservation;
 
     public static Decision Reserve(NodeView view)
     {
-        var timeline = Unused(view);
+        var timeline = GetFirstUnused(view);
         return new Decision.ReserveTimeline(
             timeline,
-            new Reason(ReasonId.TimelineReserved, new Facts { MyTimeline = timeline })
+            new Reason(ReasonId.ReservingTimeline, new Facts { LocalTimeline = timeline })
         );
     }
 
     /// <summary>Returns the timeline ID to promote to.</summary>
-    public static Timeline Of(NodeView view) => IsReserved(view) ? view.State.Promotion.Reserved : Unused(view);
+    public static Timeline Choose(NodeView view) =>
+        IsReserved(view) ? view.State.Promotion.ReservedTimeline : GetFirstUnused(view);
 
     private static bool IsReserved(NodeView view) =>
-        view.State.Promotion.Reserved.IsKnown && view.Cluster?.Timelines.Highest == view.State.Promotion.Reserved;
+        view.State.Promotion.ReservedTimeline.IsKnown
+        && view.Cluster?.Timelines.Highest == view.State.Promotion.ReservedTimeline;
 
     // An ID above the limit could not be read back from the DCS, so its reservation would never complete.
-    private static Timeline Unused(NodeView view) => new(Math.Min(HighestKnown(view).Value, Timeline.Limit - 1) + 1);
+    private static Timeline GetFirstUnused(NodeView view) =>
+        new(Math.Min(GetHighestKnown(view).Value, Timeline.MaxId - 1) + 1);
 
     /// <summary>Includes members that have left, because a leader that died can return with its timeline.</summary>
-    private static Timeline HighestKnown(NodeView view)
+    private static Timeline GetHighestKnown(NodeView view)
     {
         var highest = Timeline.Max(
             view.Timeline(),
-            view.State.Lineage.WroteOn,
+            view.State.Divergence.LastPrimaryTimeline,
             view.Directory()?.Checkpoint.Timeline ?? default
         );
-        highest = Timeline.Max(highest, Eligibility.NewestTimeline(view), view.State.Data.Record.Reached.Timeline);
-        foreach (var cluster in new[] { view.Cluster, view.State.Store.LastLed }.OfType<ClusterState>())
+        highest = Timeline.Max(highest, Eligibility.GetNewestTimeline(view), view.State.Data.Record.Reached.Timeline);
+        foreach (var cluster in new[] { view.Cluster, view.State.Dcs.LastWithLeader }.OfType<ClusterState>())
         {
             highest = Timeline.Max(highest, cluster.Timelines.Highest, cluster.ClusterTimeline);
             highest = cluster.Members.Aggregate(highest, (max, member) => Timeline.Max(max, member.Timeline));
         }
 
         return view
-            .State.Peers.Answers.Values.Select(reading => reading.Answer)
-            .OfType<PeerAnswer.Answered>()
+            .State.Peers.Readings.Values.Select(reading => reading.Response)
+            .OfType<PeerResponse.Answered>()
             .Aggregate(highest, (max, peer) => Timeline.Max(max, peer.Timeline));
     }
 }

@@ -8,24 +8,24 @@ namespace HaAgent.Core.Operations;
 /// </summary>
 internal static class PromotionCheck
 {
-    public static Verdict Judge(NodeView view)
+    public static AdmissionResult Evaluate(NodeView view)
     {
-        if (!view.LeadsStandbyCluster() || !view.IsReplica())
+        if (!view.IsStandbyLeader() || !view.IsReplica())
         {
-            return new Verdict.Refused(503, $"{view.Self} is not a running standby leader");
+            return new AdmissionResult.Rejected(503, $"{view.Self} is not a running standby leader");
         }
 
         // While the source is down, timeline comparisons run back to back and each one times out.
-        if (view.Job is { CancelRequested: false, Spec: JobSpec.Compare })
+        if (view.Job is { IsCancelRequested: false, Spec: JobSpec.CheckDivergence })
         {
-            return new Verdict.CancelJobFirst();
+            return new AdmissionResult.CancelJobFirst();
         }
 
-        return RequestAdmission.CheckBusy(view) ?? new Verdict.Admitted();
+        return RequestAdmission.CheckBusy(view) ?? new AdmissionResult.Admitted();
     }
 
     /// <summary>Converts the result of the check job to an HTTP status and a response text.</summary>
-    public static (int Code, string Text) Answer(JobResult result) =>
+    public static (int Code, string Text) ToResponse(JobResult result) =>
         result switch
         {
             JobResult.Done => (200, "all commits of the source have been received"),

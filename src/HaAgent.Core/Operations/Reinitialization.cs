@@ -12,7 +12,7 @@ public sealed record Reinitialization(bool FromLeader) : Operation
 {
     public override string Label => JobSpec.Reinitialize;
 
-    public override bool IsAskedFor => true;
+    public override bool IsOperatorRequested => true;
 
     public override bool IsAboutToStop => true;
 
@@ -21,36 +21,37 @@ public sealed record Reinitialization(bool FromLeader) : Operation
     /// <summary>
     /// The state is published before the server stops, so that the leader removes this member from <c>/sync</c>.
     /// </summary>
-    public override PostgresState? StateToShow(NodeView view) => PostgresState.CreatingReplica;
+    public override PostgresState? GetPublishedState(NodeView view) => PostgresState.CreatingReplica;
 
     /// <summary>Decides whether a reinitialization may start.</summary>
     /// <param name="view">The current view.</param>
     /// <param name="force">True to cancel a job that can be canceled, and to replace an earlier operation.</param>
-    internal static Verdict Evaluate(NodeView view, bool force)
+    internal static AdmissionResult Evaluate(NodeView view, bool force)
     {
         if (FindObstacle(view) is { } message)
         {
-            return new Verdict.Refused(503, message);
+            return new AdmissionResult.Rejected(503, message);
         }
 
-        if (force && view.Job is { CancelRequested: false, Spec.MayBeCut: true })
+        if (force && view.Job is { IsCancelRequested: false, Spec.IsCancelable: true })
         {
-            return new Verdict.CancelJobFirst();
+            return new AdmissionResult.CancelJobFirst();
         }
 
-        return RequestAdmission.CheckBusy(view, force) ?? new Verdict.Admitted();
+        return RequestAdmission.CheckBusy(view, force) ?? new AdmissionResult.Admitted();
     }
 
     internal override Operation? After(NodeEvent nodeEvent, NodeState state) =>
         nodeEvent switch
         {
-            Observed { Seen: var view } => MustAbort(view with { State = state }) ? null : this,
+            Observed { View: var view } => MustAbort(view with { State = state }) ? null : this,
 
             // The replica exists now. A failure to start it is handled like any other failed start.
             JobEnded { Job: JobSpec.BaseBackup, Result: JobResult.Started } => null,
             JobEnded
             {
-                Job: JobSpec.Discard { Reason: DiscardReason.Requested } or JobSpec.Stop { Why: JobSpec.Reinitialize },
+                Job: JobSpec.Discard { Reason: DiscardReason.Requested }
+                    or JobSpec.Stop { Description: JobSpec.Reinitialize },
                 Result: not JobResult.Done
             } => null,
             _ => this,
@@ -58,12 +59,12 @@ public sealed record Reinitialization(bool FromLeader) : Operation
 
     private static string? FindObstacle(NodeView view)
     {
-        if (view.LeaderName().IsNobody)
+        if (view.LeaderName().IsNone)
         {
             return "Cluster has no leader, can not reinitialize";
         }
 
-        if (view.HasKey() || view.HasLease())
+        if (view.HasLeaderKey() || view.HasLease())
         {
             return "I am the leader, can not reinitialize";
         }
@@ -73,7 +74,7 @@ public sealed record Reinitialization(bool FromLeader) : Operation
             return "PostgreSQL may run as primary here, can not reinitialize: stop it first";
         }
 
-        if (view.Remote() is { HasAddress: false })
+        if (view.GetRemotePrimary() is { HasAddress: false })
         {
             return "standby_cluster has no host to verify the data, can not reinitialize: set standby_cluster.host";
         }
@@ -88,7 +89,7 @@ public sealed record Reinitialization(bool FromLeader) : Operation
     /// </summary>
     private static bool MustAbort(NodeView view)
     {
-        var couldBeElected = view.Job is null && view.Unlocked() && view.Directory() is not null;
-        return view.HasKey() || view.HasLease() || couldBeElected;
+        var couldBeElected = view.Job is null && view.IsLeaderless() && view.Directory() is not null;
+        return view.HasLeaderKey() || view.HasLease() || couldBeElected;
     }
 }

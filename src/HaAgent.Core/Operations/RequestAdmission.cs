@@ -1,4 +1,5 @@
 using HaAgent.Core.Node;
+using HaAgent.Core.Requests;
 
 namespace HaAgent.Core.Operations;
 
@@ -8,19 +9,19 @@ namespace HaAgent.Core.Operations;
 /// </summary>
 internal static class RequestAdmission
 {
-    public static Verdict Evaluate(NodeView view, RequestView request) =>
+    public static AdmissionResult Evaluate(NodeView view, RequestView request) =>
         request.Request switch
         {
-            OperatorRequest.Reload => new Verdict.Admitted(),
+            OperatorRequest.Reload => new AdmissionResult.Admitted(),
             OperatorRequest.ScheduleRestart => EvaluateScheduleRestart(view),
             OperatorRequest.CancelRestart => EvaluateCancelRestart(view),
-            OperatorRequest.Promise promise => PromiseToLeader.Evaluate(view, promise.To),
+            OperatorRequest.Failsafe promise => FailsafePromiseCheck.Evaluate(view, promise.Leader),
 
             // The remaining requests need a current reading of the DCS.
-            _ when view.StoreIsSilent() => new Verdict.Refused(503, "DCS is not accessible"),
+            _ when view.IsDcsUnavailable() => new AdmissionResult.Rejected(503, "DCS is not accessible"),
             OperatorRequest.Reinitialize reinitialize => Reinitialization.Evaluate(view, reinitialize.Force),
             OperatorRequest.Restart restart => Restart.Evaluate(view, restart.Filter),
-            OperatorRequest.CheckPromotion => PromotionCheck.Judge(view),
+            OperatorRequest.CheckPromotion => PromotionCheck.Evaluate(view),
             _ => SwitchoverChecks.Evaluate(view, request),
         };
 
@@ -31,15 +32,15 @@ internal static class RequestAdmission
     /// server.
     /// </param>
     /// <returns>The verdict for a request that must not run concurrently, or null if the server is idle.</returns>
-    public static Verdict? CheckBusy(NodeView view, bool force = false)
+    public static AdmissionResult? CheckBusy(NodeView view, bool force = false)
     {
-        if (view.Job is { CancelRequested: true })
+        if (view.Job is { IsCancelRequested: true })
         {
-            return new Verdict.NotYet();
+            return new AdmissionResult.Deferred();
         }
 
         return GetCurrentActivity(view, force) is { } activity
-            ? new Verdict.Refused(503, $"{activity} already in progress")
+            ? new AdmissionResult.Rejected(503, $"{activity} already in progress")
             : null;
     }
 
@@ -59,20 +60,20 @@ internal static class RequestAdmission
         return force && isReplaceable ? null : view.State.Operation?.Label;
     }
 
-    private static Verdict EvaluateScheduleRestart(NodeView view)
+    private static AdmissionResult EvaluateScheduleRestart(NodeView view)
     {
-        if (view.Paused())
+        if (view.IsPaused())
         {
-            return new Verdict.Refused(500, "Can't schedule restart in the paused state");
+            return new AdmissionResult.Rejected(500, "Can't schedule restart in the paused state");
         }
 
         return view.State.ScheduledRestart is not null
-            ? new Verdict.Refused(409, "Another restart is already scheduled")
-            : new Verdict.Admitted();
+            ? new AdmissionResult.Rejected(409, "Another restart is already scheduled")
+            : new AdmissionResult.Admitted();
     }
 
-    private static Verdict EvaluateCancelRestart(NodeView view) =>
+    private static AdmissionResult EvaluateCancelRestart(NodeView view) =>
         view.State.ScheduledRestart is null
-            ? new Verdict.Refused(404, "no restarts are scheduled")
-            : new Verdict.Admitted();
+            ? new AdmissionResult.Rejected(404, "no restarts are scheduled")
+            : new AdmissionResult.Admitted();
 }

@@ -1,6 +1,8 @@
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
+using HaAgent.Core.Requests;
 using HaAgent.Core.Server;
+using HaAgent.Core.Status;
 
 namespace HaAgent.Core.Operations;
 
@@ -23,32 +25,32 @@ public sealed record Restart(long RequestId, bool AsPrimary, TimeSpan? Timeout) 
 
     public override string Label => JobSpec.Restart;
 
-    public override bool IsAskedFor => true;
+    public override bool IsOperatorRequested => true;
 
-    public override bool IsAboutToStop => !IsStopped && !IsOver;
+    public override bool IsAboutToStop => !IsStopped && !IsFinished;
 
-    public override bool IsOver => Outcome is not null;
+    public override bool IsFinished => Outcome is not null;
 
-    public override PostgresState? StateToShow(NodeView view) =>
-        !view.Running() || view.Job is { Label: JobSpec.Restart } ? PostgresState.Restarting : null;
+    public override PostgresState? GetPublishedState(NodeView view) =>
+        !view.IsRunning() || view.Job is { Label: JobSpec.Restart } ? PostgresState.Restarting : null;
 
     /// <summary>Creates the operation for an admitted request, or for a scheduled restart that is due.</summary>
-    public static Restart Of(NodeView view, long requestId, TimeSpan? timeout)
+    public static Restart Create(NodeView view, long requestId, TimeSpan? timeout)
     {
-        var asPrimary = view.Running() ? view.IsPrimary() : view.HasLease() && view.Settings.Standby is null;
+        var asPrimary = view.IsRunning() ? view.IsPrimary() : view.HasLease() && view.Settings.Standby is null;
         return new Restart(requestId, asPrimary, timeout)
         {
-            IsStopped = !view.Running(),
+            IsStopped = !view.IsRunning(),
             Pid = view.Postgres.Process is ServerProcess.Running { Pid: var pid } ? pid : 0,
         };
     }
 
     /// <summary>Decides whether a restart may start.</summary>
-    internal static Verdict Evaluate(NodeView view, RestartFilter filter)
+    internal static AdmissionResult Evaluate(NodeView view, RestartFilter filter)
     {
         if (!MatchesFilter(view, filter))
         {
-            return new Verdict.Refused(503, "restart conditions are not satisfied");
+            return new AdmissionResult.Rejected(503, "restart conditions are not satisfied");
         }
 
         if (RequestAdmission.CheckBusy(view) is { } busy)
@@ -57,41 +59,41 @@ public sealed record Restart(long RequestId, bool AsPrimary, TimeSpan? Timeout) 
         }
 
         // Another member may have been promoted, so the agent does not start a primary without the lease.
-        var isStoppedPrimary = !view.Running() && view.Directory() is { HasStandbySignal: false };
-        var wouldStartAsPrimary = view.MayBeWritable() || (view.Paused() && isStoppedPrimary);
+        var isStoppedPrimary = !view.IsRunning() && view.Directory() is { HasStandbySignal: false };
+        var wouldStartAsPrimary = view.MayBeWritable() || (view.IsPaused() && isStoppedPrimary);
         if (wouldStartAsPrimary && !view.HasLease())
         {
-            return new Verdict.Refused(
+            return new AdmissionResult.Rejected(
                 503,
                 "restart failed: PostgreSQL is a primary here and this node does not hold the leader key"
             );
         }
 
-        if (!view.Running() && !view.MayBeStarted())
+        if (!view.IsRunning() && !view.MayBeStarted())
         {
-            return new Verdict.Refused(
+            return new AdmissionResult.Rejected(
                 503,
                 "restart failed: PostgreSQL cannot be started from this data directory (see the member's log); it may need a reinitialize"
             );
         }
 
-        return new Verdict.Admitted();
+        return new AdmissionResult.Admitted();
     }
 
     /// <summary>Returns whether the local server meets all conditions of the request.</summary>
     internal static bool MatchesFilter(NodeView view, RestartFilter filter)
     {
         var version = view.Postgres.ServerVersion;
-        var matchesRole = filter.Role is not { } role || PublishedState.Role(view) == role;
+        var matchesRole = filter.Role is not { } role || PublishedState.GetRole(view) == role;
         var matchesVersion = filter.OlderThan == 0 || (version > 0 && version < filter.OlderThan);
-        var matchesPendingRestart = !filter.Pending || view.State.Server.PendingRestart.Length > 0;
+        var matchesPendingRestart = !filter.RequiresPendingRestart || view.State.Server.PendingRestart.Length > 0;
         return matchesRole && matchesVersion && matchesPendingRestart;
     }
 
     internal override Operation? After(NodeEvent nodeEvent, NodeState state) =>
         nodeEvent switch
         {
-            Observed { Seen: { Job: null } view } => AfterObservation(view with { State = state }),
+            Observed { View: { Job: null } view } => AfterObservation(view with { State = state }),
             JobEnded { Job: JobSpec.StopForRestart, Result: JobResult.Done } => this with { IsStopped = true },
             JobEnded { Job: JobSpec.StopForRestart } => WithOutcome(RestartOutcome.Failed),
             JobEnded { Job: JobSpec.StartPrimary or JobSpec.StartReplica } ended => AfterStart(ended),
@@ -100,8 +102,8 @@ public sealed record Restart(long RequestId, bool AsPrimary, TimeSpan? Timeout) 
 
     private Restart AfterObservation(NodeView view)
     {
-        var isInterrupted = view.State.Server.IsBeingFenced || view.State.ShutdownRequested || view.Guard.Fired;
-        var cannotStart = IsStopped && !view.Running() && !view.MayBeStarted();
+        var isInterrupted = view.State.Server.IsBeingFenced || view.State.IsShutdownRequested || view.Guard.HasFired;
+        var cannotStart = IsStopped && !view.IsRunning() && !view.MayBeStarted();
         if (isInterrupted || cannotStart)
         {
             return WithOutcome(RestartOutcome.Failed);
@@ -113,7 +115,7 @@ public sealed record Restart(long RequestId, bool AsPrimary, TimeSpan? Timeout) 
             ? WithOutcome(RestartOutcome.Done)
             : this with
             {
-                IsStopped = IsStopped || !view.Running(),
+                IsStopped = IsStopped || !view.IsRunning(),
             };
     }
 
@@ -122,7 +124,7 @@ public sealed record Restart(long RequestId, bool AsPrimary, TimeSpan? Timeout) 
         var isExpectedRole = AsPrimary == (ended.Job is JobSpec.StartPrimary);
         return (ended.Result as JobResult.Started)?.Outcome switch
         {
-            StartOutcome.TooLate => this, // The start is retried after the lease has been renewed.
+            StartOutcome.DeadlinePassed => this, // The start is retried after the lease has been renewed.
             StartOutcome.Running when isExpectedRole => WithOutcome(RestartOutcome.Done),
             StartOutcome.StillStarting when isExpectedRole => WithOutcome(RestartOutcome.StillStarting),
             _ => WithOutcome(RestartOutcome.Failed),

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Cluster;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
@@ -13,7 +12,7 @@ namespace HaAgent.Core.Operations;
 /// </summary>
 /// <remarks>docs/operations.md describes the procedure, and docs/safety.md explains why no commit is lost.</remarks>
 /// <param name="Candidate">
-/// The member that should take over, or <see cref="NodeName.Nobody"/> for any eligible member.
+/// The member that should take over, or <see cref="NodeName.None"/> for any eligible member.
 /// </param>
 /// <param name="ForShutdown">
 /// True if the handover was caused by the shutdown of the agent rather than by a request.
@@ -35,51 +34,51 @@ public sealed record Switchover(NodeName Candidate, bool ForShutdown) : Operatio
     /// The LSN after the shutdown checkpoint, or unknown if it could not be read. No server on the same timeline can be
     /// beyond it.
     /// </summary>
-    public Lsn End { get; private init; }
+    public Lsn WalEnd { get; private init; }
 
     /// <summary>The timeline on which the server shut down.</summary>
     public Timeline Timeline { get; private init; }
 
     /// <summary>The members that were streaming from the server when it stopped.</summary>
-    public ImmutableArray<NodeName> Streamed { get; private init; } = [];
+    public ImmutableArray<NodeName> StreamingMembers { get; private init; } = [];
 
     public override string Label => "switchover: demote";
 
-    public override Instant? DownSince => ShutDownAt;
+    public override Instant? ShutdownCompletedAt => ShutDownAt;
 
     /// <summary>
     /// The role stays <c>primary</c> while this node holds the lock, so that monitoring tools see a leader.
     /// </summary>
-    public override PostgresRole? RoleToShow(NodeView view) =>
+    public override PostgresRole? GetPublishedRole(NodeView view) =>
         Step == SwitchoverStep.Confirming ? PostgresRole.Primary : null;
 
     internal override Operation? After(NodeEvent nodeEvent, NodeState state) =>
         nodeEvent switch
         {
-            JobEnded { Job: JobSpec.StopForHandOver, Result: JobResult.Down down, At: var at } => this with
+            JobEnded { Job: JobSpec.StopForHandover, Result: JobResult.ShutDown down, At: var at } => this with
             {
                 Step = SwitchoverStep.Confirming,
                 ShutDownAt = at,
                 FinalPosition = down.Facts.FinalPosition,
-                End = down.Facts.EndOfCheckpoint,
+                WalEnd = down.Facts.EndOfCheckpoint,
                 Timeline = down.Facts.Checkpoint.Timeline,
-                Streamed = down.Streamed,
+                StreamingMembers = down.StreamingStandbys,
             },
-            JobEnded { Job: JobSpec.StopForHandOver, Result: JobResult.Failed } when !ForShutdown => this with
+            JobEnded { Job: JobSpec.StopForHandover, Result: JobResult.Failed } when !ForShutdown => this with
             {
-                Step = SwitchoverStep.Broken,
+                Step = SwitchoverStep.StopFailed,
             },
-            JobEnded { Job: JobSpec.StopForHandOver } => null,
+            JobEnded { Job: JobSpec.StopForHandover } => null,
             JobEnded
             {
                 Job: JobSpec.StartPrimary,
-                Result: JobResult.Started { Outcome: not StartOutcome.TooLate } or JobResult.Failed
+                Result: JobResult.Started { Outcome: not StartOutcome.DeadlinePassed } or JobResult.Failed
             } => null,
-            KeyBeingReleased when Step != SwitchoverStep.Stopping => AfterRelease(),
+            LockReleaseStarted when Step != SwitchoverStep.Stopping => AfterRelease(),
 
             // The server is an ordinary primary again. The earlier shutdown must not exempt it from fencing.
             AboutToBecomeWritable => null,
-            Observed { Seen: var view } => AfterObservation(view with { State = state }),
+            Observed { View: var view } => AfterObservation(view with { State = state }),
             _ => this,
         };
 
@@ -91,17 +90,17 @@ public sealed record Switchover(NodeName Candidate, bool ForShutdown) : Operatio
         }
 
         // The server has been started again, by the agent or by hand, so there is nothing left to hand over.
-        if (view.Running() && !view.IsShuttingDown())
+        if (view.IsRunning() && !view.IsShuttingDown())
         {
             return null;
         }
 
-        return view.State.Leadership.Authority is NodeAuthority.None ? AfterRelease() : this;
+        return view.State.Leadership.Authority is WriteAuthority.None ? AfterRelease() : this;
     }
 
     /// <summary>After an unclean shutdown the operation ends here, and the usual rules repair the server.</summary>
     private Switchover? AfterRelease() =>
-        Step == SwitchoverStep.Broken ? null : this with { Step = SwitchoverStep.Released };
+        Step == SwitchoverStep.StopFailed ? null : this with { Step = SwitchoverStep.Released };
 }
 
 /// <summary>The progress of a <see cref="Switchover"/>.</summary>
@@ -117,5 +116,5 @@ public enum SwitchoverStep
     Released,
 
     /// <summary>The shutdown was not clean, so no other member can be shown to have all WAL.</summary>
-    Broken,
+    StopFailed,
 }

@@ -3,6 +3,8 @@ using HaAgent.Core.Cluster;
 using HaAgent.Core.Election;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Requests;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
 
@@ -17,23 +19,23 @@ internal static class SwitchoverChecks
     private const string SwitchoverAction = "switchover";
     private const string FailoverAction = "failover";
 
-    public static Verdict Evaluate(NodeView view, RequestView request)
+    public static AdmissionResult Evaluate(NodeView view, RequestView request)
     {
         // A second request would change the candidate of the first one.
         if (GetActionInProgress(view) is { } action)
         {
-            return new Verdict.Refused(503, $"{action} already in progress");
+            return new AdmissionResult.Rejected(503, $"{action} already in progress");
         }
 
         return request.Request switch
         {
-            OperatorRequest.Switchover { At: not null } when view.Paused() => new Verdict.Refused(
+            OperatorRequest.Switchover { At: not null } when view.IsPaused() => new AdmissionResult.Rejected(
                 400,
                 "Can't schedule switchover in the paused state"
             ),
 
             // A scheduled switchover is validated when it is due.
-            OperatorRequest.Switchover { At: not null } => new Verdict.Admitted(),
+            OperatorRequest.Switchover { At: not null } => new AdmissionResult.Admitted(),
             OperatorRequest.Switchover switchover => EvaluateImmediate(
                 view,
                 request,
@@ -45,7 +47,7 @@ internal static class SwitchoverChecks
                 view,
                 request,
                 FailoverAction,
-                NodeName.Nobody,
+                NodeName.None,
                 failover.Candidate
             ),
             _ => throw new ArgumentException(
@@ -57,7 +59,7 @@ internal static class SwitchoverChecks
 
     private static string? GetActionInProgress(NodeView view)
     {
-        if (view.Job is { Spec: JobSpec.StopForHandOver } job)
+        if (view.Job is { Spec: JobSpec.StopForHandover } job)
         {
             return job.Label;
         }
@@ -68,20 +70,20 @@ internal static class SwitchoverChecks
         }
 
         // While a pre_promote script runs, the operator may replace the request to name another candidate.
-        var hasRequestInDcs = view.Request() is not null && view.Job is not { Spec: JobSpec.PrePromote };
-        if (view.LeaderName().IsNobody || !(hasRequestInDcs || view.Requests.Any(IsAdmittedAndImmediate)))
+        var hasRequestInDcs = view.GetFailoverRequest() is not null && view.Job is not { Spec: JobSpec.PrePromote };
+        if (view.LeaderName().IsNone || !(hasRequestInDcs || view.Requests.Any(IsAdmittedAndImmediate)))
         {
             return null;
         }
 
-        return view.Request()?.Action ?? SwitchoverAction;
+        return view.GetFailoverRequest()?.Action ?? SwitchoverAction;
     }
 
     /// <summary>Such a request counts even if it has not been written to the DCS yet.</summary>
     private static bool IsAdmittedAndImmediate(RequestView request) =>
-        request is { Admitted: true, Request: OperatorRequest.Switchover { At: null } or OperatorRequest.Failover };
+        request is { IsAdmitted: true, Request: OperatorRequest.Switchover { At: null } or OperatorRequest.Failover };
 
-    private static Verdict EvaluateImmediate(
+    private static AdmissionResult EvaluateImmediate(
         NodeView view,
         RequestView request,
         string action,
@@ -91,32 +93,36 @@ internal static class SwitchoverChecks
     {
         if (view.Cluster is not { } cluster)
         {
-            return new Verdict.Refused(503, "DCS is not accessible");
+            return new AdmissionResult.Rejected(503, "DCS is not accessible");
         }
 
-        if (view.Paused() && candidate.IsNobody)
+        if (view.IsPaused() && candidate.IsNone)
         {
-            return new Verdict.Refused(400, "Switchover is possible only to a specific candidate in a paused state");
+            return new AdmissionResult.Rejected(
+                400,
+                "Switchover is possible only to a specific candidate in a paused state"
+            );
         }
 
         if (FindMemberProblem(view, cluster, action, leader, candidate) is { } message)
         {
-            return new Verdict.Refused(412, message);
+            return new AdmissionResult.Rejected(412, message);
         }
 
-        var candidates = Eligible(cluster, candidate);
+        var candidates = GetEligibleMembers(cluster, candidate);
         var peers = candidates.RemoveAll(peer => peer.Name == view.Self);
-        if (!Candidates.AreFresh(view, peers, request.AskedAt))
+        if (!Candidates.AreFresh(view, peers, request.ReceivedAt))
         {
-            return new Verdict.AskFirst(peers);
+            return new AdmissionResult.PollFirst(peers);
         }
 
         // This node may be a candidate itself. It is checked locally instead of being polled.
         var isSelfCandidate = candidates.Length > peers.Length;
         var isSelfHealthy = view.Postgres.Sql is SqlReading.Answered && !view.Settings.Tags.NoFailover;
-        return (isSelfCandidate && isSelfHealthy) || peers.Any(peer => IsGood(Candidates.Of(view, peer.Name)))
-            ? JudgeSlots(view, request, candidates)
-            : new Verdict.Refused(412, $"{action} is not possible: no good candidates have been found");
+        return
+            (isSelfCandidate && isSelfHealthy) || peers.Any(peer => IsHealthy(Candidates.GetReading(view, peer.Name)))
+            ? EvaluateSlots(view, request, candidates)
+            : new AdmissionResult.Rejected(412, $"{action} is not possible: no good candidates have been found");
     }
 
     /// <summary>Checks the names in the request against the DCS.</summary>
@@ -129,7 +135,7 @@ internal static class SwitchoverChecks
         NodeName candidate
     )
     {
-        if (!leader.IsNobody && cluster.LeaderName != leader)
+        if (!leader.IsNone && cluster.LeaderName != leader)
         {
             return "leader name does not match";
         }
@@ -142,20 +148,20 @@ internal static class SwitchoverChecks
             && cluster.Sync is { IsActive: true, Voters: var standbys }
         )
         {
-            if (!candidate.IsNobody && !standbys.Contains(candidate.Value, StringComparer.OrdinalIgnoreCase))
+            if (!candidate.IsNone && !standbys.Contains(candidate.Value, StringComparer.OrdinalIgnoreCase))
             {
                 return "candidate name does not match with sync_standby";
             }
 
-            if (candidate.IsNobody && standbys.IsEmpty)
+            if (candidate.IsNone && standbys.IsEmpty)
             {
                 return $"{action} is not possible: can not find sync_standby";
             }
         }
 
-        if (!candidate.IsNobody)
+        if (!candidate.IsNone)
         {
-            return cluster.Find(candidate) is null ? "candidate does not exists" : null;
+            return cluster.FindMember(candidate) is null ? "candidate does not exists" : null;
         }
 
         var hasReplicas = cluster.Members.Any(member => member.Name != cluster.LeaderName);
@@ -166,31 +172,32 @@ internal static class SwitchoverChecks
     /// Rejects a switchover that would lose logical slots. The leader repeats this check (rule P71), but only this one
     /// can report the reason to the operator.
     /// </summary>
-    private static Verdict JudgeSlots(NodeView view, RequestView request, ImmutableArray<PeerAddress> peers)
+    private static AdmissionResult EvaluateSlots(NodeView view, RequestView request, ImmutableArray<PeerAddress> peers)
     {
         if (request.Request is not OperatorRequest.Switchover { AllowSlotLoss: false })
         {
-            return new Verdict.Admitted();
+            return new AdmissionResult.Admitted();
         }
 
         var candidates = peers
             .Select(peer => peer.Name)
             .Where(name =>
-                (name == view.Self || IsGood(Candidates.Of(view, name))) && !SyncElection.MayLackCommits(view, name)
+                (name == view.Self || IsHealthy(Candidates.GetReading(view, name)))
+                && !SyncElection.MayLackCommits(view, name)
             );
-        return SlotCopies.Required(view).WhyRefused([.. candidates]) is { } message
-            ? new Verdict.Refused(412, message)
-            : new Verdict.Admitted();
+        return SlotCopies.GetRequired(view).CheckSwitchover([.. candidates]) is { } message
+            ? new AdmissionResult.Rejected(412, message)
+            : new AdmissionResult.Admitted();
     }
 
-    private static ImmutableArray<PeerAddress> Eligible(ClusterState cluster, NodeName candidate) =>
+    private static ImmutableArray<PeerAddress> GetEligibleMembers(ClusterState cluster, NodeName candidate) =>
         [
             .. from member in cluster.Members
             where member.ApiUrl is not null && member.Name != cluster.LeaderName && !member.Tags.NoFailover
-            where candidate.IsNobody || member.Name == candidate
+            where candidate.IsNone || member.Name == candidate
             select new PeerAddress(member.Name, member.ApiUrl!), // The filter excludes null.
         ];
 
-    private static bool IsGood(PeerReading? reading) =>
-        reading?.Answer is PeerAnswer.Answered { WatchdogFailed: false, Tags.NoFailover: false };
+    private static bool IsHealthy(PeerReading? reading) =>
+        reading?.Response is PeerResponse.Answered { WatchdogFailed: false, Tags.NoFailover: false };
 }

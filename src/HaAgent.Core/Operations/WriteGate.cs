@@ -1,10 +1,13 @@
 using System.Collections.Immutable;
+using HaAgent.Core.Decisions;
 using HaAgent.Core.Election;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Reasons;
 using HaAgent.Core.Server;
-using static HaAgent.Core.Node.Decision;
+using static HaAgent.Core.Decisions.Decision;
 
 namespace HaAgent.Core.Operations;
 
@@ -15,39 +18,44 @@ internal static class WriteGate
     /// The timeout for polling the members when their responses are only additional evidence and clients are waiting
     /// for a primary.
     /// </summary>
-    private static readonly TimeSpan ShortPoll = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan ShortPollTimeout = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Checks a stopped server whose node holds the lock.</summary>
     /// <returns>Null if the server may start as primary; otherwise what to do instead.</returns>
-    public static Decision? BeforeStart(NodeView view)
+    public static Decision? CheckBeforeStart(NodeView view)
     {
         if (view.Directory()?.WalEnd is not { } end)
         {
-            return new Wait(ReasonId.GateReadsWal);
+            return new Wait(ReasonId.ReadingWalEnd);
         }
 
         var stoppedAt = (view.Postgres.Process as ServerProcess.None)?.Since ?? default;
-        var refusal = Refuse(view, Eligibility.CheckData(view) ?? CheckRollback(view))
-            ?? (IsPlannedRestart(view, stoppedAt) ? null : Poll(view, since: stoppedAt))
-            ?? Refuse(view, Eligibility.CheckOtherPrimaries(view) ?? CheckTimeline(view) ?? CheckMembers(view, end));
-        return refusal ?? RecoverFirstIfUnproven(view, end);
+        var precedingStep = ReleaseOnObjection(view, Eligibility.CheckData(view) ?? CheckRollback(view))
+            ?? (IsPlannedRestart(view, stoppedAt) ? null : PollMembers(view, since: stoppedAt))
+            ?? ReleaseOnObjection(
+                view,
+                Eligibility.CheckOtherPrimaries(view) ?? CheckTimeline(view) ?? CheckMembers(view, end)
+            );
+        return precedingStep ?? RecoverFirstIfUnproven(view, end);
     }
 
     /// <summary>Checks a replica whose node holds the lock.</summary>
     /// <returns>Null if the server may be promoted; otherwise what to do instead.</returns>
-    public static Decision? BeforePromotion(NodeView view)
+    public static Decision? CheckBeforePromotion(NodeView view)
     {
-        var origin = Eligibility.IsForced(view) ? LockOrigin.ManualFailover : view.State.Leadership.Origin;
+        var origin = Eligibility.IsManualFailoverCandidate(view)
+            ? LockOrigin.ManualFailover
+            : view.State.Leadership.Origin;
         return origin switch
         {
-            LockOrigin.ManualFailover => Poll(view, since: default)
-                ?? Refuse(view, Eligibility.CheckOtherPrimaries(view)),
-            LockOrigin.Inherited => Refuse(view, Eligibility.CheckData(view) ?? CheckRollback(view))
-                ?? Poll(view, since: default)
-                ?? Refuse(view, Eligibility.CheckOtherPrimaries(view) ?? CheckInPlaceOfElection(view)),
+            LockOrigin.ManualFailover => PollMembers(view, since: default)
+                ?? ReleaseOnObjection(view, Eligibility.CheckOtherPrimaries(view)),
+            LockOrigin.Inherited => ReleaseOnObjection(view, Eligibility.CheckData(view) ?? CheckRollback(view))
+                ?? PollMembers(view, since: default)
+                ?? ReleaseOnObjection(view, Eligibility.CheckOtherPrimaries(view) ?? CheckUnelectedReplica(view)),
 
             // The election, or the previous leader, has just compared this node with the other members.
-            _ => Refuse(view, Eligibility.CheckData(view) ?? Eligibility.CheckOtherPrimaries(view)),
+            _ => ReleaseOnObjection(view, Eligibility.CheckData(view) ?? Eligibility.CheckOtherPrimaries(view)),
         };
     }
 
@@ -57,52 +65,52 @@ internal static class WriteGate
     /// </summary>
     private static bool IsPlannedRestart(NodeView view, Instant stoppedAt)
     {
-        var isRestart = view.State.Operation is Restart { AsPrimary: true, Pid: not 0 } && !view.Paused();
+        var isRestart = view.State.Operation is Restart { AsPrimary: true, Pid: not 0 } && !view.IsPaused();
         var hasJustShutDown =
-            view.Directory() is { State: ControlState.ShutDown } && view.At < stoppedAt + Candidates.Fresh;
+            view.Directory() is { State: ControlState.ShutDown } && view.At < stoppedAt + Candidates.MaxResponseAge;
         return isRestart && hasJustShutDown && view.State.Leadership.Origin == LockOrigin.Incumbent;
     }
 
-    private static ReleaseLease? Refuse(NodeView view, Reason? objection)
+    private static ReleaseLock? ReleaseOnObjection(NodeView view, Reason? objection)
     {
-        if (objection is not { } why)
+        if (objection is not { } reason)
         {
             return null;
         }
 
-        var holdBack = why.Id switch
+        var abstainFor = reason.Id switch
         {
             // A primary that was fenced because this node held the lock needs time to restart as a replica and join the
             // election.
-            ReasonId.AnotherIsPrimary => view.Settings.Ttl,
+            ReasonId.PeerIsPrimary => view.Settings.Ttl,
 
             // Nothing is wrong with this node, and the election has its own wait after a rollback.
             ReasonId.LockFromRollback => TimeSpan.Zero,
             _ => view.Settings.LoopWait,
         };
-        return new ReleaseLease(FinalPosition: Lsn.Unknown, holdBack, why);
+        return new ReleaseLock(FinalPosition: Lsn.Unknown, abstainFor, reason);
     }
 
-    private static Decision? Poll(NodeView view, Instant since)
+    private static Decision? PollMembers(NodeView view, Instant since)
     {
-        var members = OtherMembers(view);
+        var members = GetOtherMembers(view);
         if (Candidates.AreFresh(view, members, since))
         {
             return null;
         }
 
-        var timeout = view.State.Leadership.Origin == LockOrigin.Inherited ? Candidates.Timeout : ShortPoll;
-        return view.State.Peers.AskingSince is null
-            ? new AskPeers(members, timeout, ReasonId.GatePollsMembers)
-            : new Wait(ReasonId.GatePollsMembers, Candidates.LookAgain(view));
+        var timeout = view.State.Leadership.Origin == LockOrigin.Inherited ? Candidates.PollTimeout : ShortPollTimeout;
+        return view.State.Peers.PollingSince is null
+            ? new PollPeers(members, timeout, ReasonId.WriteGatePollingMembers)
+            : new Wait(ReasonId.WriteGatePollingMembers, Candidates.GetNextCheckTime(view));
     }
 
     /// <summary>
     /// Includes members with <c>nofailover</c>: they cannot lead, but they may have WAL that this node lacks.
     /// </summary>
-    private static ImmutableArray<PeerAddress> OtherMembers(NodeView view) =>
+    private static ImmutableArray<PeerAddress> GetOtherMembers(NodeView view) =>
         [
-            .. from member in (view.Cluster ?? view.State.Store.Last)?.Members ?? []
+            .. from member in (view.Cluster ?? view.State.Dcs.Last)?.Members ?? []
             where member.Name != view.Self && member.ApiUrl is not null
             select new PeerAddress(member.Name, member.ApiUrl!),
         ];
@@ -117,30 +125,30 @@ internal static class WriteGate
     /// </summary>
     private static Reason? CheckTimeline(NodeView view) =>
         Eligibility.CheckTimeline(
-            view.DirectoryTimeline(),
-            Timeline.Max(Eligibility.NewestTimeline(view), view.Cluster?.ClusterTimeline ?? default)
+            view.GetDirectoryTimeline(),
+            Timeline.Max(Eligibility.GetNewestTimeline(view), view.Cluster?.ClusterTimeline ?? default)
         );
 
     /// <summary>
     /// Checks that no member has more WAL on this timeline, or on a later one of the cluster's history.
     /// </summary>
-    private static Reason? CheckMembers(NodeView view, WalPosition own)
+    private static Reason? CheckMembers(NodeView view, WalPosition local)
     {
-        foreach (var (name, answer) in Eligibility.FreshAnswers(view))
+        foreach (var (name, answer) in Eligibility.GetFreshResponses(view))
         {
-            var isComparable = view.Running()
-                ? !AbandonedBranch.Holds(view, name, answer.Timeline, answer.Position)
-                : answer.Timeline == own.Timeline;
-            var isAhead = own.Lsn.IsKnown && answer.Position > own.Lsn;
+            var isComparable = view.IsRunning()
+                ? !AbandonedBranch.Contains(view, name, answer.Timeline, answer.Position)
+                : answer.Timeline == local.Timeline;
+            var isAhead = local.Lsn.IsKnown && answer.Position > local.Lsn;
             if (isComparable && isAhead && !Eligibility.IsDiverged(answer))
             {
                 var facts = new Facts
                 {
                     Node = name,
-                    Mine = own.Lsn,
-                    Theirs = answer.Position,
+                    LocalLsn = local.Lsn,
+                    OtherLsn = answer.Position,
                 };
-                return new Reason(ReasonId.AnotherHasMoreWal, facts);
+                return new Reason(ReasonId.PeerHasMoreWal, facts);
             }
         }
 
@@ -150,17 +158,17 @@ internal static class WriteGate
     /// <summary>
     /// Checks a replica that got the lock without an election. Unlike an elected replica, it may not lag at all.
     /// </summary>
-    private static Reason? CheckInPlaceOfElection(NodeView view)
+    private static Reason? CheckUnelectedReplica(NodeView view)
     {
-        if (SyncElection.MayLackCommits(view) || SyncElection.VotesMissing(view) > 0)
+        if (SyncElection.MayLackCommits(view) || SyncElection.CountMissingVotes(view) > 0)
         {
-            return ReasonId.NotElectable;
+            return ReasonId.SyncStateUnproven;
         }
 
         var optime = view.Cluster?.Status.Optime ?? Lsn.Unknown;
         if (optime.IsRecordEnd && optime > view.Position())
         {
-            return new Reason(ReasonId.BehindStatus, new Facts { Mine = view.Position(), Theirs = optime });
+            return new Reason(ReasonId.BehindLeaderOptime, new Facts { LocalLsn = view.Position(), OtherLsn = optime });
         }
 
         return Eligibility.CheckTimeline(view.Timeline(), view.Cluster?.ClusterTimeline ?? default)
@@ -177,7 +185,11 @@ internal static class WriteGate
     /// </remarks>
     private static StartJob? RecoverFirstIfUnproven(NodeView view, WalPosition end)
     {
-        if (view.Paused() || view.State.Leadership.Origin != LockOrigin.Inherited || Doubt(view, end) is not { } doubt)
+        if (
+            view.IsPaused()
+            || view.State.Leadership.Origin != LockOrigin.Inherited
+            || FindMissingEvidence(view, end) is not { } missingEvidence
+        )
         {
             return null;
         }
@@ -186,20 +198,23 @@ internal static class WriteGate
             Follow: null,
             view.Settings.PgCtlTimeout,
             "restarting after failure",
-            view.LedFrom()
+            view.GetExpectedDirectory()
         );
-        return new StartJob(start, new Reason(ReasonId.GateRecoversFirst, new Facts { Text = doubt }));
+        return new StartJob(
+            start,
+            new Reason(ReasonId.WriteGateRequiresPromotion, new Facts { Text = missingEvidence })
+        );
     }
 
-    private static string? Doubt(NodeView view, WalPosition end)
+    private static string? FindMissingEvidence(NodeView view, WalPosition end)
     {
         if (!end.Lsn.IsKnown)
         {
             return "the end of the local WAL cannot be read";
         }
 
-        var unreachable = OtherMembers(view)
-            .Where(peer => Candidates.Of(view, peer.Name)?.Answer is not PeerAnswer.Answered);
+        var unreachable = GetOtherMembers(view)
+            .Where(peer => Candidates.GetReading(view, peer.Name)?.Response is not PeerResponse.Answered);
         return unreachable.Select(peer => $"{peer.Name} did not report its WAL position").FirstOrDefault();
     }
 }

@@ -23,29 +23,32 @@ public sealed record DistrustedStandbys
     /// <summary>
     /// For each member whose record says that it is not streaming: since when a connection has streamed under its name.
     /// </summary>
-    private ImmutableDictionary<string, Instant> DeniedSince { get; init; } =
+    private ImmutableDictionary<string, Instant> ContradictedSince { get; init; } =
         ImmutableDictionary.Create<string, Instant>(Comparer);
 
     /// <summary>Recomputes the distrusted names from a new probe.</summary>
     /// <param name="names">The names to check: the other members and the synchronous standbys.</param>
-    internal DistrustedStandbys After(
+    internal DistrustedStandbys Update(
         SqlReading.Answered sql,
         IEnumerable<string> names,
         ImmutableArray<Member> members,
         HaSettings settings
     )
     {
-        var next = None with { Names = None.Names.Union(members.Where(StandbyTrust.HasOtherData).Select(NameOf)) };
+        var next = None with
+        {
+            Names = None.Names.Union(members.Where(StandbyTrust.HasUnverifiedData).Select(GetName)),
+        };
         foreach (var name in names.Distinct(Comparer))
         {
-            var problem = StandbyTrust.Mismatch(sql, name, settings.UseSlots);
-            if (problem is null && IsDenied(sql, name, members))
+            var problem = StandbyTrust.FindMismatch(sql, name, settings.UseSlots);
+            if (problem is null && IsContradicted(sql, name, members))
             {
                 // A member publishes its state once per loop_wait, so its record may just be out of date.
-                var since = DeniedSince.GetValueOrDefault(name, sql.AskedAt);
-                next = next with { DeniedSince = next.DeniedSince.SetItem(name, since) };
+                var since = ContradictedSince.GetValueOrDefault(name, sql.QueriedAt);
+                next = next with { ContradictedSince = next.ContradictedSince.SetItem(name, since) };
                 problem =
-                    sql.AskedAt < since + settings.LoopWait + settings.RetryTimeout
+                    sql.QueriedAt < since + settings.LoopWait + settings.RetryTimeout
                         ? null
                         : $"a replication connection uses the application_name {name}, but that member is not streaming";
             }
@@ -59,9 +62,9 @@ public sealed record DistrustedStandbys
         return next;
     }
 
-    private static bool IsDenied(SqlReading.Answered sql, string name, ImmutableArray<Member> members) =>
-        !StandbyTrust.SendersNamed(sql, name).IsEmpty
-        && members.Any(member => Comparer.Equals(NameOf(member), name) && StandbyTrust.DeniesStreaming(member));
+    private static bool IsContradicted(SqlReading.Answered sql, string name, ImmutableArray<Member> members) =>
+        !StandbyTrust.GetSenders(sql, name).IsEmpty
+        && members.Any(member => Comparer.Equals(GetName(member), name) && StandbyTrust.DeniesStreaming(member));
 
-    private static string NameOf(Member member) => member.Name.Value;
+    private static string GetName(Member member) => member.Name.Value;
 }

@@ -23,6 +23,6 @@ public readonly record struct MemberSet(ulong Bits)
     public override string ToString()
     {
         var bits = Bits;
-        return $"{{{string.Join(',', Enumerable.Range(0, 64).Where(place => (bits >> place & 1) != 0))}}}";
+        return $"{{{string.Join(',', Enumerable.Range(0, 64).Where(index => (bits >> index & 1) != 0))}}}";
     }
 }

@@ -15,7 +15,7 @@ public sealed record StandbyProgress
     /// The time that all backends and WAL senders are assumed to need to process a reload. Until then, a commit may
     /// complete under the old value.
     /// </summary>
-    public static readonly TimeSpan UntilAllHaveReloaded = TimeSpan.FromMilliseconds(100);
+    public static readonly TimeSpan ReloadPropagationDelay = TimeSpan.FromMilliseconds(100);
 
     /// <summary>The state while synchronous mode is off or before the server has been probed.</summary>
     internal static StandbyProgress None { get; } = new();
@@ -24,7 +24,7 @@ public sealed record StandbyProgress
     public string? Names { get; private init; }
 
     /// <summary>The parsed form of <see cref="Names"/>.</summary>
-    public CommitNames InForce { get; private init; } = CommitNames.Off;
+    public SyncStandbyList ParsedNames { get; private init; } = SyncStandbyList.Off;
 
     /// <summary>The time of the first probe that showed <see cref="Names"/>.</summary>
     public Instant NamesSince { get; private init; }
@@ -39,7 +39,7 @@ public sealed record StandbyProgress
     /// Whether all server processes have reloaded <see cref="Names"/>. Until then, a commit may complete under a mix of
     /// the old and new values.
     /// </summary>
-    public bool AreInForce { get; private init; }
+    public bool IsReloadComplete { get; private init; }
 
     /// <summary>
     /// Whether commits wait for standbys at all. They start to wait only after the checkpointer has reloaded a
@@ -50,12 +50,12 @@ public sealed record StandbyProgress
     /// <summary>
     /// An LSN after every commit that was acknowledged under an earlier value; unknown until it is measured.
     /// </summary>
-    public Lsn SafeAt { get; private init; }
+    public Lsn CatchUpLsn { get; private init; }
 
     /// <summary>
-    /// The standbys that have confirmed all WAL up to <see cref="SafeAt"/>. Names are case-insensitive.
+    /// The standbys that have confirmed all WAL up to <see cref="CatchUpLsn"/>. Names are case-insensitive.
     /// </summary>
-    public ImmutableHashSet<string> Ready { get; private init; } = NoNames;
+    public ImmutableHashSet<string> CaughtUp { get; private init; } = NoNames;
 
     /// <summary>When each standby was last seen streaming from this server.</summary>
     public ImmutableDictionary<string, Instant> StreamedAt { get; private init; } =
@@ -65,16 +65,16 @@ public sealed record StandbyProgress
     /// When the last step of the synchronous replication plan ended; null if none has. Older probes and snapshots do
     /// not reflect that step.
     /// </summary>
-    public Instant? SteppedAt { get; private init; }
+    public Instant? LastStepEndedAt { get; private init; }
 
     /// <summary>Whether a step of the plan is in progress.</summary>
-    public bool IsStepping { get; private init; }
+    public bool IsStepInProgress { get; private init; }
 
     /// <summary>
     /// The version of <c>/sync</c> that the last write replaces. While a snapshot shows this version, it predates the
     /// write.
     /// </summary>
-    public DcsVersion? Overwritten { get; private init; }
+    public DcsVersion? OverwrittenVersion { get; private init; }
 
     public DistrustedStandbys Distrusted { get; private init; } = DistrustedStandbys.None;
 
@@ -90,121 +90,126 @@ public sealed record StandbyProgress
     /// <summary>
     /// The LSN that each standby has confirmed, and since when it has stayed there while behind the primary.
     /// </summary>
-    private ImmutableDictionary<string, (Lsn At, Instant Since)> Moved { get; init; } =
+    private ImmutableDictionary<string, (Lsn At, Instant Since)> ConfirmedPositions { get; init; } =
         ImmutableDictionary<string, (Lsn At, Instant Since)>.Empty.WithComparers(StringComparer.OrdinalIgnoreCase);
 
     /// <summary>
     /// Whether a connected standby has stopped confirming WAL although it is behind. Its host is down, or it hangs.
     /// </summary>
     public bool HasStalled(string name) =>
-        Moved.TryGetValue(name, out var moved) && LookedAt >= moved.Since + StallsAfter;
+        ConfirmedPositions.TryGetValue(name, out var position) && ProbedAt >= position.Since + StallTimeout;
 
     /// <summary>
     /// Shorter than <c>wal_sender_timeout</c> (60 s by default), so that commits do not wait until PostgreSQL drops the
     /// connection.
     /// </summary>
-    private static readonly TimeSpan StallsAfter = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(10);
 
-    private bool IsOfPrimary { get; init; }
+    private bool WasPrimary { get; init; }
 
     /// <summary>The time of the last probe that was applied.</summary>
-    public Instant LookedAt { get; private init; }
+    public Instant ProbedAt { get; private init; }
 
-    internal StandbyProgress Looked(SqlReading.Answered sql)
+    internal StandbyProgress WithProbe(SqlReading.Answered sql)
     {
-        if (sql.AskedAt == LookedAt)
+        if (sql.QueriedAt == ProbedAt)
         {
             return this;
         }
 
-        var confirmed = SyncCandidates.Confirmed(sql);
-        var seen = this with
+        var confirmed = SyncCandidates.GetConfirmedLsns(sql);
+        var next = this with
         {
-            LookedAt = sql.AskedAt,
-            IsOfPrimary = !sql.InRecovery,
+            ProbedAt = sql.QueriedAt,
+            WasPrimary = !sql.InRecovery,
             CommitsWait = CommitsWait && sql.SynchronousStandbyNames.Length > 0,
             StreamedAt = StreamedAt.SetItems(
-                Present(confirmed, sql).Select(name => KeyValuePair.Create(name, sql.AskedAt))
+                GetStreamingNames(confirmed, sql).Select(name => KeyValuePair.Create(name, sql.QueriedAt))
             ),
-            Moved = confirmed.ToImmutableDictionary(
+            ConfirmedPositions = confirmed.ToImmutableDictionary(
                 standby => standby.Key,
-                standby => Position(standby.Key, standby.Value, sql),
+                standby => TrackPosition(standby.Key, standby.Value, sql),
                 StringComparer.OrdinalIgnoreCase
             ),
         };
         if (sql.SynchronousStandbyNames != Names)
         {
-            return seen with
+            return next with
             {
                 Names = sql.SynchronousStandbyNames,
-                InForce = SyncNames.Parse(sql.SynchronousStandbyNames) ?? CommitNames.Off,
-                NamesSince = sql.AskedAt,
-                AreInForce = false,
-                SafeAt = default,
-                Ready = NoNames,
+                ParsedNames = SyncStandbyNamesSyntax.Parse(sql.SynchronousStandbyNames) ?? SyncStandbyList.Off,
+                NamesSince = sql.QueriedAt,
+                IsReloadComplete = false,
+                CatchUpLsn = default,
+                CaughtUp = NoNames,
             };
         }
 
-        if (sql.AskedAt < NamesSince + UntilAllHaveReloaded)
+        if (sql.QueriedAt < NamesSince + ReloadPropagationDelay)
         {
-            return seen;
+            return next;
         }
 
-        seen = seen with { AreInForce = true, CommitsWait = seen.CommitsWait || sql.CheckpointerWaits };
-        if (sql.InRecovery || (!seen.CommitsWait && Names.Length > 0))
+        next = next with { IsReloadComplete = true, CommitsWait = next.CommitsWait || sql.IsCheckpointerIdle };
+        if (sql.InRecovery || (!next.CommitsWait && Names.Length > 0))
         {
-            return seen with { SafeAt = default, Ready = NoNames };
+            return next with { CatchUpLsn = default, CaughtUp = NoNames };
         }
 
-        var safeAt = SafeAt.IsKnown ? SafeAt : sql.Position;
-        return seen with
+        var catchUpLsn = CatchUpLsn.IsKnown ? CatchUpLsn : sql.Position;
+        return next with
         {
-            SafeAt = safeAt,
-            Ready = Ready.Union(confirmed.Where(standby => standby.Value >= safeAt).Select(standby => standby.Key)),
+            CatchUpLsn = catchUpLsn,
+            CaughtUp = CaughtUp.Union(
+                confirmed.Where(standby => standby.Value >= catchUpLsn).Select(standby => standby.Key)
+            ),
         };
     }
 
     /// <summary>Records the distrusted standbys and discards any progress that depended on them.</summary>
     /// <param name="sync">The current <c>/sync</c>; null while the DCS is unavailable.</param>
-    internal StandbyProgress Distrusts(DistrustedStandbys distrusted, SyncState? sync, NodeName self)
+    internal StandbyProgress WithDistrusted(DistrustedStandbys distrusted, SyncState? sync, NodeName self)
     {
         var voters = sync is { IsActive: true } ? sync.Voters.Add(sync.Leader.Value).Remove(self.Value) : [];
-        var hasAcknowledged = InForce.Names.Any(distrusted.Names.Contains);
-        var isEmptied = sync is not null && voters.IsEmpty && !IsStepping && Overwritten != sync.Version;
+        var hasAcknowledged = ParsedNames.Names.Any(distrusted.Names.Contains);
+        var isEmptied = sync is not null && voters.IsEmpty && !IsStepInProgress && OverwrittenVersion != sync.Version;
         var progress = this with
         {
             Distrusted = distrusted,
             MustEmptySync = !isEmptied && (MustEmptySync || hasAcknowledged || voters.Any(distrusted.Names.Contains)),
         };
-        return hasAcknowledged ? progress with { SafeAt = default, Ready = NoNames } : progress;
+        return hasAcknowledged ? progress with { CatchUpLsn = default, CaughtUp = NoNames } : progress;
     }
 
     /// <summary>
     /// Returns the standbys that count as streaming. Just after the server becomes primary, this includes all listed
     /// standbys, which need time to connect.
     /// </summary>
-    private IEnumerable<string> Present(ImmutableDictionary<string, Lsn> confirmed, SqlReading.Answered sql) =>
-        IsOfPrimary || sql.InRecovery
+    private IEnumerable<string> GetStreamingNames(
+        ImmutableDictionary<string, Lsn> confirmed,
+        SqlReading.Answered sql
+    ) =>
+        WasPrimary || sql.InRecovery
             ? confirmed.Keys
             : confirmed.Keys.Union(
-                SyncNames.Parse(sql.SynchronousStandbyNames)?.Names ?? [],
+                SyncStandbyNamesSyntax.Parse(sql.SynchronousStandbyNames)?.Names ?? [],
                 StringComparer.OrdinalIgnoreCase
             );
 
-    private (Lsn At, Instant Since) Position(string name, Lsn confirmed, SqlReading.Answered sql) =>
-        Moved.TryGetValue(name, out var before) && before.At == confirmed && confirmed < sql.Position
+    private (Lsn At, Instant Since) TrackPosition(string name, Lsn confirmed, SqlReading.Answered sql) =>
+        ConfirmedPositions.TryGetValue(name, out var before) && before.At == confirmed && confirmed < sql.Position
             ? before
-            : (confirmed, sql.AskedAt);
+            : (confirmed, sql.QueriedAt);
 
     /// <summary>
     /// Resets the state when synchronous mode is off or the server is down. A step in progress continues. The streaming
     /// times are kept, so that standbys have time to reconnect after a crash.
     /// </summary>
-    internal StandbyProgress Forgotten() =>
+    internal StandbyProgress Reset() =>
         None with
         {
-            IsStepping = IsStepping,
-            Overwritten = IsStepping ? Overwritten : null,
+            IsStepInProgress = IsStepInProgress,
+            OverwrittenVersion = IsStepInProgress ? OverwrittenVersion : null,
             StreamedAt = StreamedAt,
             MustEmptySync = MustEmptySync,
         };
@@ -217,22 +222,22 @@ public sealed record StandbyProgress
     /// <summary>
     /// Records a DCS rollback, after which the overwritten version of <c>/sync</c> may be current again.
     /// </summary>
-    internal StandbyProgress DcsRolledBack() => this with { Overwritten = null };
+    internal StandbyProgress DcsRolledBack() => this with { OverwrittenVersion = null };
 
-    internal StandbyProgress Begins(SyncStepBegan began) =>
+    internal StandbyProgress WithStepStarted(SyncStepStarted started) =>
         this with
         {
-            IsStepping = true,
-            Overwritten = began.Overwrites,
-            NamesWritten = began.Names ?? NamesWritten,
+            IsStepInProgress = true,
+            OverwrittenVersion = started.Overwrites,
+            NamesWritten = started.Names ?? NamesWritten,
         };
 
-    internal StandbyProgress Ended(SyncStepEnded ended) =>
+    internal StandbyProgress WithStepEnded(SyncStepEnded ended) =>
         this with
         {
-            IsStepping = false,
-            SteppedAt = ended.At,
-            Overwritten = ended.IsWritten ? Overwritten : null,
+            IsStepInProgress = false,
+            LastStepEndedAt = ended.At,
+            OverwrittenVersion = ended.IsWritten ? OverwrittenVersion : null,
         };
 }
 
@@ -241,7 +246,7 @@ public sealed record StandbyProgress
 /// The version of <c>/sync</c> that the step replaces; null if the step sets <c>synchronous_standby_names</c>.
 /// </param>
 /// <param name="Names">The value that the step sets on a primary; otherwise null.</param>
-public sealed record SyncStepBegan(DcsVersion? Overwrites, string? Names = null) : NodeEvent;
+public sealed record SyncStepStarted(DcsVersion? Overwrites, string? Names = null) : NodeEvent;
 
 /// <summary>A step of the synchronous replication plan has succeeded or failed.</summary>
 /// <param name="IsWritten">

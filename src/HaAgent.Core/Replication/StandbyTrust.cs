@@ -13,7 +13,7 @@ internal static class StandbyTrust
 {
     /// <summary>The WAL senders that can acknowledge a commit under this name.</summary>
     /// <remarks><c>SyncRepGetCandidateStandbys</c> in PostgreSQL's <c>syncrep.c</c>.</remarks>
-    public static ImmutableArray<WalSender> SendersNamed(SqlReading.Answered sql, string name) =>
+    public static ImmutableArray<WalSender> GetSenders(SqlReading.Answered sql, string name) =>
         sql.WalSenders.RemoveAll(sender =>
             !sender.CanAcknowledge || !string.Equals(sender.ApplicationName, name, StringComparison.OrdinalIgnoreCase)
         );
@@ -22,12 +22,12 @@ internal static class StandbyTrust
     /// <returns>
     /// A description of the problem for the operator; null if there is no connection or it is the member's own.
     /// </returns>
-    public static string? Mismatch(SqlReading.Answered sql, string name, bool useSlots)
+    public static string? FindMismatch(SqlReading.Answered sql, string name, bool useSlots)
     {
-        var senders = SendersNamed(sql, name);
+        var senders = GetSenders(sql, name);
         if (senders.Length > 1)
         {
-            var addresses = string.Join(", ", senders.Select(Address).Order(StringComparer.Ordinal));
+            var addresses = string.Join(", ", senders.Select(GetAddress).Order(StringComparer.Ordinal));
             return $"{senders.Length} replication connections (from {addresses}) use the application_name {name}";
         }
 
@@ -36,13 +36,13 @@ internal static class StandbyTrust
             return null;
         }
 
-        var connection = $"the replication connection from {Address(sender)} with the application_name {name}";
+        var connection = $"the replication connection from {GetAddress(sender)} with the application_name {name}";
         if (!sender.Replayed.IsKnown)
         {
             return $"{connection} does not replay WAL, so it is not that member";
         }
 
-        var slot = new NodeName(name).SlotName();
+        var slot = new NodeName(name).ToSlotName();
         return useSlots && sender.Slot != slot && sql.Slots.Any(present => present.Name == slot)
             ? $"{connection} does not use the member's replication slot {slot}"
             : null;
@@ -54,7 +54,7 @@ internal static class StandbyTrust
         member
             is { State: "stopped" or "crashed" or "start failed" }
                 or {
-                    CanKeepShortTimes: true,
+                    SupportsShortTiming: true,
                     IsRunning: true,
                     Position.IsKnown: true,
                     ReplicationState: not "streaming"
@@ -63,8 +63,8 @@ internal static class StandbyTrust
     /// <summary>
     /// Whether the member's data directory is being replaced or may lack commits that were acknowledged under its name.
     /// </summary>
-    public static bool HasOtherData(Member member) =>
-        member.IsDataUnverified || member.State == Wire.StateText(PostgresState.CreatingReplica);
+    public static bool HasUnverifiedData(Member member) =>
+        member.IsDataUnverified || member.State == WireFormat.StateText(PostgresState.CreatingReplica);
 
-    private static string Address(WalSender sender) => sender.ClientAddress ?? "a local socket";
+    private static string GetAddress(WalSender sender) => sender.ClientAddress ?? "a local socket";
 }

@@ -12,14 +12,14 @@ internal static class SyncCandidates
     /// <summary>
     /// A streaming standby and the LSN that it has confirmed at the level of <c>synchronous_commit</c>.
     /// </summary>
-    private sealed record Candidate(Member Member, WalSender Sender, Lsn ConfirmedLsn);
+    private sealed record SyncCandidate(Member Member, WalSender Sender, Lsn ConfirmedLsn);
 
     /// <summary>
     /// Returns the names of the standbys that should be synchronous, best first. In mode <c>on</c>, these are at most
     /// <c>synchronous_node_count</c>.
     /// </summary>
     /// <param name="hasStalled">Tests whether the member with the given name has stopped confirming WAL.</param>
-    public static ImmutableArray<string> Active(
+    public static ImmutableArray<string> SelectStandbys(
         SqlReading.Answered sql,
         ClusterState cluster,
         SyncSettings settings,
@@ -27,7 +27,7 @@ internal static class SyncCandidates
         Func<string, bool> hasStalled
     )
     {
-        var fit = WithoutLaggards(Fit(sql, cluster, self), settings.MaximumLag, sql.Position)
+        var eligible = WithoutLaggards(GetEligible(sql, cluster, self), settings.MaximumLag, sql.Position)
             .OrderByDescending(candidate => candidate.Member.Tags.SyncPriority)
             // "sync" and "quorum" sort before "potential" and "async", so current synchronous standbys are kept.
             .ThenByDescending(candidate => candidate.Sender.SyncState, StringComparer.Ordinal)
@@ -37,8 +37,8 @@ internal static class SyncCandidates
             .ToList();
         var active =
             settings.Mode == SyncMode.Quorum
-                ? fit.Where((candidate, place) => !candidate.Member.Tags.NoFailover || place < settings.NodeCount)
-                : fit.Take(settings.NodeCount);
+                ? eligible.Where((candidate, index) => !candidate.Member.Tags.NoFailover || index < settings.NodeCount)
+                : eligible.Take(settings.NodeCount);
         return [.. active.Select(candidate => candidate.Member.Name.Value)];
     }
 
@@ -49,33 +49,37 @@ internal static class SyncCandidates
         member is { IsRunning: true, Tags: { NoSync: false, SyncPriority: > 0 } };
 
     /// <summary>Returns the LSN that each streaming standby has confirmed, by case-insensitive name.</summary>
-    public static ImmutableDictionary<string, Lsn> Confirmed(SqlReading.Answered sql) =>
+    public static ImmutableDictionary<string, Lsn> GetConfirmedLsns(SqlReading.Answered sql) =>
         sql
             .WalSenders.Where(sender => sender.CanAcknowledge)
             .GroupBy(sender => sender.ApplicationName, StringComparer.OrdinalIgnoreCase)
             .ToImmutableDictionary(
-                same => same.Key,
-                same => ConfirmedBy(same.Last(), sql),
+                group => group.Key,
+                group => GetConfirmedLsn(group.Last(), sql),
                 StringComparer.OrdinalIgnoreCase
             );
 
-    private static IEnumerable<Candidate> Fit(SqlReading.Answered sql, ClusterState cluster, NodeName self)
+    private static IEnumerable<SyncCandidate> GetEligible(SqlReading.Answered sql, ClusterState cluster, NodeName self)
     {
         var streaming = sql.WalSenders.Where(sender => sender.CanAcknowledge).ToList();
         foreach (var member in cluster.Members)
         {
-            if (member.Name == self || !MayBeSynchronous(member) || SenderOf(streaming, member.Name) is not { } sender)
+            if (
+                member.Name == self
+                || !MayBeSynchronous(member)
+                || FindSender(streaming, member.Name) is not { } sender
+            )
             {
                 continue;
             }
 
-            var confirmed = ConfirmedBy(sender, sql);
-            if (!confirmed.IsKnown || IsToCascade(streaming, cluster, member, self))
+            var confirmed = GetConfirmedLsn(sender, sql);
+            if (!confirmed.IsKnown || WillCascade(streaming, cluster, member, self))
             {
                 continue;
             }
 
-            yield return new Candidate(member, sender, confirmed);
+            yield return new SyncCandidate(member, sender, confirmed);
         }
     }
 
@@ -83,17 +87,17 @@ internal static class SyncCandidates
     /// Whether the member is about to switch to cascading replication, because its <c>replicatefrom</c> chain leads to
     /// a standby that streams from this server.
     /// </summary>
-    private static bool IsToCascade(List<WalSender> streaming, ClusterState cluster, Member member, NodeName self)
+    private static bool WillCascade(List<WalSender> streaming, ClusterState cluster, Member member, NodeName self)
     {
         var seen = new HashSet<NodeName> { member.Name };
-        for (var source = member.Tags.ReplicateFrom; !source.IsNobody && source != self && seen.Add(source); )
+        for (var source = member.Tags.ReplicateFrom; !source.IsNone && source != self && seen.Add(source); )
         {
-            if (cluster.Find(source) is not { IsRunning: true } found)
+            if (cluster.FindMember(source) is not { IsRunning: true } found)
             {
                 return false;
             }
 
-            if (SenderOf(streaming, source) is not null)
+            if (FindSender(streaming, source) is not null)
             {
                 return true;
             }
@@ -104,28 +108,28 @@ internal static class SyncCandidates
         return false;
     }
 
-    private static IEnumerable<Candidate> WithoutLaggards(
-        IEnumerable<Candidate> candidates,
-        ByteCount? maximum,
-        Lsn own
+    private static IEnumerable<SyncCandidate> WithoutLaggards(
+        IEnumerable<SyncCandidate> candidates,
+        ByteCount? maximumLag,
+        Lsn primaryLsn
     )
     {
         var all = candidates.ToList();
-        if (maximum is not { } limit || all.Count == 0)
+        if (maximumLag is not { } limit || all.Count == 0)
         {
             return all;
         }
 
-        var reference = all.Count > 1 ? all.Max(candidate => candidate.ConfirmedLsn.Value) : own.Value;
+        var reference = all.Count > 1 ? all.Max(candidate => candidate.ConfirmedLsn.Value) : primaryLsn.Value;
         return all.Where(candidate => new Lsn(reference).AheadOf(candidate.ConfirmedLsn) <= limit);
     }
 
-    private static WalSender? SenderOf(List<WalSender> streaming, NodeName name) =>
+    private static WalSender? FindSender(List<WalSender> streaming, NodeName name) =>
         streaming.FindLast(sender =>
             string.Equals(sender.ApplicationName, name.Value, StringComparison.OrdinalIgnoreCase)
         );
 
-    private static Lsn ConfirmedBy(WalSender sender, SqlReading.Answered sql) =>
+    private static Lsn GetConfirmedLsn(WalSender sender, SqlReading.Answered sql) =>
         sql.SynchronousCommit switch
         {
             "remote_apply" => sender.Replayed,

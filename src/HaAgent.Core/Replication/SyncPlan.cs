@@ -5,10 +5,10 @@ namespace HaAgent.Core.Replication;
 /// other voters that are not ahead of it.
 /// </summary>
 /// <param name="Voters">The leader and the standbys listed in <c>/sync</c>, excluding this node.</param>
-public readonly record struct ElectionRule(MemberSet Voters, int Quorum)
+public readonly record struct SyncElectionQuorum(MemberSet Voters, int Quorum)
 {
     /// <summary>Allows only this node to be leader. This is always safe, because this node has every commit.</summary>
-    public static ElectionRule OnlyThisNode => default;
+    public static SyncElectionQuorum OnlyThisNode => default;
 }
 
 /// <summary>
@@ -18,31 +18,31 @@ public readonly record struct ElectionRule(MemberSet Voters, int Quorum)
 /// How many of <see cref="Standbys"/> must confirm. If this exceeds their number, commits block.
 /// </param>
 /// <param name="IsQuorum">True for <c>ANY n</c>, false for <c>FIRST n</c>.</param>
-public readonly record struct CommitRule(MemberSet Standbys, int Confirmations, bool IsQuorum);
+public readonly record struct SyncCommitQuorum(MemberSet Standbys, int Confirmations, bool IsQuorum);
 
-/// <summary>The input of <see cref="SyncPlan.Next"/>.</summary>
-/// <param name="IsOurs">Whether <c>/sync</c> names this node as the leader.</param>
+/// <summary>The input of <see cref="SyncPlan.GetNextStep"/>.</summary>
+/// <param name="IsLeaderInSyncKey">Whether <c>/sync</c> names this node as the leader.</param>
 /// <param name="Election">The current content of <c>/sync</c>.</param>
 /// <param name="Commit">The commit quorum in effect on the server.</param>
 /// <param name="Active">
-/// The standbys that should be synchronous. In mode <c>on</c>, these are at most <see cref="Wanted"/>.
+/// The standbys that should be synchronous. In mode <c>on</c>, these are at most <see cref="NodeCount"/>.
 /// </param>
-/// <param name="Ready">
+/// <param name="CaughtUp">
 /// The standbys of <see cref="Commit"/> that have confirmed all WAL written before it took effect.
 /// </param>
-/// <param name="Wanted"><c>synchronous_node_count</c>, at least 1.</param>
-/// <param name="EachConfirms">
+/// <param name="NodeCount"><c>synchronous_node_count</c>, at least 1.</param>
+/// <param name="RequiresAllStandbys">
 /// True in mode <c>on</c>, where every listed standby has every commit; false in mode <c>quorum</c>.
 /// </param>
 /// <param name="IsStrict">Whether commits must block if there is no standby.</param>
 public readonly record struct SyncSituation(
-    bool IsOurs,
-    ElectionRule Election,
-    CommitRule Commit,
+    bool IsLeaderInSyncKey,
+    SyncElectionQuorum Election,
+    SyncCommitQuorum Commit,
     MemberSet Active,
-    MemberSet Ready,
-    int Wanted,
-    bool EachConfirms,
+    MemberSet CaughtUp,
+    int NodeCount,
+    bool RequiresAllStandbys,
     bool IsStrict
 );
 
@@ -54,10 +54,10 @@ public abstract record SyncStep
     private SyncStep() { }
 
     /// <summary>Writes <c>/sync</c> with this node as the leader.</summary>
-    public sealed record WriteElection(ElectionRule To) : SyncStep;
+    public sealed record WriteElectionQuorum(SyncElectionQuorum To) : SyncStep;
 
     /// <summary>Sets <c>synchronous_standby_names</c> and waits until the value is in effect.</summary>
-    public sealed record SetCommit(CommitRule To) : SyncStep;
+    public sealed record SetCommitQuorum(SyncCommitQuorum To) : SyncStep;
 }
 
 /// <summary>Plans changes to <c>/sync</c> and <c>synchronous_standby_names</c>, one safe step at a time.</summary>
@@ -71,7 +71,7 @@ public static class SyncPlan
     /// The safety condition: whether every set of members that can elect a leader includes a member that has any given
     /// commit acknowledged under <paramref name="commit"/>.
     /// </summary>
-    public static bool Overlap(ElectionRule election, CommitRule commit) =>
+    public static bool QuorumsOverlap(SyncElectionQuorum election, SyncCommitQuorum commit) =>
         election.Voters.IsEmpty || election.Quorum + commit.Confirmations >= (election.Voters | commit.Standbys).Count;
 
     /// <summary>
@@ -82,7 +82,7 @@ public static class SyncPlan
     /// See <c>SyncRepGetSyncRecPtr</c> in PostgreSQL's <c>syncrep.c</c>: each WAL sender uses its own copy of the
     /// parameter, but reads the other senders' priorities from shared memory.
     /// </remarks>
-    public static CommitRule During(CommitRule from, CommitRule to) =>
+    public static SyncCommitQuorum GetQuorumDuringReload(SyncCommitQuorum from, SyncCommitQuorum to) =>
         from == to
             ? to
             : to with
@@ -95,114 +95,122 @@ public static class SyncPlan
     /// Returns the weakest commit quorum that is safe with the given <c>/sync</c>. Used for a promotion, a start as
     /// primary, and strict mode without standbys.
     /// </summary>
-    public static CommitRule Under(ElectionRule election, bool isQuorum) =>
+    public static SyncCommitQuorum GetWeakestSafeQuorum(SyncElectionQuorum election, bool isQuorum) =>
         new(election.Voters, election.Voters.Count - election.Quorum, isQuorum && !election.Voters.IsEmpty);
 
     /// <summary>Returns the next step toward the configured state.</summary>
     /// <returns>Null if that state is reached, or if a standby must catch up first.</returns>
-    public static SyncStep? Next(in SyncSituation s)
+    public static SyncStep? GetNextStep(in SyncSituation state)
     {
-        if (!Overlap(s.Election, s.Commit))
+        if (!QuorumsOverlap(state.Election, state.Commit))
         {
             // /sync or the parameter was changed outside the agent.
-            return new SyncStep.WriteElection(ElectionRule.OnlyThisNode);
+            return new SyncStep.WriteElectionQuorum(SyncElectionQuorum.OnlyThisNode);
         }
 
-        if (!s.IsOurs)
+        if (!state.IsLeaderInSyncKey)
         {
             // After a promotion, keep the voters and record the new leader.
-            return new SyncStep.WriteElection(s.Election);
+            return new SyncStep.WriteElectionQuorum(state.Election);
         }
 
-        if (s.Active.IsEmpty && s.IsStrict)
+        if (state.Active.IsEmpty && state.IsStrict)
         {
-            return PlanStrictWithoutStandbys(s);
+            return PlanStrictWithoutStandbys(state);
         }
 
-        var needed = s.EachConfirms ? s.Active.Count : Math.Min(s.Wanted, s.Active.Count);
-        var commit = new CommitRule(s.Active, needed, IsQuorum: !s.EachConfirms && needed > 0);
-        var during = During(s.Commit, commit);
-        var election = s.EachConfirms ? OfComplete(s, during) : OfQuorum(s, needed, during);
+        var needed = state.RequiresAllStandbys ? state.Active.Count : Math.Min(state.NodeCount, state.Active.Count);
+        var commit = new SyncCommitQuorum(state.Active, needed, IsQuorum: !state.RequiresAllStandbys && needed > 0);
+        var duringReload = GetQuorumDuringReload(state.Commit, commit);
+        var election = state.RequiresAllStandbys
+            ? PlanElectionForModeOn(state, duringReload)
+            : PlanElectionForModeQuorum(state, needed, duringReload);
 
         // In mode "on", other members may assume that every standby in /sync has every commit. A quorum left over
         // from mode "quorum" must therefore be removed first.
-        var mustLowerFirst = s.EachConfirms && s.Election.Quorum > 0;
-        if (commit != s.Commit && !mustLowerFirst && Overlap(s.Election, during))
+        var mustLowerFirst = state.RequiresAllStandbys && state.Election.Quorum > 0;
+        if (commit != state.Commit && !mustLowerFirst && QuorumsOverlap(state.Election, duringReload))
         {
-            return new SyncStep.SetCommit(commit);
+            return new SyncStep.SetCommitQuorum(commit);
         }
 
-        return election != s.Election ? new SyncStep.WriteElection(election) : null;
+        return election != state.Election ? new SyncStep.WriteElectionQuorum(election) : null;
     }
 
     /// <summary>Makes commits wait for the standbys in <c>/sync</c>, or for the placeholder if it lists none.</summary>
-    private static SyncStep? PlanStrictWithoutStandbys(in SyncSituation s)
+    private static SyncStep? PlanStrictWithoutStandbys(in SyncSituation state)
     {
-        var blocking = new CommitRule(
-            s.Election.Voters,
-            Math.Max(1, s.Election.Voters.Count - s.Election.Quorum),
-            IsQuorum: !s.EachConfirms
+        var blocking = new SyncCommitQuorum(
+            state.Election.Voters,
+            Math.Max(1, state.Election.Voters.Count - state.Election.Quorum),
+            IsQuorum: !state.RequiresAllStandbys
         );
-        if (blocking == s.Commit)
+        if (blocking == state.Commit)
         {
             return null;
         }
 
-        return Overlap(s.Election, During(s.Commit, blocking))
-            ? new SyncStep.SetCommit(blocking)
-            : new SyncStep.WriteElection(ElectionRule.OnlyThisNode);
+        return QuorumsOverlap(state.Election, GetQuorumDuringReload(state.Commit, blocking))
+            ? new SyncStep.SetCommitQuorum(blocking)
+            : new SyncStep.WriteElectionQuorum(SyncElectionQuorum.OnlyThisNode);
     }
 
     /// <summary>
     /// Returns the members that have every commit made before <see cref="SyncSituation.Commit"/> took effect.
     /// </summary>
-    private static MemberSet Complete(in SyncSituation s) =>
-        s.Election.Quorum == 0 ? s.Election.Voters | s.Ready : s.Ready;
+    private static MemberSet GetCaughtUpMembers(in SyncSituation state) =>
+        state.Election.Quorum == 0 ? state.Election.Voters | state.CaughtUp : state.CaughtUp;
 
-    private static ElectionRule OfComplete(in SyncSituation s, CommitRule during)
+    private static SyncElectionQuorum PlanElectionForModeOn(in SyncSituation state, SyncCommitQuorum duringReload)
     {
-        var complete = new ElectionRule(
-            s.Commit.Confirmations == s.Commit.Standbys.Count ? s.Active & Complete(s) & s.Commit.Standbys : default,
+        var complete = new SyncElectionQuorum(
+            state.Commit.Confirmations == state.Commit.Standbys.Count
+                ? state.Active & GetCaughtUpMembers(state) & state.Commit.Standbys
+                : default,
             0
         );
-        return Overlap(complete, during) ? complete : ElectionRule.OnlyThisNode;
+        return QuorumsOverlap(complete, duringReload) ? complete : SyncElectionQuorum.OnlyThisNode;
     }
 
-    private static ElectionRule OfQuorum(in SyncSituation s, int needed, CommitRule during)
+    private static SyncElectionQuorum PlanElectionForModeQuorum(
+        in SyncSituation state,
+        int needed,
+        SyncCommitQuorum duringReload
+    )
     {
-        if (s.Active.IsEmpty)
+        if (state.Active.IsEmpty)
         {
-            return ElectionRule.OnlyThisNode;
+            return SyncElectionQuorum.OnlyThisNode;
         }
 
         // Prefer to drop all departed voters. If the remaining set is too small to elect a leader, add departed voters
         // back one by one.
-        var voters = s.Active;
-        for (var gone = s.Election.Voters - s.Active; ; gone -= gone.First)
+        var voters = state.Active;
+        for (var departed = state.Election.Voters - state.Active; ; departed -= departed.First)
         {
             // The quorum must cover commits under the current and the next parameter value ("later") and older commits
             // ("earlier"). Older commits are covered if at most a quorum of voters lacks them, or if every set that can
             // elect now could also elect before.
             var later = Math.Max(
-                (voters | s.Commit.Standbys).Count - s.Commit.Confirmations,
-                (voters | during.Standbys).Count - during.Confirmations
+                (voters | state.Commit.Standbys).Count - state.Commit.Confirmations,
+                (voters | duringReload.Standbys).Count - duringReload.Confirmations
             );
             var earlier = Math.Min(
-                (voters - Complete(s)).Count,
-                s.Election.Quorum + (voters - s.Election.Voters).Count
+                (voters - GetCaughtUpMembers(state)).Count,
+                state.Election.Quorum + (voters - state.Election.Voters).Count
             );
             var quorum = Math.Max(Math.Max(later, earlier), voters.Count - needed);
             if (quorum < voters.Count)
             {
-                return new ElectionRule(voters, quorum);
+                return new SyncElectionQuorum(voters, quorum);
             }
 
-            if (gone.IsEmpty)
+            if (departed.IsEmpty)
             {
-                return s.Election; // no standby has caught up yet
+                return state.Election; // no standby has caught up yet
             }
 
-            voters |= gone.First;
+            voters |= departed.First;
         }
     }
 }

@@ -1,8 +1,11 @@
 using System.Collections.Immutable;
+using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Reasons;
 using HaAgent.Core.Server;
-using static HaAgent.Core.Node.Decision;
+using static HaAgent.Core.Decisions.Decision;
 
 namespace HaAgent.Core.Rules;
 
@@ -27,13 +30,13 @@ internal static class BootstrapRules
 
     private static Decision? StopAfterFailure(NodeView view)
     {
-        if (!HasFailed(view) || !view.Running())
+        if (!HasFailed(view) || !view.IsRunning())
         {
             return null;
         }
 
         // Another member may already lead, and every commit that this server acknowledges will be discarded.
-        var job = new JobSpec.Stop("stopping after a failed bootstrap", AtOnce: true);
+        var job = new JobSpec.Stop("stopping after a failed bootstrap", Immediate: true);
         return new StartJob(job, ReasonId.BootstrapFailed);
     }
 
@@ -44,7 +47,7 @@ internal static class BootstrapRules
             return null;
         }
 
-        return Begin.Repair(
+        return JobDecisions.StartRepair(
             view,
             new JobSpec.Discard(DiscardReason.CreationFailed, Leader: null),
             ReasonId.BootstrapFailed
@@ -59,31 +62,31 @@ internal static class BootstrapRules
         }
 
         return cluster.Initialize == ""
-            ? new DeleteInitialize(ReasonId.BootstrapFailed)
+            ? new DeleteInitializeKey(ReasonId.BootstrapFailed)
             : new Exit(1, StopFirst: false, ReasonId.BootstrapFailed);
     }
 
     private static Decision? CreateDataDirectory(NodeView view)
     {
-        if (view.State.Operation is not Bootstrap { Step: BootstrapStep.Making })
+        if (view.State.Operation is not Bootstrap { Step: BootstrapStep.CreatingDataDirectory })
         {
             return null;
         }
 
-        if (view.Remote() is not { } remote)
+        if (view.GetRemotePrimary() is not { } remote)
         {
-            return new StartJob(new JobSpec.Bootstrap(SyncView.NamesToBeginWith(view)), ReasonId.WonInitialize);
+            return new StartJob(new JobSpec.Bootstrap(SyncPolicy.GetInitialStandbyNames(view)), ReasonId.Bootstrapping);
         }
 
-        var job = new JobSpec.BaseBackup(remote.HasAddress ? remote : null, SourceLeads: true);
+        var job = new JobSpec.BaseBackup(remote.HasAddress ? remote : null, IsSourceLeader: true);
         return new StartJob(job, new Reason(ReasonId.CloneFromRemote, new Facts { Node = remote.Name }));
     }
 
     private static Decision? WaitUntilReady(NodeView view)
     {
-        if (view.StoreIsSilent())
+        if (view.IsDcsUnavailable())
         {
-            return new Wait(ReasonId.StoreSilent);
+            return new Wait(ReasonId.DcsUnavailable);
         }
 
         var shouldBeInRecovery = view.Settings.Standby is not null;
@@ -101,19 +104,21 @@ internal static class BootstrapRules
             return null;
         }
 
-        var reason = new Reason(ReasonId.RecordBootstrap, new Facts { Text = systemId });
-        return new WriteInitialize(systemId, KeyExists: cluster.Initialize is not null, reason);
+        var reason = new Reason(ReasonId.RegisteringCluster, new Facts { Text = systemId });
+        return new WriteInitializeKey(systemId, KeyExists: cluster.Initialize is not null, reason);
     }
 
     private static Decision? WriteInitialConfig(NodeView view) =>
         view.Cluster is { Config: null } cluster
-            ? new WriteConfig(cluster.ConfigVersion, ReasonId.RecordBootstrap)
+            ? new WriteConfig(cluster.ConfigVersion, ReasonId.RegisteringCluster)
             : null;
 
     private static Decision? CreateLeaderKey(NodeView view)
     {
         // With the leader key this server becomes an ordinary primary, which must not run without a guard.
-        return view.Guard.MissingSince is not null ? new Wait(ReasonId.NoGuard) : new TakeLease(ReasonId.FirstLeader);
+        return view.Guard.MissingSince is not null
+            ? new Wait(ReasonId.GuardUnavailable)
+            : new CreateFirstLock(ReasonId.ClusterInitialized);
     }
 
     private static bool HasFailed(NodeView view) => view.State.Operation is Bootstrap { Step: BootstrapStep.Failed };

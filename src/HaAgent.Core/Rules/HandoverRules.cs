@@ -1,10 +1,13 @@
 using System.Collections.Immutable;
+using HaAgent.Core.Decisions;
 using HaAgent.Core.Election;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Reasons;
 using HaAgent.Core.Server;
-using static HaAgent.Core.Node.Decision;
+using static HaAgent.Core.Decisions.Decision;
 
 namespace HaAgent.Core.Rules;
 
@@ -76,14 +79,14 @@ internal static class HandoverRules
 
     private static Decision? WaitForServerExit(NodeView view)
     {
-        if (view.State.Operation is not Switchover { Step: SwitchoverStep.Released } || !view.Running())
+        if (view.State.Operation is not Switchover { Step: SwitchoverStep.Released } || !view.IsRunning())
         {
             return null;
         }
 
         return new StartJob(
             new JobSpec.Stop("waiting for PostgreSQL to end", IsDown: true),
-            ReasonId.HandOverAwaitExit
+            ReasonId.WaitingForServerExit
         );
     }
 
@@ -101,7 +104,7 @@ internal static class HandoverRules
 
         // This server will not be started again, so keeping the lock would only leave the cluster without a primary.
         // The same is true while the archiver works through a backlog.
-        return Release(view, handover, ReasonId.HandOverForShutdown);
+        return Release(view, handover, ReasonId.HandoverUnconfirmedAtShutdown);
     }
 
     private static Decision? ReleaseWhenConfirmed(NodeView view)
@@ -112,12 +115,12 @@ internal static class HandoverRules
         }
 
         var mayRelease = IsConfirmed(view, handover) && !IsCanceledByPause(view, handover);
-        return mayRelease ? Release(view, handover, ReasonId.HandOverConfirmed) : null;
+        return mayRelease ? Release(view, handover, ReasonId.HandoverConfirmed) : null;
     }
 
     private static Decision? StopAfterTimeout(NodeView view)
     {
-        if (GetPendingHandover(view) is not { } handover || !view.Running() || !HasTimedOut(view, handover))
+        if (GetPendingHandover(view) is not { } handover || !view.IsRunning() || !HasTimedOut(view, handover))
         {
             return null;
         }
@@ -125,13 +128,16 @@ internal static class HandoverRules
         // If the agent is exiting, the server will not be restarted, so its WAL senders may finish. Otherwise it is
         // stopped immediately so that it can be started as primary again.
         return IsAgentExiting(view, handover)
-            ? new StartJob(new JobSpec.Stop("shutdown", IsDown: true), ReasonId.HandOverAwaitExit)
-            : new StartJob(new JobSpec.Stop("switchover: demote", AtOnce: true), ReasonId.HandOverEndAtOnce);
+            ? new StartJob(new JobSpec.Stop("shutdown", IsDown: true), ReasonId.WaitingForServerExit)
+            : new StartJob(
+                new JobSpec.Stop("switchover: demote", Immediate: true),
+                ReasonId.HandoverStoppingImmediately
+            );
     }
 
     private static Decision? ResumeAsPrimary(NodeView view)
     {
-        if (view.State.Operation is not Switchover handover || !view.HasLease() || view.Running())
+        if (view.State.Operation is not Switchover handover || !view.HasLease() || view.IsRunning())
         {
             return null;
         }
@@ -141,13 +147,13 @@ internal static class HandoverRules
             return null;
         }
 
-        if (!view.Paused() && view.WhyUnguarded() is { } guardProblem)
+        if (!view.IsPaused() && view.CheckGuard() is { } guardProblem)
         {
             return Release(view, handover, guardProblem);
         }
 
-        var reason = new Reason(reasonId, new Facts { Node = handover.Candidate, Theirs = handover.FinalPosition });
-        return Begin.Primary(view, view.Settings.PgCtlTimeout, "starting primary after failure", reason);
+        var reason = new Reason(reasonId, new Facts { Node = handover.Candidate, OtherLsn = handover.FinalPosition });
+        return JobDecisions.StartPrimary(view, view.Settings.PgCtlTimeout, "starting primary after failure", reason);
     }
 
     private static Decision? PollCandidates(NodeView view)
@@ -158,17 +164,17 @@ internal static class HandoverRules
         }
 
         var candidates = GetCandidates(view, handover);
-        var facts = new Facts { Theirs = handover.FinalPosition };
+        var facts = new Facts { OtherLsn = handover.FinalPosition };
         if (
             candidates.IsEmpty
-            || view.State.Peers.AskingSince is not null
+            || view.State.Peers.PollingSince is not null
             || WasPolledRecently(view, handover, candidates)
         )
         {
-            return new Wait(new Reason(ReasonId.HandOverWaiting, facts), view.At + GetPollInterval(view));
+            return new Wait(new Reason(ReasonId.HandoverAwaitsCandidate, facts), view.At + GetPollInterval(view));
         }
 
-        return new AskPeers(candidates, PollTimeout, new Reason(ReasonId.HandOverAsk, facts));
+        return new PollPeers(candidates, PollTimeout, new Reason(ReasonId.HandoverPollingCandidates, facts));
     }
 
     /// <summary>
@@ -184,7 +190,7 @@ internal static class HandoverRules
     /// agent must then leave a running primary behind.
     /// </summary>
     private static bool IsAgentExiting(NodeView view, Switchover handover) =>
-        handover.ForShutdown || (view.State.ShutdownRequested && !view.Paused());
+        handover.ForShutdown || (view.State.IsShutdownRequested && !view.IsPaused());
 
     /// <summary>
     /// Returns whether an eligible candidate has reported, after the shutdown, that it has all WAL up to the final LSN.
@@ -192,12 +198,12 @@ internal static class HandoverRules
     private static bool IsConfirmed(NodeView view, Switchover handover) =>
         handover.FinalPosition.IsKnown
         && Candidates
-            .Able(view, GetCandidates(view, handover), handover.FinalPosition)
+            .GetAbleToTakeOver(view, GetCandidates(view, handover), handover.FinalPosition)
             .Any(name => IsValidConfirmation(view, handover, name));
 
     private static bool IsValidConfirmation(NodeView view, Switchover handover, NodeName candidate)
     {
-        if (Candidates.Of(view, candidate) is not { Answer: PeerAnswer.Answered peer } reading)
+        if (Candidates.GetReading(view, candidate) is not { Response: PeerResponse.Answered peer } reading)
         {
             return false;
         }
@@ -205,36 +211,37 @@ internal static class HandoverRules
         // Two different timelines can have the same ID, and a standby that is not streaming may report the wrong one. A
         // position beyond the end of the local WAL proves that the timeline is a different one.
         var isOnLocalTimeline =
-            peer.Timeline == handover.Timeline && (!handover.End.IsKnown || peer.Position <= handover.End);
-        return reading.AskedAt >= handover.ShutDownAt && (handover.Streamed.Contains(candidate) || isOnLocalTimeline);
+            peer.Timeline == handover.Timeline && (!handover.WalEnd.IsKnown || peer.Position <= handover.WalEnd);
+        return reading.PolledAt >= handover.ShutDownAt
+            && (handover.StreamingMembers.Contains(candidate) || isOnLocalTimeline);
     }
 
     /// <summary>Returns whether the time for a confirmation is over, or no candidate is left to wait for.</summary>
     private static bool HasTimedOut(NodeView view, Switchover handover)
     {
-        var deadline = handover.ShutDownAt + (Begin.GetStopTimeout(view) ?? DefaultConfirmationTimeout);
-        return view.At >= deadline || (!view.StoreIsSilent() && GetCandidates(view, handover).IsEmpty);
+        var deadline = handover.ShutDownAt + (JobDecisions.GetStopTimeout(view) ?? DefaultConfirmationTimeout);
+        return view.At >= deadline || (!view.IsDcsUnavailable() && GetCandidates(view, handover).IsEmpty);
     }
 
     private static bool MayStillSendWal(NodeView view, Switchover handover) =>
-        view.Running() && !handover.Streamed.IsEmpty && view.At < handover.ShutDownAt + WalSenderTimeout;
+        view.IsRunning() && !handover.StreamingMembers.IsEmpty && view.At < handover.ShutDownAt + WalSenderTimeout;
 
     /// <summary>
     /// During a pause only a named candidate takes the lock. Without one, a release would leave the cluster without a
     /// primary.
     /// </summary>
     private static bool IsCanceledByPause(NodeView view, Switchover handover) =>
-        view.Paused() && !handover.ForShutdown && handover.Candidate.IsNobody;
+        view.IsPaused() && !handover.ForShutdown && handover.Candidate.IsNone;
 
     /// <summary>Returns why the server must start as primary again, or null if the handover continues.</summary>
     private static ReasonId? FindReasonToResume(NodeView view, Switchover handover) =>
         handover.Step switch
         {
             // Without a final LSN, no candidate can prove that it has the last acknowledged commit.
-            SwitchoverStep.Broken when !view.State.ShutdownRequested => ReasonId.HandOverBroken,
-            SwitchoverStep.Confirming when IsCanceledByPause(view, handover) => ReasonId.HandOverCalledOff,
+            SwitchoverStep.StopFailed when !view.State.IsShutdownRequested => ReasonId.HandoverStopFailed,
+            SwitchoverStep.Confirming when IsCanceledByPause(view, handover) => ReasonId.HandoverCanceledByPause,
             SwitchoverStep.Confirming when !IsAgentExiting(view, handover) && HasTimedOut(view, handover) =>
-                ReasonId.HandOverNobody,
+                ReasonId.HandoverTimedOut,
             _ => null,
         };
 
@@ -243,19 +250,19 @@ internal static class HandoverRules
 
     private static bool WasPolledRecently(NodeView view, Switchover handover, ImmutableArray<PeerAddress> candidates) =>
         candidates.Any(peer =>
-            Candidates.Of(view, peer.Name) is { } reading
-            && reading.AskedAt >= handover.ShutDownAt
-            && view.At < reading.AskedAt + GetPollInterval(view)
+            Candidates.GetReading(view, peer.Name) is { } reading
+            && reading.PolledAt >= handover.ShutDownAt
+            && view.At < reading.PolledAt + GetPollInterval(view)
         );
 
     private static ImmutableArray<PeerAddress> GetCandidates(NodeView view, Switchover handover) =>
         handover.IsFailover
-            ? Candidates.For(view, handover.Candidate)
-            : Candidates.Successors(view, handover.Candidate);
+            ? Candidates.GetFailoverTargets(view, handover.Candidate)
+            : Candidates.GetSwitchoverTargets(view, handover.Candidate);
 
-    private static ReleaseLease Release(NodeView view, Switchover handover, Reason reason)
+    private static ReleaseLock Release(NodeView view, Switchover handover, Reason reason)
     {
-        var facts = reason.Facts with { Node = handover.Candidate, Theirs = handover.FinalPosition };
-        return new ReleaseLease(handover.FinalPosition, view.Settings.LoopWait, new Reason(reason.Id, facts));
+        var facts = reason.Facts with { Node = handover.Candidate, OtherLsn = handover.FinalPosition };
+        return new ReleaseLock(handover.FinalPosition, view.Settings.LoopWait, new Reason(reason.Id, facts));
     }
 }

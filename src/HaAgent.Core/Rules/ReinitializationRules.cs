@@ -1,8 +1,11 @@
 using System.Collections.Immutable;
+using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Reasons;
 using HaAgent.Core.Server;
-using static HaAgent.Core.Node.Decision;
+using static HaAgent.Core.Decisions.Decision;
 
 namespace HaAgent.Core.Rules;
 
@@ -28,25 +31,29 @@ internal static class ReinitializationRules
 
     private static Decision? StopReplica(NodeView view)
     {
-        var isRunningStandby = view.Running() && !view.MayBeWritable();
-        if (!CanProceed(view) || !isRunningStandby || view.RunningPrimary() is null)
+        var isRunningStandby = view.IsRunning() && !view.MayBeWritable();
+        if (!CanProceed(view) || !isRunningStandby || view.GetRunningPrimary() is null)
         {
             return null;
         }
 
-        var reason = new Reason(ReasonId.ReinitBegins, new Facts { Node = view.LeaderName() });
-        return new StartJob(new JobSpec.Stop(JobSpec.Reinitialize, AtOnce: true), reason);
+        var reason = new Reason(ReasonId.ReinitStopping, new Facts { Node = view.LeaderName() });
+        return new StartJob(new JobSpec.Stop(JobSpec.Reinitialize, Immediate: true), reason);
     }
 
     private static Decision? RemoveDataDirectory(NodeView view)
     {
-        if (!CanProceed(view) || !HasDataToRemove(view) || view.RunningPrimary() is not { } primary)
+        if (!CanProceed(view) || !HasDataToRemove(view) || view.GetRunningPrimary() is not { } primary)
         {
             return null;
         }
 
         var job = new JobSpec.Discard(DiscardReason.Requested, primary, view.Cluster?.Initialize ?? "");
-        return Begin.Repair(view, job, new Reason(ReasonId.ReinitDiscards, new Facts { Node = primary.Name }));
+        return JobDecisions.StartRepair(
+            view,
+            job,
+            new Reason(ReasonId.ReinitRemovingData, new Facts { Node = primary.Name })
+        );
     }
 
     private static Decision? WaitForPrimary(NodeView view)
@@ -61,17 +68,17 @@ internal static class ReinitializationRules
 
     private static Decision? CreateReplica(NodeView view)
     {
-        var isRemoved = view.Postgres.Directory is DataDirectory.Empty && !view.Running();
+        var isRemoved = view.Postgres.Directory is DataDirectory.Empty && !view.IsRunning();
         if (!CanProceed(view) || !isRemoved || view.State.Operation is not Reinitialization reinitialization)
         {
             return null;
         }
 
-        return NewCopy.Make(view, reinitialization.FromLeader, isRequested: true);
+        return ReplicaPlanner.TryCreate(view, reinitialization.FromLeader, isRequested: true);
     }
 
-    private static bool CanProceed(NodeView view) => view.LeaderIsAnother() && !view.Guard.Fired;
+    private static bool CanProceed(NodeView view) => view.HasOtherLeader() && !view.Guard.HasFired;
 
     private static bool HasDataToRemove(NodeView view) =>
-        !view.Running() && view.Postgres.Directory is DataDirectory.Initialized or DataDirectory.Foreign;
+        !view.IsRunning() && view.Postgres.Directory is DataDirectory.Initialized or DataDirectory.Foreign;
 }

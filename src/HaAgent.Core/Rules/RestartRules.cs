@@ -1,14 +1,17 @@
 using System.Collections.Immutable;
+using HaAgent.Core.Decisions;
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Reasons;
 using HaAgent.Core.Server;
-using static HaAgent.Core.Node.Decision;
+using static HaAgent.Core.Decisions.Decision;
 
 namespace HaAgent.Core.Rules;
 
 /// <summary>
 /// Rules for a restart that an operator has requested. They stop the server. Outside a pause,
-/// <see cref="StoppedServer"/> starts it again, with all the checks that precede a start.
+/// <see cref="StoppedServerRules"/> starts it again, with all the checks that precede a start.
 /// </summary>
 internal static class RestartRules
 {
@@ -24,47 +27,55 @@ internal static class RestartRules
 
     private static Decision? StopServer(NodeView view)
     {
-        if (view.State.Operation is not Restart { IsStopped: false } || view.Guard.Fired)
+        if (view.State.Operation is not Restart { IsStopped: false } || view.Guard.HasFired)
         {
             return null;
         }
 
-        if (!view.Running() || view.Directory() is null)
+        if (!view.IsRunning() || view.Directory() is null)
         {
             return null;
         }
 
-        var timeout = view.IsPrimary() ? Begin.GetStopTimeout(view) : null;
-        return new StartJob(new JobSpec.StopForRestart(Checkpoint: view.IsPrimary(), timeout), ReasonId.RestartBegins);
+        var timeout = view.IsPrimary() ? JobDecisions.GetStopTimeout(view) : null;
+        return new StartJob(
+            new JobSpec.StopForRestart(Checkpoint: view.IsPrimary(), timeout),
+            ReasonId.RestartStopping
+        );
     }
 
     private static Decision? StartServerIfPaused(NodeView view)
     {
-        if (view.State.Operation is not Restart { IsStopped: true } restart || !view.Paused())
+        if (view.State.Operation is not Restart { IsStopped: true } restart || !view.IsPaused())
         {
             return null;
         }
 
-        if (view.Running() || !view.MayBeStarted() || view.Guard.Fired)
+        if (view.IsRunning() || !view.MayBeStarted() || view.Guard.HasFired)
         {
             return null;
         }
 
         if (restart.AsPrimary && view.HasLease())
         {
-            return Begin.Primary(view, Begin.StartTimeout(view), JobSpec.Restart, ReasonId.RestartStarts);
+            return JobDecisions.StartPrimary(
+                view,
+                JobDecisions.GetStartTimeout(view),
+                JobSpec.Restart,
+                ReasonId.RestartStarting
+            );
         }
 
         // A primary that has lost its lease starts as a standby, which is safe and can be promoted later. That decision
         // is postponed while the DCS is unavailable.
-        if (restart.AsPrimary && view.StoreIsSilent())
+        if (restart.AsPrimary && view.IsDcsUnavailable())
         {
             return null;
         }
 
         return new StartJob(
-            new JobSpec.StartReplica(view.Upstream(), Begin.StartTimeout(view), JobSpec.Restart),
-            ReasonId.RestartStarts
+            new JobSpec.StartReplica(view.GetUpstream(), JobDecisions.GetStartTimeout(view), JobSpec.Restart),
+            ReasonId.RestartStarting
         );
     }
 }

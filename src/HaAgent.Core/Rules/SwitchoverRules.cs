@@ -1,12 +1,15 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Decisions;
 using HaAgent.Core.Election;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Reasons;
 using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
-using static HaAgent.Core.Node.Decision;
+using static HaAgent.Core.Decisions.Decision;
 
 namespace HaAgent.Core.Rules;
 
@@ -61,7 +64,7 @@ internal static class SwitchoverRules
     /// <summary>
     /// Returns the request that this node must act on now, or null if there is none or this node has no lease.
     /// </summary>
-    public static FailoverRequest? GetDueRequest(NodeView view) => view.HasLease() ? view.Request() : null;
+    public static FailoverRequest? GetDueRequest(NodeView view) => view.HasLease() ? view.GetFailoverRequest() : null;
 
     /// <summary>Returns the decision to clear the <c>/failover</c> key, or null while the DCS is unavailable.</summary>
     public static Decision? ClearRequest(NodeView view, ReasonId reasonId)
@@ -72,7 +75,7 @@ internal static class SwitchoverRules
         }
 
         var reason = new Reason(reasonId, new Facts { Node = request.Leader, Text = request.Action });
-        return new ClearFailover(request.Version, reason);
+        return new ClearFailoverRequest(request.Version, reason);
     }
 
     private static Decision? ClearInvalidRequest(NodeView view) =>
@@ -85,8 +88,8 @@ internal static class SwitchoverRules
             return null;
         }
 
-        return new BeginScheduledSwitchover(
-            new Reason(ReasonId.RequestScheduleDue, new Facts { Text = IsoTime.Text(scheduledAt) })
+        return new StartScheduledSwitchover(
+            new Reason(ReasonId.RequestScheduleDue, new Facts { Text = IsoTime.Format(scheduledAt) })
         );
     }
 
@@ -98,8 +101,8 @@ internal static class SwitchoverRules
         }
 
         // Scheduled actions do not start during a pause, so there is no need to wake up for this one.
-        var reason = new Reason(ReasonId.RequestAwaitsSchedule, new Facts { Text = IsoTime.Text(scheduledAt) });
-        return new Wait(reason, view.Paused() ? null : view.InstantOf(scheduledAt));
+        var reason = new Reason(ReasonId.RequestAwaitsSchedule, new Facts { Text = IsoTime.Format(scheduledAt) });
+        return new Wait(reason, view.IsPaused() ? null : view.ToInstant(scheduledAt));
     }
 
     private static Decision? PollCandidates(NodeView view)
@@ -109,7 +112,12 @@ internal static class SwitchoverRules
             return null;
         }
 
-        return Candidates.Ask(view, GetCandidates(view, request), since: default, ReasonId.SwitchoverCheckPeers);
+        return Candidates.PollIfStale(
+            view,
+            GetCandidates(view, request),
+            since: default,
+            ReasonId.SwitchoverPollingCandidates
+        );
     }
 
     private static Decision? ClearIfNoCandidate(NodeView view)
@@ -119,7 +127,7 @@ internal static class SwitchoverRules
             return null;
         }
 
-        return ClearRequest(view, ReasonId.RequestNoCandidate);
+        return ClearRequest(view, ReasonId.RequestHasNoHealthyCandidate);
     }
 
     private static Decision? ClearIfSlotsWouldBeLost(NodeView view)
@@ -131,34 +139,35 @@ internal static class SwitchoverRules
         }
 
         // The consumer of a lost logical slot would miss the changes that it has not read yet.
-        return SlotCopies.Required(view).WhyRefused(GetHealthyCandidates(view, request)) is { } message
-            ? new ClearFailover(request.Version, new Reason(ReasonId.RequestLosesSlots, new Facts { Text = message }))
+        return SlotCopies.GetRequired(view).CheckSwitchover(GetHealthyCandidates(view, request)) is { } message
+            ? new ClearFailoverRequest(
+                request.Version,
+                new Reason(ReasonId.RequestWouldLoseSlots, new Facts { Text = message })
+            )
             : null;
     }
 
     private static Decision? ChooseCandidateWithSlots(NodeView view)
     {
-        if (GetDueRequest(view) is not { IsSwitchover: true, Candidate.IsNobody: true } request)
+        if (GetDueRequest(view) is not { IsSwitchover: true, Candidate.IsNone: true } request)
         {
             return null;
         }
 
-        var required = SlotCopies.Required(view);
+        var required = SlotCopies.GetRequired(view);
         var best = GetHealthyCandidates(view, request)
             .OrderBy(required.Rank)
             .ThenByDescending(name => GetResponse(view, name).Tags.FailoverPriority)
             .ThenByDescending(name => GetResponse(view, name).Position)
             .FirstOrDefault();
-        if (
-            best.IsNobody || !GetCandidates(view, request).Any(other => required.Rank(other.Name) > required.Rank(best))
-        )
+        if (best.IsNone || !GetCandidates(view, request).Any(other => required.Rank(other.Name) > required.Rank(best)))
         {
             return null;
         }
 
         // A member without the slots could win an open election. All members, including those that run Patroni, respect
         // a named candidate.
-        return new NameCandidate(best, new Reason(ReasonId.RequestCandidateChosen, new Facts { Node = best }));
+        return new SetSwitchoverCandidate(best, new Reason(ReasonId.RequestCandidateChosen, new Facts { Node = best }));
     }
 
     private static Decision? WaitForStreamingCandidate(NodeView view)
@@ -174,10 +183,10 @@ internal static class SwitchoverRules
         }
 
         // Polling the peers also probes the local server again, which refreshes the list of WAL senders.
-        var nextPollAt = sql.AskedAt + StreamingPollInterval;
+        var nextPollAt = sql.QueriedAt + StreamingPollInterval;
         return view.At >= nextPollAt
-            ? new AskPeers(GetCandidates(view, request), Candidates.Timeout, ReasonId.SwitchoverAwaitsStreams)
-            : new Wait(ReasonId.SwitchoverAwaitsStreams, nextPollAt);
+            ? new PollPeers(GetCandidates(view, request), Candidates.PollTimeout, ReasonId.SwitchoverAwaitsStreaming)
+            : new Wait(ReasonId.SwitchoverAwaitsStreaming, nextPollAt);
     }
 
     private static Decision? StopPrimary(NodeView view)
@@ -187,16 +196,16 @@ internal static class SwitchoverRules
             return null;
         }
 
-        var job = new JobSpec.StopForHandOver(
+        var job = new JobSpec.StopForHandover(
             request.Candidate,
             ForShutdown: false,
             Manual: !request.IsSwitchover,
             request.Version,
-            Begin.GetStopTimeout(view)
+            JobDecisions.GetStopTimeout(view)
         );
-        return new StartJob(job, new Reason(ReasonId.HandingOver, new Facts { Node = request.Candidate }))
+        return new StartJob(job, new Reason(ReasonId.SwitchoverStoppingPrimary, new Facts { Node = request.Candidate }))
         {
-            Begins = new Switchover(request.Candidate, ForShutdown: false) { IsFailover = !request.IsSwitchover },
+            NewOperation = new Switchover(request.Candidate, ForShutdown: false) { IsFailover = !request.IsSwitchover },
         };
     }
 
@@ -208,7 +217,9 @@ internal static class SwitchoverRules
     {
         if (GetScheduledTime(view) is { } scheduledAt)
         {
-            return !view.Paused() && view.Utc > scheduledAt + view.ScheduleSlack() ? ReasonId.RequestStale : null;
+            return !view.IsPaused() && view.Utc > scheduledAt + view.GetScheduleTolerance()
+                ? ReasonId.RequestOverdue
+                : null;
         }
 
         if (GetDueRequest(view) is not { } request)
@@ -217,8 +228,8 @@ internal static class SwitchoverRules
         }
 
         // No election takes place during a pause, so the operator must name the candidate.
-        var isForThisLeader = request.Leader.IsNobody || request.Leader == view.Self;
-        if (view.Paused() && request.Candidate.IsNobody && isForThisLeader)
+        var isForThisLeader = request.Leader.IsNone || request.Leader == view.Self;
+        if (view.IsPaused() && request.Candidate.IsNone && isForThisLeader)
         {
             return ReasonId.RequestNeedsCandidateInPause;
         }
@@ -233,21 +244,24 @@ internal static class SwitchoverRules
             return ReasonId.RequestNamesSelf;
         }
 
-        return request.Version == view.State.RequestTried ? ReasonId.SwitchoverTriedAlready : null;
+        return request.Version == view.State.AttemptedRequest ? ReasonId.RequestAlreadyAttempted : null;
     }
 
     private static ImmutableArray<PeerAddress> GetCandidates(NodeView view, FailoverRequest request) =>
-        request.IsSwitchover ? Candidates.Successors(view, request.Candidate) : Candidates.For(view, request.Candidate);
+        request.IsSwitchover
+            ? Candidates.GetSwitchoverTargets(view, request.Candidate)
+            : Candidates.GetFailoverTargets(view, request.Candidate);
 
     private static NodeName[] GetHealthyCandidates(NodeView view, FailoverRequest request) =>
         [
             .. Candidates
-                .Able(view, GetCandidates(view, request), Lsn.Unknown)
+                .GetAbleToTakeOver(view, GetCandidates(view, request), Lsn.Unknown)
                 .Where(name => IsOnLocalTimeline(view, name)),
         ];
 
-    private static PeerAnswer.Answered GetResponse(NodeView view, NodeName healthyCandidate) =>
-        (PeerAnswer.Answered)Candidates.Of(view, healthyCandidate)!.Answer; // A healthy candidate has responded.
+    private static PeerResponse.Answered GetResponse(NodeView view, NodeName healthyCandidate) =>
+        // A healthy candidate has responded.
+        (PeerResponse.Answered)Candidates.GetReading(view, healthyCandidate)!.Response;
 
     /// <summary>
     /// LSNs are comparable only on one timeline, so the candidate must stream from this server or report its timeline.
@@ -259,7 +273,8 @@ internal static class SwitchoverRules
             return true;
         }
 
-        return Candidates.Of(view, candidate)?.Answer is PeerAnswer.Answered peer && peer.Timeline == sql.Timeline;
+        return Candidates.GetReading(view, candidate)?.Response is PeerResponse.Answered peer
+            && peer.Timeline == sql.Timeline;
     }
 
     private static bool AreCandidatesReconnecting(NodeView view, SqlReading.Answered sql, FailoverRequest request) =>

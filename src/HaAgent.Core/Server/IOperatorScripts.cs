@@ -15,17 +15,22 @@ public interface IOperatorScripts
     /// The executable and its arguments. If it is empty, nothing runs, but queued callbacks that this one supersedes
     /// are still dropped.
     /// </param>
-    /// <param name="limit">How long the callback may run.</param>
-    void Tell(Callback news, ImmutableArray<string> command, TimeSpan limit);
+    /// <param name="timeout">How long the callback may run.</param>
+    void EnqueueCallback(Callback callback, ImmutableArray<string> command, TimeSpan timeout);
 
     /// <summary>
     /// Runs a script to completion, but never concurrently with an earlier run of the same script. The script is killed
-    /// after <paramref name="limit"/>.
+    /// after <paramref name="timeout"/>.
     /// </summary>
     /// <param name="name">The name of the setting that configures the script.</param>
     /// <returns>Success if the exit code was 0.</returns>
     /// <exception cref="OperationCanceledException">
     /// The token was canceled. The script is being killed and may not have exited yet.
     /// </exception>
-    Task<StepResult> RunAsync(string name, ImmutableArray<string> command, TimeSpan limit, CancellationToken calledOff);
+    Task<StepResult> RunAsync(
+        string name,
+        ImmutableArray<string> command,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    );
 }

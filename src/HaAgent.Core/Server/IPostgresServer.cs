@@ -23,40 +23,45 @@ public interface IPostgresServer : IAsyncDisposable
     event Action? Changed;
 
     /// <summary>Starts a probe unless one is running. The result appears in <see cref="Latest"/>.</summary>
-    void ProbeSoon();
+    void RequestProbe();
 
     /// <summary>Returns a reading taken after this call began. Concurrent callers share one probe.</summary>
     /// <returns>
     /// A reading with <see cref="SqlReading.Unknown"/> if the server does not respond before the deadline.
     /// </returns>
-    Task<PostgresReading> ProbeAsync(Instant notAfter, CancellationToken stop);
+    Task<PostgresReading> ProbeAsync(Instant deadline, CancellationToken cancellationToken);
 
     /// <summary>
     /// Creates a new cluster by running initdb or the configured bootstrap method. On failure, at most a renamed data
     /// directory is left behind.
     /// </summary>
-    Task<StepResult> InitializeAsync(CancellationToken stop);
+    Task<StepResult> InitializeAsync(CancellationToken cancellationToken);
 
     /// <summary>
     /// Completes a bootstrap after the first start: creates the superuser and the replication and rewind users, and
     /// runs <c>post_bootstrap</c>.
     /// </summary>
-    Task<StepResult> FinishInitializeAsync(CancellationToken stop);
+    Task<StepResult> FinishInitializeAsync(CancellationToken cancellationToken);
 
     /// <summary>
     /// Writes the configuration and starts the postmaster, detached from the agent. Completes when the server accepts
     /// connections, fails or times out.
     /// </summary>
     /// <param name="plan">The role and the upstream server.</param>
-    /// <param name="notAfter">
+    /// <param name="deadline">
     /// Checked immediately before the process is created. If it has passed, the outcome is
-    /// <see cref="StartOutcome.TooLate"/>.
+    /// <see cref="StartOutcome.DeadlinePassed"/>.
     /// </param>
     /// <param name="timeout">
     /// How long to wait for connections to be accepted. After that, the outcome is
     /// <see cref="StartOutcome.StillStarting"/>.
     /// </param>
-    Task<StartResult> StartAsync(StartPlan plan, Instant notAfter, TimeSpan timeout, CancellationToken stop);
+    Task<StartResult> StartAsync(
+        StartPlan plan,
+        Instant deadline,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    );
 
     /// <summary>Sends a shutdown signal to the postmaster. A single-user backend is never signaled.</summary>
     /// <returns>False if there is no postmaster.</returns>
@@ -70,21 +75,25 @@ public interface IPostgresServer : IAsyncDisposable
 
     /// <summary>Waits until the data directory has no postmaster.</summary>
     /// <returns>False if the deadline passes first.</returns>
-    Task<bool> WaitForExitAsync(Instant notAfter, CancellationToken stop);
+    Task<bool> WaitForExitAsync(Instant deadline, CancellationToken cancellationToken);
 
     /// <summary>
     /// Waits until no client backend or no postmaster is left. It reads <c>/proc</c> and uses no SQL.
     /// </summary>
     /// <returns>False if the deadline passes first.</returns>
-    Task<bool> WaitForNoClientBackendsAsync(Instant notAfter, CancellationToken stop);
+    Task<bool> WaitForNoClientBackendsAsync(Instant deadline, CancellationToken cancellationToken);
 
     /// <summary>Waits until <c>pg_control</c> shows one of <paramref name="states"/>.</summary>
     /// <returns>False if the deadline passes first, or if the postmaster exits in another state.</returns>
-    Task<bool> WaitForControlStateAsync(ImmutableArray<ControlState> states, Instant notAfter, CancellationToken stop);
+    Task<bool> WaitForControlStateAsync(
+        ImmutableArray<ControlState> states,
+        Instant deadline,
+        CancellationToken cancellationToken
+    );
 
     /// <summary>Describes what a shutdown in progress is waiting for.</summary>
     /// <returns>Text for the operator; never empty.</returns>
-    Task<string> WhatKeepsAStopAsync(Instant notAfter, CancellationToken stop);
+    Task<string> DescribeShutdownWaitAsync(Instant deadline, CancellationToken cancellationToken);
 
     /// <summary>
     /// Terminates WAL senders that block a shutdown because their standbys have stopped receiving. Takes a few seconds.
@@ -93,13 +102,13 @@ public interface IPostgresServer : IAsyncDisposable
     /// PostgreSQL itself would wait for <c>wal_sender_timeout</c>, and the cluster would accept no writes during that
     /// time.
     /// </remarks>
-    Task EndHungWalSendersAsync(CancellationToken stop);
+    Task TerminateHungWalSendersAsync(CancellationToken cancellationToken);
 
     /// <summary>
     /// Reads the data from <c>pg_control</c> and the last WAL records that a handover or a rewind needs.
     /// </summary>
     /// <returns>Null if the data cannot be read.</returns>
-    Task<ControlFacts?> ReadControlAsync(CancellationToken stop);
+    Task<ControlFacts?> ReadControlAsync(CancellationToken cancellationToken);
 
     /// <summary>
     /// Requests a promotion and returns when it has begun, or after 2 s. Use <see cref="WaitForControlStateAsync"/> to
@@ -109,56 +118,56 @@ public interface IPostgresServer : IAsyncDisposable
     /// The ID of the new timeline. The IDs between the server's current timeline and this one are skipped, because
     /// other servers have used them.
     /// </param>
-    Task<StepResult> PromoteAsync(Timeline next, Instant notAfter, CancellationToken stop);
+    Task<StepResult> PromoteAsync(Timeline next, Instant deadline, CancellationToken cancellationToken);
 
     /// <summary>Runs <c>CHECKPOINT</c>. The step fails if it takes longer than <paramref name="timeout"/>.</summary>
-    Task<StepResult> CheckpointAsync(TimeSpan timeout, CancellationToken stop);
+    Task<StepResult> CheckpointAsync(TimeSpan timeout, CancellationToken cancellationToken);
 
     /// <summary>
     /// Creates a replica by trying the configured methods in order until one succeeds. If all fail, the data directory
     /// is left empty.
     /// </summary>
-    Task<StepResult> CloneAsync(CopyPlan plan, CancellationToken stop);
+    Task<StepResult> CreateReplicaAsync(ReplicaCreationPlan plan, CancellationToken cancellationToken);
 
     /// <summary>
     /// Collects the timeline history of <paramref name="leader"/> and the local WAL position for a divergence check.
     /// </summary>
-    Task<DivergenceFacts> CompareAsync(Upstream leader, CancellationToken stop);
+    Task<DivergenceFacts> CollectDivergenceFactsAsync(Upstream leader, CancellationToken cancellationToken);
 
     /// <summary>Queries every host of a standby cluster's source, then reads the end of the local WAL.</summary>
-    Task<SourceSurvey> SurveySourceAsync(Upstream source, CancellationToken stop);
+    Task<SourceSurvey> SurveySourceAsync(Upstream source, CancellationToken cancellationToken);
 
     /// <summary>
     /// Copies the local WAL that the leader lacks out of the data directory. The call is idempotent and is safe while a
     /// standby runs. <see cref="RewindAsync"/> does this automatically.
     /// </summary>
-    /// <param name="facts">The result of <see cref="CompareAsync"/>.</param>
+    /// <param name="facts">The result of <see cref="CollectDivergenceFactsAsync"/>.</param>
     /// <returns>Failure only if the WAL could not be saved and <c>haagent.diverged_wal.required</c> is on.</returns>
-    Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, CancellationToken stop);
+    Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, CancellationToken cancellationToken);
 
     /// <summary>
     /// Prepares a stopped server for pg_rewind without contacting the leader. A crashed server first runs crash
     /// recovery, which may take hours.
     /// </summary>
     /// <returns>The reason why the server cannot be rewound; null if it can.</returns>
-    Task<RewindResult?> PrepareRewindAsync(CancellationToken stop);
+    Task<RewindResult?> PrepareRewindAsync(CancellationToken cancellationToken);
 
     /// <summary>
     /// Runs pg_rewind against <paramref name="leader"/>, after any steps of <see cref="PrepareRewindAsync"/> that are
     /// still needed.
     /// </summary>
-    Task<RewindResult> RewindAsync(Upstream leader, CancellationToken stop);
+    Task<RewindResult> RewindAsync(Upstream leader, CancellationToken cancellationToken);
 
     /// <summary>
     /// Removes the data directory. If a server in it has ever accepted connections, renames it with the suffix
     /// <c>.failed</c> instead.
     /// </summary>
-    Task<StepResult> DiscardDataDirectoryAsync(DiscardReason reason, CancellationToken stop);
+    Task<StepResult> DiscardDataDirectoryAsync(DiscardReason reason, CancellationToken cancellationToken);
 
     /// <summary>
     /// Writes the configuration and recovery settings, and reloads a running server if anything changed.
     /// </summary>
-    Task<ApplyResult> ApplyAsync(ApplyPlan plan, CancellationToken stop);
+    Task<ApplyResult> ApplyAsync(ApplyPlan plan, CancellationToken cancellationToken);
 
     /// <summary>
     /// Sets <c>synchronous_standby_names</c> on the running server and waits until the value is in effect. The value
@@ -174,63 +183,67 @@ public interface IPostgresServer : IAsyncDisposable
     /// A standby starts with a placeholder name and gets the real names just before its promotion, so even its first
     /// commit waits for standbys.
     /// </remarks>
-    Task<StepResult> SetCommitNamesAsync(string names, CancellationToken stop);
+    Task<StepResult> SetSyncStandbyNamesAsync(string names, CancellationToken cancellationToken);
 
     /// <summary>Creates, drops and advances replication slots.</summary>
     /// <remarks>
     /// Creating a logical slot waits for all running transactions, and advancing one reads the WAL up to the target.
     /// The call returns after a minute at most; unfinished work continues in the server.
     /// </remarks>
-    Task<StepResult> ChangeSlotsAsync(ImmutableArray<SlotChange> changes, CancellationToken stop);
+    Task<StepResult> ChangeSlotsAsync(ImmutableArray<SlotChange> changes, CancellationToken cancellationToken);
 
     /// <summary>
     /// Queries the primary for its logical slots, and checks whether this server could use copies of the ones that it
     /// lacks.
     /// </summary>
-    /// <param name="own">The name of the physical slot on the primary that supplies this server's WAL.</param>
-    Task<LeaderSlots> AskSlotsAsync(
+    /// <param name="physicalSlot">The name of the physical slot on the primary that supplies this server's WAL.</param>
+    Task<LeaderSlots> QueryLeaderSlotsAsync(
         Upstream leader,
-        string own,
+        string physicalSlot,
         ImmutableArray<PermanentSlot> slots,
-        CancellationToken stop
+        CancellationToken cancellationToken
     );
 
     /// <summary>Fetches from the primary the WAL that the local copy of a logical slot needs and lacks.</summary>
     /// <remarks>The replica keeps running. One call takes at most a minute, and the next one continues.</remarks>
     /// <returns>The state of the copy afterwards. Errors are returned, not thrown.</returns>
-    Task<SlotWalFetch> FetchSlotWalAsync(Upstream leader, string slot, CancellationToken stop);
+    Task<SlotWalFetch> FetchSlotWalAsync(Upstream leader, string slot, CancellationToken cancellationToken);
 
     /// <summary>
     /// Copies logical slots from the leader into the data directory. The local server must be stopped.
     /// </summary>
-    Task<StepResult> CopySlotsAsync(Upstream leader, ImmutableArray<PermanentSlot> slots, CancellationToken stop);
+    Task<StepResult> CopySlotsAsync(
+        Upstream leader,
+        ImmutableArray<PermanentSlot> slots,
+        CancellationToken cancellationToken
+    );
 
     /// <summary>
     /// Returns the free space on the file system of <c>pg_wal</c>; null if it could not be read in time.
     /// </summary>
-    Task<ByteCount?> RoomForWalAsync(CancellationToken stop);
+    Task<ByteCount?> GetFreeWalSpaceAsync(CancellationToken cancellationToken);
 
     /// <summary>
     /// Resumes WAL replay that PostgreSQL paused because parameters such as <c>max_connections</c> are lower than on
     /// the primary. A pause that the operator requested is left in place.
     /// </summary>
-    Task<StepResult> ResumeReplayAsync(CancellationToken stop);
+    Task<StepResult> ResumeReplayAsync(CancellationToken cancellationToken);
 
     /// <summary>Reads the history file of a timeline.</summary>
     /// <returns>Its lines and modification time; null if the file does not exist.</returns>
-    Task<HistoryFile?> ReadHistoryAsync(Timeline timeline, CancellationToken stop);
+    Task<HistoryFile?> ReadHistoryAsync(Timeline timeline, CancellationToken cancellationToken);
 }
 
 /// <summary>The result of one operation on the server.</summary>
 /// <param name="Detail">What failed, including the tool's output, for the operator; empty on success.</param>
-public sealed record StepResult(bool Done, string Detail, TimeSpan Took)
+public sealed record StepResult(bool Succeeded, string Detail, TimeSpan Duration)
 {
     /// <summary>The step threw an exception, which has been logged.</summary>
     internal static StepResult InternalError { get; } = Failed("internal error");
 
-    public static StepResult Ok(TimeSpan took) => new(true, "", took);
+    public static StepResult Ok(TimeSpan duration) => new(true, "", duration);
 
-    public static StepResult Failed(string detail, TimeSpan took = default) => new(false, detail, took);
+    public static StepResult Failed(string detail, TimeSpan duration = default) => new(false, detail, duration);
 }
 
 /// <summary>The shutdown modes of PostgreSQL. See "Shutting Down the Server" in the PostgreSQL manual.</summary>
@@ -251,47 +264,46 @@ public enum StartOutcome
     Running,
     StillStarting,
     Failed,
-    TooLate,
+    DeadlinePassed,
 }
 
 public sealed record StartResult(StartOutcome Outcome, string Detail);
 
 /// <summary>Describes how to create a replica.</summary>
 /// <param name="Source">The server to copy; if null, only methods that need no source server are tried.</param>
-/// <param name="Plain">Whether to use pg_basebackup regardless of the configured methods.</param>
+/// <param name="ForceBaseBackup">Whether to use pg_basebackup regardless of the configured methods.</param>
 /// <param name="SystemIdentifier">
 /// The system identifier that the new data directory must have; empty if unknown.
 /// </param>
-public sealed record CopyPlan(Upstream? Source, bool Plain = false, string SystemIdentifier = "");
+public sealed record ReplicaCreationPlan(Upstream? Source, bool ForceBaseBackup = false, string SystemIdentifier = "");
 
 /// <summary>Describes how to start the server.</summary>
 /// <param name="AsPrimary">True to start read-write, false to start in recovery.</param>
 /// <param name="Follow">The server to stream from; null for none.</param>
-/// <param name="Only">If set, the start fails unless the data directory still has this identity.</param>
-/// <param name="CommitNames">
-/// For a primary, the initial <c>synchronous_standby_names</c> (see <see cref="IPostgresServer.SetCommitNamesAsync"/>);
-/// null keeps the current value.
-/// </param>
+/// <param name="ExpectedDirectory">If set, the start fails unless the data directory still has this identity.</param>
+/// <param name="SyncStandbyNames">
+/// For a primary, the initial <c>synchronous_standby_names</c> (see
+/// <see cref="IPostgresServer.SetSyncStandbyNamesAsync"/>); null keeps the current value. </param>
 public sealed record StartPlan(
     bool AsPrimary,
     Upstream? Follow,
-    FileIdentity Only = default,
-    string? CommitNames = null
+    FileIdentity ExpectedDirectory = default,
+    string? SyncStandbyNames = null
 );
 
 /// <summary>Describes the configuration to apply.</summary>
 /// <param name="Follow">The server that a standby streams from; null for none. Ignored on a primary.</param>
 /// <param name="Force">Whether to rewrite the files and reload even if nothing changed, as after SIGHUP.</param>
-/// <param name="Starting">
+/// <param name="IsStarting">
 /// Whether the server does not accept connections yet. It is then reloaded but not queried.
 /// </param>
-public sealed record ApplyPlan(bool IsPrimary, Upstream? Follow, bool Force, bool Starting = false);
+public sealed record ApplyPlan(bool IsPrimary, Upstream? Follow, bool Force, bool IsStarting = false);
 
 /// <summary>The result of applying a configuration.</summary>
 /// <param name="Reloaded">Whether the server was signaled to reload.</param>
 /// <param name="PendingRestart">The changed parameters that require a restart.</param>
 public sealed record ApplyResult(
-    bool Done,
+    bool Succeeded,
     bool Reloaded,
     ImmutableArray<PendingParameter> PendingRestart,
     string Detail
@@ -319,7 +331,9 @@ public sealed record Upstream(NodeName Name, string ConnUrl, StandbyCluster? Rem
 /// <param name="EndOfCheckpoint">
 /// The LSN at which the record after the shutdown checkpoint would begin; may be unknown.
 /// </param>
-/// <param name="ChecksumsOrHints">Whether data checksums or <c>wal_log_hints</c> are on, as pg_rewind requires.</param>
+/// <param name="HasChecksumsOrHints">
+/// Whether data checksums or <c>wal_log_hints</c> are on, as pg_rewind requires.
+/// </param>
 public sealed record ControlFacts(
     string SystemIdentifier,
     ControlState State,
@@ -327,14 +341,14 @@ public sealed record ControlFacts(
     Lsn FinalPosition,
     WalPosition MinimumRecoveryEnd,
     Lsn EndOfCheckpoint,
-    bool ChecksumsOrHints
+    bool HasChecksumsOrHints
 );
 
 /// <summary>The inputs for deciding whether the local timeline has diverged from the leader's history.</summary>
 public sealed record DivergenceFacts
 {
     /// <summary>Why the facts could not be collected; empty on success.</summary>
-    public string Unknown { get; init; } = "";
+    public string Error { get; init; } = "";
     public string LeaderSystemIdentifier { get; init; } = "";
     public bool LeaderInRecovery { get; init; }
     public Timeline LeaderTimeline { get; init; }
@@ -371,7 +385,7 @@ public enum RewindOutcome
     /// Nothing was changed, and the cause may be temporary, such as an unreachable leader or a full disk. The rewind
     /// will be retried.
     /// </summary>
-    NotBegun,
+    NotStarted,
 
     /// <summary>pg_rewind is missing, or neither data checksums nor <c>wal_log_hints</c> are on.</summary>
     NotPossible,

@@ -24,15 +24,15 @@ public abstract record JobSpec
     /// Whether the job may be canceled, because it can safely be repeated. A promotion, a start as primary and a rewind
     /// must run to completion: interrupting them leaves the server in a worse state.
     /// </summary>
-    public bool MayBeCut =>
+    public bool IsCancelable =>
         this
             is BaseBackup
-                or Compare
+                or CheckDivergence
                 or StartReplica
                 or Bootstrap
                 or PrePromote
                 or CopySlots
-                or ReceiveRest
+                or ReceiveRemainingWal
                 or CheckPromotion;
 
     /// <summary>
@@ -41,8 +41,10 @@ public abstract record JobSpec
     public bool MakesWritable => this is Bootstrap or StartPrimary or Promote;
 
     /// <summary>Creates a new cluster: runs initdb, starts the server and creates the users.</summary>
-    /// <param name="CommitNames">The initial <c>synchronous_standby_names</c>; null if synchronous mode is off.</param>
-    public sealed record Bootstrap(string? CommitNames = null) : JobSpec
+    /// <param name="SyncStandbyNames">
+    /// The initial <c>synchronous_standby_names</c>; null if synchronous mode is off.
+    /// </param>
+    public sealed record Bootstrap(string? SyncStandbyNames = null) : JobSpec
     {
         public override string Label => "bootstrap";
     }
@@ -51,41 +53,43 @@ public abstract record JobSpec
     /// <param name="Source">
     /// The server to copy; null if there is no leader and a method without a source server is used.
     /// </param>
-    /// <param name="Asked">Whether an operator requested a reinitialization.</param>
-    /// <param name="Plain">Whether to use pg_basebackup regardless of the configured methods.</param>
+    /// <param name="IsRequested">Whether an operator requested a reinitialization.</param>
+    /// <param name="ForceBaseBackup">Whether to use pg_basebackup regardless of the configured methods.</param>
     /// <param name="SystemIdentifier">
     /// The system identifier that the new data directory must have; empty if unknown.
     /// </param>
     public sealed record BaseBackup(
         Upstream? Source,
-        bool SourceLeads,
-        bool Asked = false,
-        bool Plain = false,
+        bool IsSourceLeader,
+        bool IsRequested = false,
+        bool ForceBaseBackup = false,
         string SystemIdentifier = ""
     ) : JobSpec
     {
         public override string Label =>
             Source switch
             {
-                _ when Asked => Reinitialize,
+                _ when IsRequested => Reinitialize,
                 null => "bootstrap (without leader)",
                 { Remote: not null } => "bootstrap_standby_leader",
-                _ => $"bootstrap from {(SourceLeads ? "leader" : "replica")} '{Source.Name}'",
+                _ => $"bootstrap from {(IsSourceLeader ? "leader" : "replica")} '{Source.Name}'",
             };
     }
 
-    /// <summary>Starts the server as primary, unless <see cref="NotAfter"/> has passed.</summary>
+    /// <summary>Starts the server as primary, unless <see cref="Deadline"/> has passed.</summary>
     /// <param name="Directory">The data directory on which the decision was based.</param>
-    /// <param name="CommitNames">The initial <c>synchronous_standby_names</c>; null keeps the current value.</param>
+    /// <param name="SyncStandbyNames">
+    /// The initial <c>synchronous_standby_names</c>; null keeps the current value.
+    /// </param>
     public sealed record StartPrimary(
-        Instant NotAfter,
+        Instant Deadline,
         TimeSpan Timeout,
-        string Why,
+        string Description,
         FileIdentity Directory = default,
-        string? CommitNames = null
+        string? SyncStandbyNames = null
     ) : JobSpec
     {
-        public override string Label => Why;
+        public override string Label => Description;
     }
 
     /// <summary>Starts the server as a standby.</summary>
@@ -93,17 +97,21 @@ public abstract record JobSpec
     /// The data directory that must still be in place, because the server may later be promoted based on the WAL it had
     /// earlier. The default accepts any directory.
     /// </param>
-    public sealed record StartReplica(Upstream? Follow, TimeSpan Timeout, string Why, FileIdentity Directory = default)
-        : JobSpec
+    public sealed record StartReplica(
+        Upstream? Follow,
+        TimeSpan Timeout,
+        string Description,
+        FileIdentity Directory = default
+    ) : JobSpec
     {
-        public override string Label => Why;
+        public override string Label => Description;
     }
 
     /// <summary>Runs the operator's <c>pre_promote</c> script.</summary>
     /// <param name="Request">
     /// The version of <c>/failover</c> when the job started. A later request may name another member.
     /// </param>
-    public sealed record PrePromote(ImmutableArray<string> Command, TimeSpan Limit, DcsVersion Request) : JobSpec
+    public sealed record PrePromote(ImmutableArray<string> Command, TimeSpan Timeout, DcsVersion Request) : JobSpec
     {
         public override string Label => "promote"; // clients see the script as part of the promotion
     }
@@ -111,13 +119,14 @@ public abstract record JobSpec
     /// <summary>
     /// Receives the remaining WAL from the source of a former standby cluster, for as long as WAL keeps arriving.
     /// </summary>
-    public sealed record ReceiveRest(Upstream Remote) : JobSpec
+    public sealed record ReceiveRemainingWal(Upstream Remote) : JobSpec
     {
         public override string Label => $"receiving the last records of {Remote.Name}";
     }
 
     /// <summary>
-    /// Like <see cref="ReceiveRest"/>, but runs on an operator's request before <c>standby_cluster</c> is removed.
+    /// Like <see cref="ReceiveRemainingWal"/>, but runs on an operator's request before <c>standby_cluster</c> is
+    /// removed.
     /// </summary>
     /// <param name="RequestId">The request that receives the result.</param>
     public sealed record CheckPromotion(Upstream Source, long RequestId) : JobSpec
@@ -125,10 +134,12 @@ public abstract record JobSpec
         public override string Label => $"checking for missing commits of {Source.Name}";
     }
 
-    /// <summary>Promotes the standby, unless <see cref="NotAfter"/> has passed.</summary>
-    /// <param name="Next">The ID of the new timeline.</param>
-    /// <param name="CommitNames">The initial <c>synchronous_standby_names</c>; null if synchronous mode is off.</param>
-    public sealed record Promote(Timeline Next, Instant NotAfter, string? CommitNames = null) : JobSpec
+    /// <summary>Promotes the standby, unless <see cref="Deadline"/> has passed.</summary>
+    /// <param name="NextTimeline">The ID of the new timeline.</param>
+    /// <param name="SyncStandbyNames">
+    /// The initial <c>synchronous_standby_names</c>; null if synchronous mode is off.
+    /// </param>
+    public sealed record Promote(Timeline NextTimeline, Instant Deadline, string? SyncStandbyNames = null) : JobSpec
     {
         public override string Label => "promote";
     }
@@ -136,13 +147,13 @@ public abstract record JobSpec
     /// <summary>
     /// Runs a checkpoint and a fast shutdown of the primary. The job ends as soon as no more WAL can be written.
     /// </summary>
-    /// <param name="Limit">The time after which the shutdown becomes immediate; null for no limit.</param>
-    public sealed record StopForHandOver(
+    /// <param name="Timeout">The time after which the shutdown becomes immediate; null for no limit.</param>
+    public sealed record StopForHandover(
         NodeName Candidate,
         bool ForShutdown,
         bool Manual,
         Cluster.DcsVersion Request,
-        TimeSpan? Limit = null
+        TimeSpan? Timeout = null
     ) : JobSpec
     {
         public override string Label =>
@@ -156,8 +167,8 @@ public abstract record JobSpec
 
     /// <summary>Shuts the server down cleanly for a restart.</summary>
     /// <param name="Checkpoint">Whether to run a checkpoint first, which shortens the shutdown.</param>
-    /// <param name="Limit">The time after which the shutdown becomes immediate; null for no limit.</param>
-    public sealed record StopForRestart(bool Checkpoint, TimeSpan? Limit = null) : JobSpec
+    /// <param name="Timeout">The time after which the shutdown becomes immediate; null for no limit.</param>
+    public sealed record StopForRestart(bool Checkpoint, TimeSpan? Timeout = null) : JobSpec
     {
         public override string Label => Restart;
     }
@@ -172,17 +183,17 @@ public abstract record JobSpec
     }
 
     /// <summary>Stops a server that accepts no writes.</summary>
-    /// <param name="AtOnce">Whether to use an immediate shutdown, because a clean one has no benefit.</param>
+    /// <param name="Immediate">Whether to use an immediate shutdown, because a clean one has no benefit.</param>
     /// <param name="IsDown">
     /// Whether the shutdown checkpoint is complete and only the archiver or WAL senders remain.
     /// </param>
-    public sealed record Stop(string Why, bool AtOnce = false, bool IsDown = false) : JobSpec
+    public sealed record Stop(string Description, bool Immediate = false, bool IsDown = false) : JobSpec
     {
-        public override string Label => Why;
+        public override string Label => Description;
     }
 
     /// <summary>Checks whether the local timeline has diverged from the leader's history.</summary>
-    public sealed record Compare(Upstream Leader) : JobSpec
+    public sealed record CheckDivergence(Upstream Leader) : JobSpec
     {
         public override string Label => $"comparing timelines with {Leader.Name}";
     }
@@ -224,7 +235,7 @@ public abstract record JobSpec
 /// The destructive steps for which a job needs permission. The HA loop grants it from a current view (S5 and S6 in
 /// docs/invariants.md).
 /// </summary>
-public enum PermitKind
+public enum PermissionKind
 {
     /// <summary>Run pg_rewind on the data directory.</summary>
     RewindDataDirectory,
@@ -242,14 +253,15 @@ public abstract record JobResult
 
     public sealed record Failed(string Detail) : JobResult;
 
-    public sealed record Cancelled : JobResult;
+    public sealed record Canceled : JobResult;
 
     public sealed record Started(StartOutcome Outcome, string Detail) : JobResult;
 
     /// <summary>The server has written its shutdown checkpoint and can write no more WAL.</summary>
-    public sealed record Down(ControlFacts Facts, ImmutableArray<NodeName> Streamed, bool Exited) : JobResult;
+    public sealed record ShutDown(ControlFacts Facts, ImmutableArray<NodeName> StreamingStandbys, bool Exited)
+        : JobResult;
 
-    public sealed record Compared(DivergenceFacts Facts) : JobResult;
+    public sealed record DivergenceChecked(DivergenceFacts Facts) : JobResult;
 
     public sealed record Rewound(RewindOutcome Outcome, string Detail) : JobResult;
 }

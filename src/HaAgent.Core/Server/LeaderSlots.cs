@@ -5,18 +5,18 @@ namespace HaAgent.Core.Server;
 /// <summary>The primary's state of the logical slots that this replica should have copies of.</summary>
 /// <param name="Detail">Why the primary could not be queried; empty on success.</param>
 /// <param name="Slots">The slots that exist on the primary and match their configuration.</param>
-/// <param name="Promised">
+/// <param name="FeedbackCatalogXmin">
 /// The <c>catalog_xmin</c> that the primary holds for this replica; null if <c>hot_standby_feedback</c> is off or has
 /// not reached the primary yet.
 /// </param>
-public sealed record LeaderSlots(string Detail, ImmutableArray<LeaderSlot> Slots, uint? Promised)
+public sealed record LeaderSlots(string Detail, ImmutableArray<LeaderSlot> Slots, uint? FeedbackCatalogXmin)
 {
     public static LeaderSlots Unknown(string detail) => new(detail, [], null);
 }
 
 /// <summary>One logical slot on the primary.</summary>
 /// <param name="CatalogXmin">The oldest transaction whose system catalog rows the slot needs.</param>
-/// <param name="Objection">
+/// <param name="UnusableReason">
 /// Why a new copy of the slot would be unusable on this server; empty if it would be usable.
 /// </param>
-public sealed record LeaderSlot(string Name, uint CatalogXmin, string Objection);
+public sealed record LeaderSlot(string Name, uint CatalogXmin, string UnusableReason);

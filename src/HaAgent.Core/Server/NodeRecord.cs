@@ -49,5 +49,5 @@ public interface INodeRecordFile
 
     /// <summary>Replaces the record atomically and durably, without blocking the calling thread.</summary>
     /// <returns>Failure, with the error message, if the record could not be written. Nothing is thrown.</returns>
-    Task<StepResult> SaveAsync(NodeRecord record, CancellationToken stop);
+    Task<StepResult> SaveAsync(NodeRecord record, CancellationToken cancellationToken);
 }

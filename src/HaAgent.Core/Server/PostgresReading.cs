@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
 
@@ -13,7 +12,7 @@ namespace HaAgent.Core.Server;
 /// </param>
 public sealed record PostgresReading(DataDirectory Directory, ServerProcess Process, SqlReading Sql, int ServerVersion)
 {
-    public static readonly PostgresReading Nothing = new(
+    public static readonly PostgresReading NotProbed = new(
         new DataDirectory.Unreadable("not probed yet"),
         new ServerProcess.None(),
         new SqlReading.Unknown("not queried yet"),
@@ -23,7 +22,7 @@ public sealed record PostgresReading(DataDirectory Directory, ServerProcess Proc
     /// <summary>
     /// The size of the data directory during replica creation; null at other times or before the first measurement.
     /// </summary>
-    public ByteCount? Copied { get; init; }
+    public ByteCount? CopiedBytes { get; init; }
 
     public bool IsRunning => Process is ServerProcess.Running;
 
@@ -53,7 +52,7 @@ public abstract record DataDirectory
     /// <param name="Checkpoint">The position of the latest checkpoint record.</param>
     /// <param name="HasStandbySignal">Whether the server will start in recovery.</param>
     /// <param name="HasBackupLabel">Whether the directory is a base backup that was never started.</param>
-    /// <param name="Unfinished">Whether the agent's marker file shows that the creation was not completed.</param>
+    /// <param name="IsUnfinished">Whether the agent's marker file shows that the creation was not completed.</param>
     /// <param name="Identity">The device and inode of the directory; the default if unknown.</param>
     public sealed record Initialized(
         string SystemIdentifier,
@@ -61,12 +60,12 @@ public abstract record DataDirectory
         WalPosition Checkpoint,
         bool HasStandbySignal,
         bool HasBackupLabel,
-        bool Unfinished,
+        bool IsUnfinished,
         FileIdentity Identity = default
     ) : DataDirectory
     {
         /// <summary>Whether a rewind was interrupted. No server may be started from such a directory.</summary>
-        public bool Damaged { get; init; }
+        public bool IsDamaged { get; init; }
 
         /// <summary>
         /// Identifies this copy of the data: it survives a reboot or a remount, and differs in a copy or a restore.
@@ -130,13 +129,13 @@ public abstract record SqlReading
     public sealed record Unknown(string Detail) : SqlReading;
 
     /// <summary>The server is starting up or shutting down and rejects connections (SQLSTATE 57P03).</summary>
-    public sealed record Rejecting(Instant AskedAt) : SqlReading;
+    public sealed record Rejecting(Instant QueriedAt) : SqlReading;
 
     /// <summary>The server answered the probe query.</summary>
     public sealed record Answered : SqlReading
     {
         /// <summary>The time just before the query was sent.</summary>
-        public required Instant AskedAt { get; init; }
+        public required Instant QueriedAt { get; init; }
         public required bool InRecovery { get; init; }
 
         /// <summary>
@@ -163,7 +162,7 @@ public abstract record SqlReading
         /// Whether a standby is still replaying the WAL that it had at startup. It then has more WAL than
         /// <see cref="Position"/> shows.
         /// </summary>
-        public bool ReplaysOwnWal { get; init; }
+        public bool IsReplayingLocalWal { get; init; }
 
         /// <summary>Whether a standby has received WAL since its start that it has not replayed yet.</summary>
         public bool HasMoreToReplay => InRecovery && Received > Replayed;
@@ -195,7 +194,7 @@ public abstract record SqlReading
         /// if <see cref="SynchronousStandbyNames"/> is not empty.
         /// </summary>
         /// <remarks>See <c>SyncRepUpdateSyncStandbysDefined</c> in PostgreSQL's <c>syncrep.c</c>.</remarks>
-        public bool CheckpointerWaits { get; init; }
+        public bool IsCheckpointerIdle { get; init; }
 
         public ImmutableArray<WalSender> WalSenders { get; init; } = [];
         public ImmutableArray<SlotReading> Slots { get; init; } = [];
@@ -260,7 +259,7 @@ public sealed record SlotReading(
     public uint? CatalogXmin { get; init; }
 
     /// <summary>Whether the slot has the name, type, database and plugin of the configured permanent slot.</summary>
-    public bool Is(PermanentSlot wanted)
+    public bool Matches(PermanentSlot wanted)
     {
         ArgumentNullException.ThrowIfNull(wanted);
         return Name == wanted.Name
@@ -270,14 +269,14 @@ public sealed record SlotReading(
     }
 
     /// <summary>Whether the slot matches a pattern of slots that must not be dropped.</summary>
-    public bool Fits(KeptSlot kept)
+    public bool MatchesPattern(IgnoredSlot pattern)
     {
-        ArgumentNullException.ThrowIfNull(kept);
-        return Fits(kept.Name, Name)
-            && Fits(kept.Type, IsPhysical ? "physical" : "logical")
-            && Fits(kept.Database, Database)
-            && Fits(kept.Plugin, Plugin);
+        ArgumentNullException.ThrowIfNull(pattern);
+        return MatchesPattern(pattern.Name, Name)
+            && MatchesPattern(pattern.Type, IsPhysical ? "physical" : "logical")
+            && MatchesPattern(pattern.Database, Database)
+            && MatchesPattern(pattern.Plugin, Plugin);
     }
 
-    private static bool Fits(string? wanted, string? found) => wanted is null || wanted == found;
+    private static bool MatchesPattern(string? wanted, string? found) => wanted is null || wanted == found;
 }

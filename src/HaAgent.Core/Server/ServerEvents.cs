@@ -8,30 +8,35 @@ public sealed record AboutToBecomeWritable(JobSpec Job) : NodeEvent;
 
 /// <summary>A job has ended.</summary>
 /// <param name="Settings">The settings in effect when it ended.</param>
-public sealed record JobEnded(JobSpec Job, JobResult Result, HaSettings Settings, Instant At, TimeSpan Took = default)
-    : NodeEvent;
+public sealed record JobEnded(
+    JobSpec Job,
+    JobResult Result,
+    HaSettings Settings,
+    Instant At,
+    TimeSpan Duration = default
+) : NodeEvent;
 
 /// <summary>Fencing of the local server has started.</summary>
-/// <param name="TookTooLongToStart">Whether the cause is a start timeout. The start then counts as failed.</param>
-public sealed record FenceBegun(bool TookTooLongToStart, Instant At) : NodeEvent;
+/// <param name="IsStartTimeout">Whether the cause is a start timeout. The start then counts as failed.</param>
+public sealed record FenceStarted(bool IsStartTimeout, Instant At) : NodeEvent;
 
 /// <summary>Fencing has finished, and the server can no longer accept writes.</summary>
-/// <param name="InSilence">Whether the DCS was unavailable.</param>
+/// <param name="DuringDcsOutage">Whether the DCS was unavailable.</param>
 /// <param name="MayKeepLease">
 /// Whether the cause was a lease close to expiry. If the lease was renewed in the meantime, it remains valid.
 /// </param>
-public sealed record FenceEnded(bool InSilence, bool MayKeepLease, Instant At) : NodeEvent;
+public sealed record FenceEnded(bool DuringDcsOutage, bool MayKeepLease, Instant At) : NodeEvent;
 
 /// <summary>
 /// A configuration is about to be applied. Even if that fails, the files may already contain the new values.
 /// </summary>
-public sealed record ConfigurationBegun : NodeEvent;
+public sealed record ConfigurationStarted : NodeEvent;
 
 /// <summary>An attempt to apply a configuration has ended.</summary>
-/// <param name="Reloads">The number of reload requests that the attempt covers, if it reloaded the server.</param>
+/// <param name="ReloadCount">The number of reload requests that the attempt covers, if it reloaded the server.</param>
 public sealed record ConfigurationApplied(
     AppliedConfiguration Configuration,
     ApplyResult Result,
-    long Reloads,
+    long ReloadCount,
     Instant At
 ) : NodeEvent;

@@ -21,7 +21,7 @@ public sealed record ServerState
     public bool MayBePromoting { get; private init; }
 
     /// <summary>The postmaster that was last seen running, and its data directory when it was first seen.</summary>
-    public (int Pid, FileIdentity Directory) Served { get; private init; }
+    public (int Pid, FileIdentity Directory) LastPostmaster { get; private init; }
 
     /// <summary>
     /// Whether something other than this agent replaced the data directory, for example a remount or a restore. The new
@@ -36,13 +36,13 @@ public sealed record ServerState
     /// Whether the server was fenced during a DCS outage. It may then be restarted read-only, without an upstream
     /// server.
     /// </summary>
-    public bool WasFencedInSilence { get; private init; }
+    public bool WasFencedDuringDcsOutage { get; private init; }
 
     /// <summary>Whether this agent stopped the server, so that a missing postmaster is not a crash.</summary>
     public bool WasStoppedByAgent { get; private init; }
 
     /// <summary>The last failed start; null if there is none to back off from.</summary>
-    public StartFailure? StartFailed { get; private init; }
+    public StartFailure? LastStartFailure { get; private init; }
 
     /// <summary>
     /// When this agent started the server as primary; null if it did not, or if that server has exited.
@@ -50,12 +50,12 @@ public sealed record ServerState
     public Instant? PrimaryStartedAt { get; private init; }
 
     /// <summary>How many times in a row the primary has exited by itself within <c>ttl</c> of its start.</summary>
-    public int ShortLives { get; private init; }
+    public int EarlyCrashCount { get; private init; }
 
     /// <summary>When creating or repairing the data directory last failed.</summary>
     public Instant? RepairFailedAt { get; private init; }
 
-    public FailedCopies FailedCopies { get; private init; }
+    public ReplicaCreationBackoff CreationBackoff { get; private init; }
 
     /// <summary>
     /// Whether the server has answered a query since this agent started. A missing postmaster then indicates a crash.
@@ -74,13 +74,13 @@ public sealed record ServerState
     public AppliedConfiguration? Applied { get; private init; }
 
     /// <summary>When the upstream server was last changed.</summary>
-    public Instant? FollowsAnotherSince { get; private init; }
+    public Instant? UpstreamChangedAt { get; private init; }
 
     /// <summary>
     /// The number of reload requests that the running server reflects, including those before its start. Null if the
     /// agent found the server already running.
     /// </summary>
-    public long? ReloadsTold { get; private init; }
+    public long? AppliedReloadCount { get; private init; }
 
     /// <summary>Records that the agent found no server at startup, which does not count as a crash.</summary>
     internal ServerState FoundStopped() => this with { WasStoppedByAgent = true };
@@ -92,18 +92,19 @@ public sealed record ServerState
     internal ServerState FoundRunning(bool mayBePromoting) => this with { MayBePromoting = mayBePromoting };
 
     /// <summary>Records that the given postmaster is running from the given directory.</summary>
-    internal ServerState Runs(int pid, FileIdentity directory)
+    internal ServerState WithPostmaster(int pid, FileIdentity directory)
     {
-        if (Served.Pid == pid && Served.Directory.IsKnown)
+        if (LastPostmaster.Pid == pid && LastPostmaster.Directory.IsKnown)
         {
             return this;
         }
 
         return this with
         {
-            Served = (pid, directory),
+            LastPostmaster = (pid, directory),
             IsDirectoryReplaced = false,
-            PendingRestart = Served.Pid == pid ? PendingRestart : [], // a new postmaster has read all parameters
+            // a new postmaster has read all parameters
+            PendingRestart = LastPostmaster.Pid == pid ? PendingRestart : [],
         };
     }
 
@@ -111,22 +112,22 @@ public sealed record ServerState
     /// Records that the server is down and that its data directory was replaced. The new identity is stored, so that
     /// each replacement is handled once.
     /// </summary>
-    internal ServerState Lost(FileIdentity nowThere, bool isOwnWork) =>
+    internal ServerState WithReplacedDirectory(FileIdentity newDirectory, bool isReplacedByAgent) =>
         this with
         {
-            Served = (0, nowThere),
-            IsDirectoryReplaced = !isOwnWork,
+            LastPostmaster = (0, newDirectory),
+            IsDirectoryReplaced = !isReplacedByAgent,
         };
 
     /// <summary>Records that no server is running.</summary>
-    internal ServerState WentDown(long reloads) =>
+    internal ServerState WithoutPostmaster(long reloadCount) =>
         this with
         {
             Role = LocalRole.Unknown,
             IsPromotionIssued = false,
             MayBePromoting = false,
             Applied = null,
-            ReloadsTold = reloads,
+            AppliedReloadCount = reloadCount,
             StartingSince = null,
         };
 
@@ -134,42 +135,42 @@ public sealed record ServerState
     /// Records the exit of a primary that this agent started. Early exits are counted, because a primary in a crash
     /// loop must not keep the leader lock forever.
     /// </summary>
-    internal ServerState PrimaryEnded(Instant at, TimeSpan shortLife)
+    internal ServerState AfterPrimaryExit(Instant at, TimeSpan minUptime)
     {
         if (PrimaryStartedAt is not { } started)
         {
             return this;
         }
 
-        var isEarlyCrash = !WasStoppedByAgent && at < started + shortLife;
-        return this with { PrimaryStartedAt = null, ShortLives = isEarlyCrash ? ShortLives + 1 : 0 };
+        var isEarlyCrash = !WasStoppedByAgent && at < started + minUptime;
+        return this with { PrimaryStartedAt = null, EarlyCrashCount = isEarlyCrash ? EarlyCrashCount + 1 : 0 };
     }
 
     /// <summary>Records that the server is running but rejects connections.</summary>
-    internal ServerState BeganToStart(Instant at) => this with { StartingSince = StartingSince ?? at };
+    internal ServerState WithStartupInProgress(Instant at) => this with { StartingSince = StartingSince ?? at };
 
     /// <summary>Records that the server answered the probe query.</summary>
-    internal ServerState Answers(bool inRecovery)
+    internal ServerState AfterQuerySucceeded(bool inRecovery)
     {
-        var answering = this with
+        var next = this with
         {
             HasAnswered = true,
             WasStoppedByAgent = false,
-            StartFailed = null,
+            LastStartFailure = null,
             StartingSince = null,
-            FailedCopies = default,
+            CreationBackoff = default,
         };
         if (!inRecovery)
         {
-            return answering with { Role = LocalRole.Primary, IsPromotionIssued = false, MayBePromoting = false };
+            return next with { Role = LocalRole.Primary, IsPromotionIssued = false, MayBePromoting = false };
         }
 
         // An issued promotion can take effect at any moment, so the server still counts as writable.
-        return IsPromotionIssued ? answering : answering with { Role = LocalRole.Replica };
+        return IsPromotionIssued ? next : next with { Role = LocalRole.Replica };
     }
 
     /// <summary>Records that the server is about to be promoted or started as primary.</summary>
-    internal ServerState BecomesWritable(bool byPromotion) =>
+    internal ServerState BeforeBecomingWritable(bool byPromotion) =>
         this with
         {
             Role = LocalRole.Primary,
@@ -182,68 +183,68 @@ public sealed record ServerState
     internal ServerState Started(bool asPrimary, Instant at) =>
         this with
         {
-            StartFailed = null,
-            WasFencedInSilence = false,
+            LastStartFailure = null,
+            WasFencedDuringDcsOutage = false,
             WasStoppedByAgent = false,
             Role = asPrimary ? LocalRole.Primary : LocalRole.Replica,
             PrimaryStartedAt = asPrimary ? at : null,
-            ShortLives = asPrimary ? ShortLives : 0,
+            EarlyCrashCount = asPrimary ? EarlyCrashCount : 0,
         };
 
-    internal ServerState DidNotStart(bool asPrimary, string detail, Instant at) =>
+    internal ServerState AfterStartFailed(bool asPrimary, string detail, Instant at) =>
         this with
         {
-            StartFailed = new StartFailure(at, asPrimary, detail),
+            LastStartFailure = new StartFailure(at, asPrimary, detail),
         };
 
     /// <summary>Clears all backoffs after failed starts and repairs.</summary>
-    internal ServerState MayTryAgain() => MayStartAgain().MayRepair();
+    internal ServerState WithoutBackoff() => WithoutStartBackoff().WithoutRepairBackoff();
 
     /// <summary>Clears the backoffs for starts and replica creation, for example after a change of leader.</summary>
-    internal ServerState MayStartAgain() => this with { StartFailed = null, FailedCopies = default };
+    internal ServerState WithoutStartBackoff() => this with { LastStartFailure = null, CreationBackoff = default };
 
     internal ServerState Stopped() => this with { WasStoppedByAgent = true };
 
     /// <summary>Records that a newly created replica was started.</summary>
-    internal ServerState StartedOnCopy() =>
+    internal ServerState AfterReplicaCreated() =>
         this with
         {
             WasStoppedByAgent = false,
             Role = LocalRole.Replica,
-            FailedCopies = default,
+            CreationBackoff = default,
         };
 
-    internal ServerState FenceBegun() => this with { IsBeingFenced = true };
+    internal ServerState FenceStarted() => this with { IsBeingFenced = true };
 
-    internal ServerState FenceEnded(bool inSilence) =>
+    internal ServerState FenceEnded(bool duringDcsOutage) =>
         this with
         {
             IsBeingFenced = false,
-            WasFencedInSilence = inSilence,
+            WasFencedDuringDcsOutage = duringDcsOutage,
             WasStoppedByAgent = true,
         };
 
     /// <summary>Records that this node is the leader, so an earlier fence no longer matters.</summary>
-    internal ServerState Leads() => this with { WasFencedInSilence = false };
+    internal ServerState AsLeader() => this with { WasFencedDuringDcsOutage = false };
 
     internal ServerState RepairFailed(Instant at) => this with { RepairFailedAt = at };
 
-    internal ServerState CopyFailed(Instant at, NodeName leader, TimeSpan took, TimeSpan loopWait) =>
+    internal ServerState ReplicaCreationFailed(Instant at, NodeName leader, TimeSpan duration, TimeSpan loopWait) =>
         RepairFailed(at) with
         {
-            FailedCopies = FailedCopies.AndAnother(leader, took, loopWait),
+            CreationBackoff = CreationBackoff.AfterFailure(leader, duration, loopWait),
         };
 
     /// <summary>Allows the next repair or replica creation to begin immediately.</summary>
-    internal ServerState MayRepair() => this with { RepairFailedAt = null };
+    internal ServerState WithoutRepairBackoff() => this with { RepairFailedAt = null };
 
     /// <summary>
     /// Marks the applied configuration as uncertain, because the files may change even if the attempt fails.
     /// </summary>
-    internal ServerState ConfigurationBegun() =>
+    internal ServerState ConfigurationStarted() =>
         this with
         {
-            Applied = Applied is { } applied ? applied with { IsDoubtful = true } : null,
+            Applied = Applied is { } applied ? applied with { MayBeStale = true } : null,
         };
 
     internal ServerState Configured(ConfigurationApplied applied)
@@ -251,13 +252,13 @@ public sealed record ServerState
         var (configuration, result) = (applied.Configuration, applied.Result);
         return this with
         {
-            Applied = result.Done ? configuration : Applied,
-            FollowsAnotherSince =
-                result.Done && configuration.Follow is { } source && source != Applied?.Follow
+            Applied = result.Succeeded ? configuration : Applied,
+            UpstreamChangedAt =
+                result.Succeeded && configuration.Follow is { } source && source != Applied?.Follow
                     ? applied.At
-                    : FollowsAnotherSince,
-            ReloadsTold = result.Reloaded ? applied.Reloads : ReloadsTold,
-            PendingRestart = result.Done ? result.PendingRestart : PendingRestart,
+                    : UpstreamChangedAt,
+            AppliedReloadCount = result.Reloaded ? applied.ReloadCount : AppliedReloadCount,
+            PendingRestart = result.Succeeded ? result.PendingRestart : PendingRestart,
         };
     }
 }

@@ -13,24 +13,24 @@ public sealed record WalMovement(Instant At, Lsn Position, bool HasMoved)
     /// The minimum time between samples, as a fraction of <c>loop_wait</c>. It is below 1 because an iteration may
     /// start slightly early.
     /// </summary>
-    private const double Interval = 0.9;
+    private const double MinIntervalFactor = 0.9;
 
     /// <summary>Updates the sample from a new probe. A probe without an LSN is ignored.</summary>
     /// <param name="at">When the server was queried. Two iterations that see the same probe yield one sample.</param>
     /// <returns>Null if the LSN has never been known.</returns>
-    internal static WalMovement? After(WalMovement? before, Instant at, Lsn position, TimeSpan loopWait)
+    internal static WalMovement? Update(WalMovement? previous, Instant at, Lsn position, TimeSpan loopWait)
     {
         if (!position.IsKnown)
         {
-            return before;
+            return previous;
         }
 
-        if (before is null)
+        if (previous is null)
         {
             return new WalMovement(at, position, HasMoved: false);
         }
 
-        var isTooSoon = at < before.At + (loopWait * Interval);
-        return isTooSoon ? before : new WalMovement(at, position, HasMoved: position > before.Position);
+        var isTooSoon = at < previous.At + (loopWait * MinIntervalFactor);
+        return isTooSoon ? previous : new WalMovement(at, position, HasMoved: position > previous.Position);
     }
 }

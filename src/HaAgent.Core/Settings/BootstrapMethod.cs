@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
+using HaAgent.Core.Formats;
 
 namespace HaAgent.Core.Settings;
 
@@ -9,7 +10,7 @@ namespace HaAgent.Core.Settings;
 /// </summary>
 public sealed record BootstrapMethod
 {
-    private static readonly string[] Own =
+    private static readonly string[] ReservedKeys =
     [
         "no_params",
         "keep_existing_recovery_conf",
@@ -20,7 +21,7 @@ public sealed record BootstrapMethod
 
     public required string Name { get; init; }
 
-    public required OperatorsProgram Program { get; init; }
+    public required MethodCommand Program { get; init; }
 
     /// <summary>
     /// The <c>recovery_conf</c> section, with the WAL source and the recovery target. If it is empty, only the WAL that
@@ -32,12 +33,12 @@ public sealed record BootstrapMethod
     public bool KeepsRecoveryConf { get; private init; }
 
     /// <summary>Whether to omit the <c>--scope</c> and <c>--datadir</c> arguments (<c>no_params</c>).</summary>
-    private bool TakesOwnOptionsOnly { get; init; }
+    private bool HasNoParams { get; init; }
 
-    public IEnumerable<string> Arguments(string scope, string dataDirectory) =>
+    public IEnumerable<string> BuildArguments(string scope, string dataDirectory) =>
         Program
             .Command.Skip(1)
-            .Concat(TakesOwnOptionsOnly ? [] : [$"--scope={scope}", $"--datadir={dataDirectory}"])
+            .Concat(HasNoParams ? [] : [$"--scope={scope}", $"--datadir={dataDirectory}"])
             .Concat(Program.Options);
 
     /// <summary>Reads the configured method.</summary>
@@ -47,10 +48,10 @@ public sealed record BootstrapMethod
     public static BootstrapMethod? Read(JsonObject? bootstrap)
     {
         if (
-            ValueParsers.Text(bootstrap?["method"]) is not { Length: > 0 } name
+            ValueParsers.GetText(bootstrap?["method"]) is not { Length: > 0 } name
             || name == "initdb"
             || bootstrap![name] is not JsonObject section
-            || !Truthy.Is(section["command"])
+            || !PythonTruth.IsTruthy(section["command"])
         )
         {
             return null;
@@ -59,10 +60,10 @@ public sealed record BootstrapMethod
         return new BootstrapMethod
         {
             Name = name,
-            Program = OperatorsProgram.Read(section, otherwise: "", Own, "bootstrap." + name),
+            Program = MethodCommand.Read(section, defaultCommand: "", ReservedKeys, "bootstrap." + name),
             RecoveryConf = section["recovery_conf"]?.DeepClone() as JsonObject ?? [],
-            KeepsRecoveryConf = Truthy.Is(section["keep_existing_recovery_conf"]),
-            TakesOwnOptionsOnly = Truthy.Is(section["no_params"]),
+            KeepsRecoveryConf = PythonTruth.IsTruthy(section["keep_existing_recovery_conf"]),
+            HasNoParams = PythonTruth.IsTruthy(section["no_params"]),
         };
     }
 }

@@ -20,12 +20,12 @@ public sealed record Callback(CallbackKind Kind, PostgresRole Role)
     /// Whether the callback reports a running primary. Such a callback is obsolete once the server stops or changes its
     /// role.
     /// </summary>
-    public bool TellsOfAPrimary =>
+    public bool ReportsRunningPrimary =>
         Role == PostgresRole.Primary
         && Kind is CallbackKind.OnStart or CallbackKind.OnRestart or CallbackKind.OnRoleChange;
 
     /// <summary>Returns the name of the callback in the settings and in the script's arguments.</summary>
-    public static string Name(CallbackKind kind) =>
+    public static string GetName(CallbackKind kind) =>
         kind switch
         {
             CallbackKind.OnStart => "on_start",
@@ -37,7 +37,7 @@ public sealed record Callback(CallbackKind Kind, PostgresRole Role)
         };
 
     /// <summary>Returns the arguments that are appended to the configured command: action, role and scope.</summary>
-    public IEnumerable<string> Arguments(string scope) => [Name(Kind), Wire.RoleText(Role), scope];
+    public IEnumerable<string> BuildArguments(string scope) => [GetName(Kind), WireFormat.RoleText(Role), scope];
 
-    public override string ToString() => $"{Name(Kind)} {Wire.RoleText(Role)}";
+    public override string ToString() => $"{GetName(Kind)} {WireFormat.RoleText(Role)}";
 }

@@ -10,7 +10,7 @@ public sealed class ConfigurationException : Exception
     /// <param name="value">The value as text; null if it is missing or secret.</param>
     /// <param name="remedy">A sentence that says how to fix the error.</param>
     public ConfigurationException(string setting, string? value, string remedy)
-        : base(Printable(setting) + (value is null ? $": {remedy}" : $" = '{Printable(value)}': {remedy}"))
+        : base(ToPrintable(setting) + (value is null ? $": {remedy}" : $" = '{ToPrintable(value)}': {remedy}"))
     {
         Setting = setting;
         Value = value;
@@ -38,7 +38,7 @@ public sealed class ConfigurationException : Exception
     /// Prepares a value for a message: escapes control characters, truncates it to 300 characters, and masks the
     /// <c>user:password</c> of a URL and anything after <c>password:</c> or <c>password=</c>.
     /// </summary>
-    public static string Printable(string value)
+    public static string ToPrintable(string value)
     {
         const int MaxLength = 300;
         var masked = MaskAfterPassword(MaskUserInfo(value));

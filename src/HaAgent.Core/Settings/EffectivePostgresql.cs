@@ -77,11 +77,11 @@ public static class EffectivePostgresql
             }
         }
 
-        merged["parameters"] = Parameters(shared["parameters"] as JsonObject, local?["parameters"] as JsonObject);
+        merged["parameters"] = MergeParameters(shared["parameters"] as JsonObject, local?["parameters"] as JsonObject);
         return merged;
     }
 
-    private static JsonObject Parameters(JsonObject? shared, JsonObject? local)
+    private static JsonObject MergeParameters(JsonObject? shared, JsonObject? local)
     {
         var merged = new JsonObject(new JsonNodeOptions { PropertyNameCaseInsensitive = true });
         foreach (var (name, value) in shared ?? [])

@@ -24,7 +24,7 @@ public sealed record HaSettings
     /// The configured timing settings if they are below Patroni's minimums; otherwise null. They replace
     /// <see cref="Timing"/> only while every member supports them.
     /// </summary>
-    public Timing? Short { get; init; }
+    public Timing? ShortTiming { get; init; }
     public ByteCount MaximumLagOnFailover { get; init; } = ByteCount.FromMebibytes(1);
 
     /// <summary>
@@ -37,7 +37,7 @@ public sealed record HaSettings
     public TimeSpan PrimaryStopTimeout { get; init; }
 
     /// <summary>Whether the dynamic configuration contains any setting other than <c>pause</c>.</summary>
-    public bool KnowsMoreThanPause { get; init; }
+    public bool HasSettingsBesidesPause { get; init; }
 
     /// <summary>The source that this standby cluster follows; null if the cluster has its own primary.</summary>
     public StandbyCluster? Standby { get; init; }
@@ -73,7 +73,7 @@ public sealed record HaSettings
     public ImmutableArray<PermanentSlot> PermanentSlots { get; init; } = [];
 
     /// <summary>The patterns of slots that are never dropped.</summary>
-    public ImmutableArray<KeptSlot> KeptSlots { get; init; } = [];
+    public ImmutableArray<IgnoredSlot> IgnoredSlots { get; init; } = [];
     public bool UsePgRewind { get; init; }
     public bool RemoveDataDirectoryOnRewindFailure { get; init; }
     public bool RemoveDataDirectoryOnDivergedTimelines { get; init; }
@@ -82,7 +82,7 @@ public sealed record HaSettings
     /// Whether a replica can be created without a source server, because a method in
     /// <c>postgresql.create_replica_methods</c> has <c>no_leader</c>.
     /// </summary>
-    public bool CopiesWithoutLeader { get; init; }
+    public bool CanCreateReplicaWithoutLeader { get; init; }
 
     /// <summary>How long to wait for the server to start (<c>postgresql.pg_ctl_timeout</c>).</summary>
     public TimeSpan PgCtlTimeout { get; init; } = TimeSpan.FromSeconds(60);
@@ -111,12 +111,12 @@ public sealed record HaSettings
     /// <summary>
     /// The number of reloads that operators have requested. Each one reloads PostgreSQL, even if no file changed.
     /// </summary>
-    public long Reloads { get; init; }
+    public long ReloadCount { get; init; }
 
     /// <summary>
     /// Whether the configuration has a <c>bootstrap</c> section, which allows this node to create a cluster.
     /// </summary>
-    public bool MayBootstrap { get; init; }
+    public bool CanBootstrap { get; init; }
 
     public Timing Timing => new(Ttl, LoopWait, RetryTimeout);
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Settings;
@@ -11,13 +12,13 @@ public static class HaSettingsReader
     /// <summary>Reads the effective settings. Configuration errors are returned, not thrown.</summary>
     /// <param name="dynamic">The document in the DCS; null to use the defaults.</param>
     /// <param name="local">This node's local configuration.</param>
-    public static HaSettingsReading Read(JsonObject? dynamic, LocalSettings local)
+    public static HaSettingsResult Read(JsonObject? dynamic, LocalSettings local)
     {
         var document = dynamic ?? [];
         var notices = ImmutableArray.CreateBuilder<string>();
-        if (TimingRule.Read(document, notices) is not { } timing)
+        if (TimingLimits.Read(document, notices) is not { } timing)
         {
-            return new HaSettingsReading.Rejected(TimingRule.Problem(document));
+            return new HaSettingsResult.Rejected(TimingLimits.DescribeProblem(document));
         }
 
         var postgresql = EffectivePostgresql.Merge(document, local.Postgresql);
@@ -26,37 +27,39 @@ public static class HaSettingsReader
         try
         {
             commands = OperatorCommands.Read(postgresql, local.Postgresql, notices);
-            scriptTimeout = ScriptTimeout(local.Own);
+            scriptTimeout = ReadScriptTimeout(local.HaAgentSection);
         }
-        catch (ConfigurationException mistake)
+        catch (ConfigurationException error)
         {
-            return new HaSettingsReading.Rejected(mistake.Message);
+            return new HaSettingsResult.Rejected(error.Message);
         }
 
-        notices.AddRange(TagsReader.Conflicts(local.Tags));
-        var keptSlots = KeptSlot.In(document).ToList();
-        var permanentSlots = PermanentSlot.Read(document, keptSlots, notices);
+        notices.AddRange(TagsReader.FindConflicts(local.Tags));
+        var ignoredSlots = IgnoredSlot.ReadAll(document).ToList();
+        var permanentSlots = PermanentSlot.Read(document, ignoredSlots, notices);
         var settings = ReadClusterSettings(document).With(timing.Peers) with
         {
-            Short = timing.Short,
+            ShortTiming = timing.Short,
             PermanentSlots = permanentSlots,
-            KeptSlots = keptSlots.ToImmutableArray(),
-            UsePgRewind = Flag(postgresql["use_pg_rewind"]),
-            RemoveDataDirectoryOnRewindFailure = Flag(postgresql["remove_data_directory_on_rewind_failure"]),
-            RemoveDataDirectoryOnDivergedTimelines = Flag(postgresql["remove_data_directory_on_diverged_timelines"]),
+            IgnoredSlots = ignoredSlots.ToImmutableArray(),
+            UsePgRewind = ReadFlag(postgresql["use_pg_rewind"]),
+            RemoveDataDirectoryOnRewindFailure = ReadFlag(postgresql["remove_data_directory_on_rewind_failure"]),
+            RemoveDataDirectoryOnDivergedTimelines = ReadFlag(
+                postgresql["remove_data_directory_on_diverged_timelines"]
+            ),
 
             // Invalid methods are ignored here. HaAgent.Postgres reports them.
-            CopiesWithoutLeader = ReplicaMethod
-                .Read(postgresql, _ => { }, StandbyCluster.In(document))
+            CanCreateReplicaWithoutLeader = ReplicaMethod
+                .Read(postgresql, _ => { }, StandbyCluster.FindSection(document))
                 .Any(method => method.NeedsNoSource),
-            PgCtlTimeout = Seconds(postgresql["pg_ctl_timeout"], HaSettings.Default.PgCtlTimeout, unit: "s"),
+            PgCtlTimeout = ReadSeconds(postgresql["pg_ctl_timeout"], HaSettings.Default.PgCtlTimeout, unit: "s"),
             Commands = commands,
             ScriptTimeout = scriptTimeout,
-            Unsupported = UnsupportedSettings.In(document, commands),
+            Unsupported = UnsupportedSettings.Find(document, commands),
             Tags = TagsReader.Read(local.Tags),
-            MayBootstrap = local.HasBootstrap,
+            CanBootstrap = local.HasBootstrap,
         };
-        return new HaSettingsReading.Accepted(settings, notices.ToImmutable());
+        return new HaSettingsResult.Accepted(settings, notices.ToImmutable());
     }
 
     /// <summary>Reads the cluster-wide settings that the local configuration cannot override.</summary>
@@ -67,55 +70,58 @@ public static class HaSettingsReader
         var standby = StandbyCluster.Read(document);
         return new HaSettings
         {
-            KnowsMoreThanPause = document.Any(setting => setting.Key != "pause"),
+            HasSettingsBesidesPause = document.Any(setting => setting.Key != "pause"),
             MaximumLagOnFailover = new ByteCount(
-                ValueParsers.Integer(document["maximum_lag_on_failover"]) ?? defaults.MaximumLagOnFailover.Value
+                ValueParsers.ParseInteger(document["maximum_lag_on_failover"]) ?? defaults.MaximumLagOnFailover.Value
             ),
-            PrimaryStartTimeout = Seconds(
-                Either(document, "primary_start_timeout", "master_start_timeout"),
+            PrimaryStartTimeout = ReadSeconds(
+                GetWithAlias(document, "primary_start_timeout", "master_start_timeout"),
                 defaults.PrimaryStartTimeout
             ),
-            PrimaryStopTimeout = Seconds(
-                Either(document, "primary_stop_timeout", "master_stop_timeout"),
+            PrimaryStopTimeout = ReadSeconds(
+                GetWithAlias(document, "primary_stop_timeout", "master_stop_timeout"),
                 defaults.PrimaryStopTimeout
             ),
             Standby = standby,
             Sync = SyncSettings.Read(document),
-            Failsafe = standby is null && Flag(document["failsafe_mode"]),
+            Failsafe = standby is null && ReadFlag(document["failsafe_mode"]),
             PrimaryRaceBackoff = standby is null
-                ? Seconds(document["primary_race_backoff"], TimeSpan.Zero)
+                ? ReadSeconds(document["primary_race_backoff"], TimeSpan.Zero)
                 : TimeSpan.Zero,
-            CheckTimeline = standby is null && Flag(document["check_timeline"]),
-            Pause = Flag(document["pause"]),
+            CheckTimeline = standby is null && ReadFlag(document["check_timeline"]),
+            Pause = ReadFlag(document["pause"]),
             MaxTimelinesHistory = (int)
-                Math.Clamp(ValueParsers.Integer(document["max_timelines_history"]) ?? 0, 0, int.MaxValue),
-            MemberSlotsTtl = Seconds(document["member_slots_ttl"], defaults.MemberSlotsTtl, unit: "s"),
-            UseSlots = postgresql?.ContainsKey("use_slots") != true || Flag(postgresql["use_slots"]),
+                Math.Clamp(ValueParsers.ParseInteger(document["max_timelines_history"]) ?? 0, 0, int.MaxValue),
+            MemberSlotsTtl = ReadSeconds(document["member_slots_ttl"], defaults.MemberSlotsTtl, unit: "s"),
+            UseSlots = postgresql?.ContainsKey("use_slots") != true || ReadFlag(postgresql["use_slots"]),
         };
     }
 
-    private static TimeSpan ScriptTimeout(JsonObject? own) =>
-        own?["script_timeout"] switch
+    private static TimeSpan ReadScriptTimeout(JsonObject? section) =>
+        section?["script_timeout"] switch
         {
             null => HaSettings.Default.ScriptTimeout,
-            var given => ValueParsers.Integer(given, "s") is > 0 and <= HaSettings.MaxTimeoutSeconds and var seconds
+            var value => ValueParsers.ParseInteger(value, "s")
+                is > 0
+                    and <= HaSettings.MaxTimeoutSeconds
+                    and var seconds
                 ? TimeSpan.FromSeconds(seconds)
                 : throw new ConfigurationException(
                     "haagent.script_timeout",
-                    TextualForm.Of(given),
+                    TextualForm.Format(value),
                     $"must be a number of seconds above 0. The maximum is {HaSettings.MaxTimeoutSeconds}."
                 ),
         };
 
     /// <summary>Parses a boolean. A missing or invalid value counts as false.</summary>
-    private static bool Flag(JsonNode? node) => ValueParsers.Bool(node) ?? false;
+    private static bool ReadFlag(JsonNode? node) => ValueParsers.ParseBool(node) ?? false;
 
     /// <summary>Returns a setting by its name, or by its legacy alias if the name is absent.</summary>
-    private static JsonNode? Either(JsonObject document, string name, string alias) =>
+    private static JsonNode? GetWithAlias(JsonObject document, string name, string alias) =>
         document.ContainsKey(name) ? document[name] : document[alias];
 
-    private static TimeSpan Seconds(JsonNode? node, TimeSpan otherwise, string? unit = null) =>
-        ValueParsers.Integer(node, unit) is { } seconds
+    private static TimeSpan ReadSeconds(JsonNode? node, TimeSpan fallback, string? unit = null) =>
+        ValueParsers.ParseInteger(node, unit) is { } seconds
             ? TimeSpan.FromSeconds(Math.Clamp(seconds, 0, int.MaxValue))
-            : otherwise;
+            : fallback;
 }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
+using HaAgent.Core.Formats;
 
 namespace HaAgent.Core.Settings;
 
@@ -9,13 +10,13 @@ namespace HaAgent.Core.Settings;
 /// <param name="Requirement">What is allowed, such as <c>must be a boolean</c>.</param>
 public sealed record InvalidSetting(ImmutableArray<string> Path, string? Value, string Requirement)
 {
-    private const int LongestText = 64;
+    private const int MaxTextLength = 64;
 
     /// <summary>Whether the value is well-formed but too low. Patroni accepts such a value.</summary>
     public bool IsBelowMinimum { get; init; }
 
     /// <summary>The dotted path in printable form.</summary>
-    public string Key => string.Join('.', Path.Select(Printable));
+    public string Key => string.Join('.', Path.Select(ToPrintable));
 
     /// <summary>One line without secrets: <c>wal_level = 'foo': must be replica or logical.</c></summary>
     public string Message => ToException().Message;
@@ -40,6 +41,6 @@ public sealed record InvalidSetting(ImmutableArray<string> Path, string? Value, 
     }
 
     /// <summary>Shortens a text, and escapes everything except printable ASCII.</summary>
-    internal static string Printable(string text) =>
-        JsonText.Quote(text.Length > LongestText ? text[..LongestText] + "..." : text)[1..^1];
+    internal static string ToPrintable(string text) =>
+        JsonText.Quote(text.Length > MaxTextLength ? text[..MaxTextLength] + "..." : text)[1..^1];
 }

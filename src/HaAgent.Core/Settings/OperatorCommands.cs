@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
+using HaAgent.Core.Formats;
 
 namespace HaAgent.Core.Settings;
 
@@ -22,12 +23,12 @@ public sealed record OperatorCommands
     /// <summary>The script that runs before a clean shutdown.</summary>
     public ImmutableArray<string> BeforeStop { get; private init; } = [];
 
-    public ImmutableArray<string> Of(CallbackKind kind) => Callbacks.GetValueOrDefault(kind, []);
+    public ImmutableArray<string> GetCallback(CallbackKind kind) => Callbacks.GetValueOrDefault(kind, []);
 
     /// <summary>
     /// Whether <c>pre_promote</c> is configured but malformed. That counts as a veto of any promotion.
     /// </summary>
-    public bool CannotAskBeforePromotion { get; private init; }
+    public bool IsPrePromoteInvalid { get; private init; }
 
     /// <summary>
     /// Reads the commands. An error in the local configuration is thrown. An error in the dynamic configuration
@@ -48,7 +49,7 @@ public sealed record OperatorCommands
         {
             var command = TryReadCommand(
                 callbackSection,
-                Callback.Name(kind),
+                Callback.GetName(kind),
                 "postgresql.callbacks.",
                 IsLocal("callbacks"),
                 notices
@@ -65,7 +66,7 @@ public sealed record OperatorCommands
         {
             Callbacks = callbacks,
             PrePromote = prePromote ?? [],
-            CannotAskBeforePromotion = prePromote is null,
+            IsPrePromoteInvalid = prePromote is null,
             BeforeStop = beforeStop ?? [],
         };
 
@@ -74,28 +75,33 @@ public sealed record OperatorCommands
 
     /// <summary>Returns an error message for each command that is malformed or not executable.</summary>
     /// <param name="path">The path of the section, with a trailing dot.</param>
-    /// <param name="isProgram">Tests whether a command's first argument names an executable.</param>
-    public static IEnumerable<string> Mistakes(JsonObject postgresql, string path, Func<string, bool> isProgram)
+    /// <param name="isExecutable">Tests whether a command's first argument names an executable.</param>
+    public static IEnumerable<string> Validate(JsonObject postgresql, string path, Func<string, bool> isExecutable)
     {
         var callbacks = postgresql["callbacks"] as JsonObject;
         return Enum.GetValues<CallbackKind>()
-            .Select(kind => Mistake(callbacks, Callback.Name(kind), path + "callbacks.", isProgram))
-            .Append(Mistake(postgresql, "pre_promote", path, isProgram))
-            .Append(Mistake(postgresql, "before_stop", path, isProgram))
+            .Select(kind => ValidateCommand(callbacks, Callback.GetName(kind), path + "callbacks.", isExecutable))
+            .Append(ValidateCommand(postgresql, "pre_promote", path, isExecutable))
+            .Append(ValidateCommand(postgresql, "before_stop", path, isExecutable))
             .OfType<string>();
     }
 
-    private static string? Mistake(JsonObject? section, string name, string path, Func<string, bool> isProgram)
+    private static string? ValidateCommand(
+        JsonObject? section,
+        string name,
+        string path,
+        Func<string, bool> isExecutable
+    )
     {
         try
         {
-            return Words(section, name, path) is [var program, ..] && !isProgram(program)
-                ? new ConfigurationException(path + name, program, "does not exist or is not executable.").Message
+            return ReadCommand(section, name, path) is [var executable, ..] && !isExecutable(executable)
+                ? new ConfigurationException(path + name, executable, "does not exist or is not executable.").Message
                 : null;
         }
-        catch (ConfigurationException mistake)
+        catch (ConfigurationException error)
         {
-            return mistake.Message;
+            return error.Message;
         }
     }
 
@@ -104,29 +110,29 @@ public sealed record OperatorCommands
         JsonObject? section,
         string name,
         string path,
-        bool isOwn,
+        bool isLocal,
         ICollection<string> notices
     )
     {
         try
         {
-            return Words(section, name, path);
+            return ReadCommand(section, name, path);
         }
-        catch (ConfigurationException mistake) when (!isOwn)
+        catch (ConfigurationException error) when (!isLocal)
         {
-            notices.Add($"{mistake.Message} The command will not run until it is fixed with haagentctl edit-config.");
+            notices.Add($"{error.Message} The command will not run until it is fixed with haagentctl edit-config.");
             return null;
         }
     }
 
-    private static ImmutableArray<string> Words(JsonObject? section, string name, string path)
+    private static ImmutableArray<string> ReadCommand(JsonObject? section, string name, string path)
     {
-        if (!Truthy.Is(section?[name]))
+        if (!PythonTruth.IsTruthy(section?[name]))
         {
             return [];
         }
 
-        if (ValueParsers.Text(section?[name]) is not { } text)
+        if (ValueParsers.GetText(section?[name]) is not { } text)
         {
             throw new ConfigurationException(
                 path + name,
@@ -137,8 +143,8 @@ public sealed record OperatorCommands
 
         try
         {
-            var words = ShellWords.Split(text);
-            return words is ["", ..] ? throw new FormatException("the program has no name") : [.. words];
+            var arguments = ShellArguments.Split(text);
+            return arguments is ["", ..] ? throw new FormatException("the program has no name") : [.. arguments];
         }
         catch (FormatException e)
         {

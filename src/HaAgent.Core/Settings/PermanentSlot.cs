@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using HaAgent.Core.Formats;
 
 namespace HaAgent.Core.Settings;
 
@@ -12,26 +13,26 @@ namespace HaAgent.Core.Settings;
 public sealed partial record PermanentSlot(string Name, string? Database = null, string? Plugin = null)
 {
     /// <summary>The names of the setting, legacy names first. The first one that is set wins.</summary>
-    private static readonly string[] Settings = ["permanent_replication_slots", "permanent_slots", "slots"];
+    private static readonly string[] SettingNames = ["permanent_replication_slots", "permanent_slots", "slots"];
 
     public bool IsPhysical => Plugin is null;
 
     /// <summary>Reads the permanent slots that apply to this cluster.</summary>
     /// <param name="document">The dynamic configuration.</param>
-    /// <param name="kept">
+    /// <param name="ignored">
     /// Receives the slots that are listed but not created. They must not be dropped if they exist.
     /// </param>
     /// <param name="notices">Receives messages about invalid entries.</param>
     public static ImmutableArray<PermanentSlot> Read(
         JsonObject document,
-        ICollection<KeptSlot> kept,
+        ICollection<IgnoredSlot> ignored,
         ICollection<string> notices
     )
     {
         ArgumentNullException.ThrowIfNull(document);
-        ArgumentNullException.ThrowIfNull(kept);
+        ArgumentNullException.ThrowIfNull(ignored);
         ArgumentNullException.ThrowIfNull(notices);
-        var setting = Array.Find(Settings, name => Truthy.Is(document[name]));
+        var setting = Array.Find(SettingNames, name => PythonTruth.IsTruthy(document[name]));
         if (setting is null)
         {
             return [];
@@ -39,18 +40,18 @@ public sealed partial record PermanentSlot(string Name, string? Database = null,
 
         if (document[setting] is not JsonObject entries)
         {
-            kept.Add(KeptSlot.Any);
+            ignored.Add(IgnoredSlot.Any);
             notices.Add(
                 $"{setting} is not a mapping of slot names to slot definitions, so no permanent slot is created and no slot is dropped"
             );
             return [];
         }
 
-        var isStandby = StandbyCluster.In(document) is not null;
+        var isStandby = StandbyCluster.FindSection(document) is not null;
         var slots = ImmutableArray.CreateBuilder<PermanentSlot>();
         foreach (var (name, value) in entries)
         {
-            if (!ValidName().IsMatch(name))
+            if (!ValidNameRegex().IsMatch(name))
             {
                 notices.Add(
                     $"Invalid permanent replication slot name '{name}'. Slot name may only contain lower case letters, numbers, and the underscore chars"
@@ -58,12 +59,12 @@ public sealed partial record PermanentSlot(string Name, string? Database = null,
             }
             else if (Read(name, value) is not { } slot)
             {
-                kept.Add(new KeptSlot(name));
-                notices.Add($"Bad value for slot '{name}' in {setting}: {TextualForm.Of(value)}");
+                ignored.Add(new IgnoredSlot(name));
+                notices.Add($"Bad value for slot '{name}' in {setting}: {TextualForm.Format(value)}");
             }
-            else if (IsForOtherClusters(value, isStandby))
+            else if (IsForOtherClusterType(value, isStandby))
             {
-                kept.Add(new KeptSlot(name));
+                ignored.Add(new IgnoredSlot(name));
             }
             else
             {
@@ -76,31 +77,31 @@ public sealed partial record PermanentSlot(string Name, string? Database = null,
 
     /// <summary>Whether the configuration has a logical slot that must be copied to the replicas.</summary>
     /// <param name="document">The dynamic configuration.</param>
-    public static bool IsAnyLogical(JsonObject document) =>
-        StandbyCluster.In(document) is null && Read(document, [], []).Any(slot => !slot.IsPhysical);
+    public static bool HasLogicalSlots(JsonObject document) =>
+        StandbyCluster.FindSection(document) is null && Read(document, [], []).Any(slot => !slot.IsPhysical);
 
     /// <summary>Whether PostgreSQL accepts this as the name of a replication slot.</summary>
-    public static bool IsValidName(string name) => ValidName().IsMatch(name);
+    public static bool IsValidName(string name) => ValidNameRegex().IsMatch(name);
 
     internal static PermanentSlot? Read(string name, JsonNode? value)
     {
-        if (!Truthy.Is(value))
+        if (!PythonTruth.IsTruthy(value))
         {
             return new PermanentSlot(name);
         }
 
-        if (value is not JsonObject given)
+        if (value is not JsonObject mapping)
         {
             return null;
         }
 
-        var (database, plugin) = (Text(given, "database"), Text(given, "plugin"));
-        var isDescribed = database is not null && plugin is not null;
-        var defaultType = isDescribed ? "logical" : "physical";
-        return (Text(given, "type") ?? defaultType) switch
+        var (database, plugin) = (ReadText(mapping, "database"), ReadText(mapping, "plugin"));
+        var hasDatabaseAndPlugin = database is not null && plugin is not null;
+        var defaultType = hasDatabaseAndPlugin ? "logical" : "physical";
+        return (ReadText(mapping, "type") ?? defaultType) switch
         {
             "physical" => new PermanentSlot(name),
-            "logical" when isDescribed => new PermanentSlot(name, database, plugin),
+            "logical" when hasDatabaseAndPlugin => new PermanentSlot(name, database, plugin),
             _ => null,
         };
     }
@@ -109,12 +110,12 @@ public sealed partial record PermanentSlot(string Name, string? Database = null,
     /// Whether <c>cluster_type</c> restricts the slot to the other kind of cluster. Such a slot is not dropped, because
     /// a Patroni member may have created it.
     /// </summary>
-    private static bool IsForOtherClusters(JsonNode? value, bool isStandby) =>
-        value is JsonObject given && Text(given, "cluster_type") == (isStandby ? "primary" : "standby");
+    private static bool IsForOtherClusterType(JsonNode? value, bool isStandby) =>
+        value is JsonObject mapping && ReadText(mapping, "cluster_type") == (isStandby ? "primary" : "standby");
 
-    private static string? Text(JsonObject entry, string name) =>
-        ValueParsers.Text(entry[name]) is { Length: > 0 } text ? text : null;
+    private static string? ReadText(JsonObject entry, string name) =>
+        ValueParsers.GetText(entry[name]) is { Length: > 0 } text ? text : null;
 
     [GeneratedRegex(@"^[a-z0-9_]{1,63}\z")]
-    private static partial Regex ValidName();
+    private static partial Regex ValidNameRegex();
 }

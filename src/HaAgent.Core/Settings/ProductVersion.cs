@@ -8,10 +8,10 @@ public static class ProductVersion
     /// <summary>
     /// The Patroni version whose DCS records and REST API are emulated. Patroni members parse this value.
     /// </summary>
-    public const string Compatibility = "4.1.4";
+    public const string Patroni = "4.1.4";
 
     /// <summary>The semantic version of HaAgent. The build derives it from git tags.</summary>
-    public static string Own { get; } =
+    public static string Current { get; } =
         Assembly
             .GetEntryAssembly()
             ?.GetCustomAttribute<AssemblyInformationalVersionAttribute>()

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
+using HaAgent.Core.Formats;
 
 namespace HaAgent.Core.Settings;
 
@@ -8,14 +9,14 @@ public sealed record ReplicaMethod
 {
     public static readonly ReplicaMethod BaseBackup = new() { Name = "basebackup" };
 
-    private static readonly string[] Flags = ["keep_data", "no_leader", "no_params"];
+    private static readonly string[] FlagKeys = ["keep_data", "no_leader", "no_params"];
 
-    private static readonly string[] Generated = ["scope", "role", "datadir", "connstring"];
+    private static readonly string[] GeneratedKeys = ["scope", "role", "datadir", "connstring"];
 
     public required string Name { get; init; }
 
     /// <summary>The custom command; null for <see cref="BaseBackup"/>.</summary>
-    public OperatorsProgram? Program { get; private init; }
+    public MethodCommand? Program { get; private init; }
 
     /// <summary>Whether the existing data directory is kept for the method to reuse (<c>keep_data</c>).</summary>
     public bool KeepsData { get; private init; }
@@ -24,11 +25,11 @@ public sealed record ReplicaMethod
     public bool NeedsNoSource { get; private init; }
 
     /// <summary>Whether the command gets only the options of its section (<c>no_params</c>).</summary>
-    public bool TakesOwnOptionsOnly { get; private init; }
+    public bool HasNoParams { get; private init; }
 
     /// <summary>Returns the arguments of the custom command; empty for pg_basebackup.</summary>
     /// <param name="connection">The connection string of the source server; empty if there is none.</param>
-    public IEnumerable<string> Arguments(string scope, string dataDirectory, string connection)
+    public IEnumerable<string> BuildArguments(string scope, string dataDirectory, string connection)
     {
         if (Program is null)
         {
@@ -36,7 +37,7 @@ public sealed record ReplicaMethod
         }
 
         var configured = Program.Command.Skip(1).Concat(Program.Options);
-        if (TakesOwnOptionsOnly)
+        if (HasNoParams)
         {
             return configured;
         }
@@ -53,52 +54,52 @@ public sealed record ReplicaMethod
 
     /// <summary>Reads the methods in the order in which they are tried. The result is never empty.</summary>
     /// <param name="postgresql">The <c>postgresql</c> section.</param>
-    /// <param name="refuse">Called for each malformed method, which is then skipped.</param>
+    /// <param name="onError">Called for each malformed method, which is then skipped.</param>
     /// <param name="standbyCluster">
     /// The active <c>standby_cluster</c> section, if any. Its list of methods takes precedence.
     /// </param>
     public static ImmutableArray<ReplicaMethod> Read(
         JsonObject postgresql,
-        Action<ConfigurationException> refuse,
+        Action<ConfigurationException> onError,
         JsonObject? standbyCluster = null
     )
     {
         ArgumentNullException.ThrowIfNull(postgresql);
-        ArgumentNullException.ThrowIfNull(refuse);
+        ArgumentNullException.ThrowIfNull(onError);
         var methods = ImmutableArray.CreateBuilder<ReplicaMethod>();
         var names = standbyCluster?["create_replica_methods"]
             ?? postgresql["create_replica_methods"]
             ?? postgresql["create_replica_method"];
-        foreach (var name in ValueParsers.List(names))
+        foreach (var name in ValueParsers.ParseList(names))
         {
             try
             {
-                methods.Add(name == BaseBackup.Name ? BaseBackup : Custom(name, postgresql[name] as JsonObject));
+                methods.Add(name == BaseBackup.Name ? BaseBackup : ReadCustom(name, postgresql[name] as JsonObject));
             }
-            catch (ConfigurationException mistake)
+            catch (ConfigurationException error)
             {
-                refuse(mistake);
+                onError(error);
             }
         }
 
         return methods.Count == 0 ? [BaseBackup] : methods.ToImmutable();
     }
 
-    private static ReplicaMethod Custom(string name, JsonObject? section)
+    private static ReplicaMethod ReadCustom(string name, JsonObject? section)
     {
-        var takesOwnOptionsOnly = Truthy.Is(section?["no_params"]);
+        var hasNoParams = PythonTruth.IsTruthy(section?["no_params"]);
         return new ReplicaMethod
         {
             Name = name,
-            Program = OperatorsProgram.Read(
+            Program = MethodCommand.Read(
                 section,
-                otherwise: name,
-                own: takesOwnOptionsOnly ? Flags : Generated,
+                defaultCommand: name,
+                reservedKeys: hasNoParams ? FlagKeys : GeneratedKeys,
                 "postgresql." + name
             ),
-            KeepsData = Truthy.Is(section?["keep_data"]),
-            NeedsNoSource = Truthy.Is(section?["no_leader"]),
-            TakesOwnOptionsOnly = takesOwnOptionsOnly,
+            KeepsData = PythonTruth.IsTruthy(section?["keep_data"]),
+            NeedsNoSource = PythonTruth.IsTruthy(section?["no_leader"]),
+            HasNoParams = hasNoParams,
         };
     }
 }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json.Nodes;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Settings;
@@ -19,12 +20,16 @@ public sealed record StandbyCluster(string Address, string? Slot)
     /// <summary>Finds the <c>standby_cluster</c> section.</summary>
     /// <param name="document">The dynamic configuration.</param>
     /// <returns>Null if the section is missing or names no WAL source.</returns>
-    public static JsonObject? In(JsonObject document)
+    public static JsonObject? FindSection(JsonObject document)
     {
         ArgumentNullException.ThrowIfNull(document);
         return
             document["standby_cluster"] is JsonObject section
-            && (Truthy.Is(section["host"]) || Truthy.Is(section["port"]) || Truthy.Is(section["restore_command"]))
+            && (
+                PythonTruth.IsTruthy(section["host"])
+                || PythonTruth.IsTruthy(section["port"])
+                || PythonTruth.IsTruthy(section["restore_command"])
+            )
             ? section
             : null;
     }
@@ -33,22 +38,22 @@ public sealed record StandbyCluster(string Address, string? Slot)
     /// <param name="document">The dynamic configuration.</param>
     /// <returns>Null if the cluster has its own primary.</returns>
     public static StandbyCluster? Read(JsonObject document) =>
-        In(document) is { } section ? new StandbyCluster(AddressIn(section), SlotIn(section)) : null;
+        FindSection(document) is { } section ? new StandbyCluster(ReadAddress(section), ReadSlot(section)) : null;
 
     /// <summary>
     /// Reads the slot name. Patroni normalizes it like a member name, so <c>DC-2</c> becomes <c>dc_2</c>.
     /// </summary>
-    private static string? SlotIn(JsonObject section) =>
-        section["primary_slot_name"] is var name && Truthy.Is(name) && ValueParsers.Text(name) is { } text
-            ? new NodeName(text).SlotName()
+    private static string? ReadSlot(JsonObject section) =>
+        section["primary_slot_name"] is var name && PythonTruth.IsTruthy(name) && ValueParsers.GetText(name) is { } text
+            ? new NodeName(text).ToSlotName()
             : null;
 
     /// <summary>
     /// Reads the address. A single port applies to all hosts, and the default host is <c>localhost</c>.
     /// </summary>
-    private static string AddressIn(JsonObject section)
+    private static string ReadAddress(JsonObject section)
     {
-        var (hosts, ports) = (Words(section["host"]), Words(section["port"]));
+        var (hosts, ports) = (ReadList(section["host"]), ReadList(section["port"]));
         if (hosts.IsEmpty && ports.IsEmpty)
         {
             return "";
@@ -56,16 +61,18 @@ public sealed record StandbyCluster(string Address, string? Slot)
 
         var allHosts = hosts.IsEmpty ? ["localhost"] : hosts;
         var allPorts = ports.IsEmpty ? [DefaultPort] : ports;
-        var addresses = allHosts.Select((host, i) => $"{Bracketed(host)}:{allPorts[Math.Min(i, allPorts.Length - 1)]}");
+        var addresses = allHosts.Select(
+            (host, i) => $"{AddIpv6Brackets(host)}:{allPorts[Math.Min(i, allPorts.Length - 1)]}"
+        );
         return string.Join(',', addresses);
     }
 
-    private static string Bracketed(string host) =>
+    private static string AddIpv6Brackets(string host) =>
         host.Contains(':', StringComparison.Ordinal) && host[0] != '[' ? $"[{host}]" : host;
 
-    private static ImmutableArray<string> Words(JsonNode? node)
+    private static ImmutableArray<string> ReadList(JsonNode? node)
     {
-        var text = Truthy.Is(node) ? ValueParsers.Text(node) : null;
+        var text = PythonTruth.IsTruthy(node) ? ValueParsers.GetText(node) : null;
         return [.. (text ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)];
     }
 }

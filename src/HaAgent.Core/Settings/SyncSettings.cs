@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Settings;
@@ -35,22 +36,24 @@ public sealed record SyncSettings(SyncMode Mode, bool IsStrict, int NodeCount, B
     {
         ArgumentNullException.ThrowIfNull(document);
         return new SyncSettings(
-            StandbyCluster.In(document) is not null
+            StandbyCluster.FindSection(document) is not null
                 ? SyncMode.Off
                 : ReadMode(document["synchronous_mode"]) ?? SyncMode.Off,
-            ValueParsers.Bool(document["synchronous_mode_strict"]) ?? false,
-            (int)Math.Clamp(ValueParsers.Integer(document["synchronous_node_count"]) ?? 1, 1, int.MaxValue),
-            ValueParsers.Integer(document["maximum_lag_on_syncnode"]) is > 0 and var bytes ? new ByteCount(bytes) : null
+            ValueParsers.ParseBool(document["synchronous_mode_strict"]) ?? false,
+            (int)Math.Clamp(ValueParsers.ParseInteger(document["synchronous_node_count"]) ?? 1, 1, int.MaxValue),
+            ValueParsers.ParseInteger(document["maximum_lag_on_syncnode"]) is > 0 and var bytes
+                ? new ByteCount(bytes)
+                : null
         );
     }
 
     /// <summary>Parses a boolean or <c>quorum</c>, ignoring case. Returns null for anything else.</summary>
     public static SyncMode? ReadMode(JsonNode? mode) =>
-        ValueParsers.Bool(mode) switch
+        ValueParsers.ParseBool(mode) switch
         {
             true => SyncMode.On,
             false => SyncMode.Off,
-            null => string.Equals(ValueParsers.Text(mode), "quorum", StringComparison.OrdinalIgnoreCase)
+            null => string.Equals(ValueParsers.GetText(mode), "quorum", StringComparison.OrdinalIgnoreCase)
                 ? SyncMode.Quorum
                 : null,
         };

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Settings;
@@ -20,7 +21,7 @@ public sealed record Tags
     public int SyncPriority { get; init; } = 1;
 
     /// <summary>The member to stream from in cascading replication; the empty name means the leader.</summary>
-    public NodeName ReplicateFrom { get; init; } = NodeName.Nobody;
+    public NodeName ReplicateFrom { get; init; } = NodeName.None;
     public bool NoStream { get; init; }
 
     /// <summary>The tags as published: a JSON object, <c>{}</c> when there are none.</summary>

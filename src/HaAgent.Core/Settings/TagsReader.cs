@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Settings;
@@ -12,7 +13,12 @@ public static class TagsReader
     /// Reads the local <c>tags</c> section. <see cref="Tags.Json"/> holds the tags that this node publishes.
     /// </summary>
     public static Tags Read(JsonObject? tags) =>
-        tags is null || tags.Count == 0 ? Tags.None : Meaning(tags) with { Json = JsonText.Compact(Published(tags)) };
+        tags is null || tags.Count == 0
+            ? Tags.None
+            : Parse(tags) with
+            {
+                Json = JsonText.Compact(SelectPublished(tags)),
+            };
 
     /// <summary>
     /// Reads the tags in a member record or a REST response. <see cref="Tags.Json"/> holds the original text.
@@ -36,50 +42,50 @@ public static class TagsReader
                 : JsonValue.Create(tag.Value);
         }
 
-        return Meaning(scalars) with
+        return Parse(scalars) with
         {
             Json = tags.GetRawText(),
         };
     }
 
     /// <summary>Parses every property except <see cref="Tags.Json"/>.</summary>
-    private static Tags Meaning(JsonObject tags)
+    private static Tags Parse(JsonObject tags)
     {
-        var (mayNotLead, failoverPriority) = Candidacy(tags, "nofailover", "failover_priority");
-        var (mayNotSync, syncPriority) = Candidacy(tags, "nosync", "sync_priority");
+        var (noFailover, failoverPriority) = ReadExclusion(tags, "nofailover", "failover_priority");
+        var (noSync, syncPriority) = ReadExclusion(tags, "nosync", "sync_priority");
         return new Tags
         {
-            NoFailover = mayNotLead,
+            NoFailover = noFailover,
             FailoverPriority = failoverPriority,
-            NoSync = mayNotSync,
+            NoSync = noSync,
             SyncPriority = syncPriority,
-            CloneFrom = ValueParsers.Bool(tags["clonefrom"]) ?? false,
-            NoLoadBalance = ValueParsers.Bool(tags["noloadbalance"]) ?? false,
-            NoStream = ValueParsers.Bool(tags["nostream"]) ?? false,
-            ReplicateFrom = new NodeName(ValueParsers.Text(tags["replicatefrom"]) ?? ""),
+            CloneFrom = ValueParsers.ParseBool(tags["clonefrom"]) ?? false,
+            NoLoadBalance = ValueParsers.ParseBool(tags["noloadbalance"]) ?? false,
+            NoStream = ValueParsers.ParseBool(tags["nostream"]) ?? false,
+            ReplicateFrom = new NodeName(ValueParsers.GetText(tags["replicatefrom"]) ?? ""),
         };
     }
 
     /// <summary>Returns a warning for each boolean tag that contradicts its priority tag.</summary>
-    public static ImmutableArray<string> Conflicts(JsonObject? tags)
+    public static ImmutableArray<string> FindConflicts(JsonObject? tags)
     {
-        string?[] both = tags is null
+        string?[] conflicts = tags is null
             ? []
-            : [Conflict(tags, "nofailover", "failover_priority"), Conflict(tags, "nosync", "sync_priority")];
-        return [.. both.OfType<string>()];
+            : [FindConflict(tags, "nofailover", "failover_priority"), FindConflict(tags, "nosync", "sync_priority")];
+        return [.. conflicts.OfType<string>()];
     }
 
     /// <summary>Returns the tags to publish in the member record, in their configured order.</summary>
-    public static JsonObject Published(JsonObject tags)
+    public static JsonObject SelectPublished(JsonObject tags)
     {
         var published = new JsonObject();
         foreach (var (name, value) in tags)
         {
             var isPublished = name switch
             {
-                "clonefrom" or "noloadbalance" or "nostream" => Truthy.Is(value),
-                "nofailover" => Truthy.Is(value) || tags.ContainsKey("failover_priority"),
-                "nosync" => Truthy.Is(value) || tags.ContainsKey("sync_priority"),
+                "clonefrom" or "noloadbalance" or "nostream" => PythonTruth.IsTruthy(value),
+                "nofailover" => PythonTruth.IsTruthy(value) || tags.ContainsKey("failover_priority"),
+                "nosync" => PythonTruth.IsTruthy(value) || tags.ContainsKey("sync_priority"),
                 _ => true,
             };
             if (isPublished)
@@ -95,31 +101,31 @@ public static class TagsReader
     /// Combines a boolean tag with its priority tag. The boolean takes precedence; without it, a priority of 0 or less
     /// excludes the member.
     /// </summary>
-    private static (bool Excluded, int Priority) Candidacy(JsonObject tags, string boolean, string priority)
+    private static (bool Excluded, int Priority) ReadExclusion(JsonObject tags, string flagName, string priorityName)
     {
-        var excluded = ValueParsers.Bool(tags[boolean]);
-        var given = (int)Math.Clamp(ValueParsers.Integer(tags[priority]) ?? 1, int.MinValue, int.MaxValue);
+        var excluded = ValueParsers.ParseBool(tags[flagName]);
+        var value = (int)Math.Clamp(ValueParsers.ParseInteger(tags[priorityName]) ?? 1, int.MinValue, int.MaxValue);
         return excluded switch
         {
             true => (true, 0),
-            false => (false, given > 0 ? given : 1),
-            null => (given <= 0, given),
+            false => (false, value > 0 ? value : 1),
+            null => (value <= 0, value),
         };
     }
 
-    private static string? Conflict(JsonObject tags, string boolean, string priority)
+    private static string? FindConflict(JsonObject tags, string flagName, string priorityName)
     {
         if (
-            ValueParsers.Bool(tags[boolean]) is not { } excluded
-            || ValueParsers.Integer(tags[priority]) is not { } given
-            || excluded == given <= 0
+            ValueParsers.ParseBool(tags[flagName]) is not { } excluded
+            || ValueParsers.ParseInteger(tags[priorityName]) is not { } value
+            || excluded == value <= 0
         )
         {
             return null;
         }
 
-        var text = TextualForm.Of(tags[boolean]);
-        return $"Conflicting configuration between {boolean}: {text} and {priority}: {given}. "
-            + $"Defaulting to {boolean}: {text}";
+        var text = TextualForm.Format(tags[flagName]);
+        return $"Conflicting configuration between {flagName}: {text} and {priorityName}: {value}. "
+            + $"Defaulting to {flagName}: {text}";
     }
 }

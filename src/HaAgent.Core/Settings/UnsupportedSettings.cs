@@ -11,13 +11,13 @@ public static class UnsupportedSettings
     /// <summary>Returns the unsupported settings.</summary>
     /// <param name="document">The dynamic configuration.</param>
     /// <param name="commands">The parsed operator commands.</param>
-    public static ImmutableArray<UnsupportedSetting> In(JsonObject document, OperatorCommands commands)
+    public static ImmutableArray<UnsupportedSetting> Find(JsonObject document, OperatorCommands commands)
     {
         ArgumentNullException.ThrowIfNull(commands);
         var found = ImmutableArray.CreateBuilder<UnsupportedSetting>();
 
         // The script can veto a promotion, so skipping it would be unsafe.
-        if (commands.CannotAskBeforePromotion)
+        if (commands.IsPrePromoteInvalid)
         {
             found.Add(
                 new UnsupportedSetting("postgresql.pre_promote", "(a malformed command)", EndangersCommits: true)

@@ -12,8 +12,8 @@ internal enum OptionKind
 
 /// <summary>Describes a command-line option.</summary>
 /// <param name="Names">The option's names with their dashes, in the order in which error messages list them.</param>
-/// <param name="Metavar">The placeholder for the value in help texts, such as <c>FILE</c>.</param>
-internal sealed record OptionSpec(string[] Names, OptionKind Kind, string Help, string Metavar = "TEXT")
+/// <param name="Placeholder">The placeholder for the value in help texts, such as <c>FILE</c>.</param>
+internal sealed record OptionSpec(string[] Names, OptionKind Kind, string Help, string Placeholder = "TEXT")
 {
     public string[] Choices { get; init; } = [];
 
@@ -24,7 +24,7 @@ internal sealed record OptionSpec(string[] Names, OptionKind Kind, string Help, 
 }
 
 /// <summary>The number of values that a positional argument accepts.</summary>
-internal enum ArgumentCount
+internal enum ArgumentArity
 {
     One,
     OneOrNone,
@@ -33,17 +33,17 @@ internal enum ArgumentCount
 
 /// <summary>Describes a positional argument.</summary>
 /// <param name="Name">The name in usage lines and error messages, such as <c>CLUSTER_NAME</c>.</param>
-internal sealed record ArgumentSpec(string Name, ArgumentCount Count)
+internal sealed record ArgumentSpec(string Name, ArgumentArity Arity)
 {
     /// <summary>The allowed values, or empty if any value is allowed.</summary>
     public string[] Choices { get; init; } = [];
 
-    public string Metavar =>
-        Count switch
+    public string Placeholder =>
+        Arity switch
         {
-            ArgumentCount.One => Name,
-            ArgumentCount.OneOrNone => $"[{Name}]",
-            ArgumentCount.Any => $"[{Name}]...",
+            ArgumentArity.One => Name,
+            ArgumentArity.OneOrNone => $"[{Name}]",
+            ArgumentArity.Any => $"[{Name}]...",
             _ => throw new System.Diagnostics.UnreachableException(),
         };
 }
@@ -62,17 +62,17 @@ internal sealed record CommandSpec(string Name, string Help, ArgumentSpec[] Argu
 }
 
 /// <summary>An example in the help of a command.</summary>
-/// <param name="Words">The command line. The program name is omitted if the line starts with the command.</param>
-internal sealed record CommandExample(string Words, string Meaning);
+/// <param name="CommandText">The command line. The program name is omitted if the line starts with the command.</param>
+internal sealed record CommandExample(string CommandText, string Description);
 
 /// <summary>The groups into which the help sorts the commands.</summary>
 internal enum CommandTopic
 {
-    Look,
-    Lead,
-    Servers,
-    Settings,
-    Tool,
+    Inspection,
+    Leadership,
+    MemberManagement,
+    ClusterConfiguration,
+    Utilities,
 }
 
 /// <summary>The command line is invalid. The exit code is 2.</summary>

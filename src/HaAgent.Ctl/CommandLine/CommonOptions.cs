@@ -69,14 +69,14 @@ internal static class CommonOptions
         "NAME"
     );
 
-    public static readonly ArgumentSpec Clusters = new("CLUSTER_NAMES", ArgumentCount.Any);
+    public static readonly ArgumentSpec Clusters = new("CLUSTER_NAMES", ArgumentArity.Any);
 
     /// <summary>A cluster name that defaults to the <c>scope</c> setting.</summary>
-    public static readonly ArgumentSpec OptionalCluster = new("CLUSTER_NAME", ArgumentCount.OneOrNone);
+    public static readonly ArgumentSpec OptionalCluster = new("CLUSTER_NAME", ArgumentArity.OneOrNone);
 
-    public static readonly ArgumentSpec Cluster = new("CLUSTER_NAME", ArgumentCount.One);
+    public static readonly ArgumentSpec Cluster = new("CLUSTER_NAME", ArgumentArity.One);
 
-    public static readonly ArgumentSpec Members = new("MEMBER_NAMES", ArgumentCount.Any);
+    public static readonly ArgumentSpec Members = new("MEMBER_NAMES", ArgumentArity.Any);
 
     /// <summary>The options that precede the command.</summary>
     public static readonly OptionSpec[] Global = [ConfigFile, DcsUrl, Insecure, Help];

@@ -8,19 +8,19 @@ internal sealed class ParsedArguments(
     IReadOnlyDictionary<ArgumentSpec, string[]> arguments
 )
 {
-    public bool Has(OptionSpec option) => options.Any(given => given.Option == option);
+    public bool Has(OptionSpec option) => options.Any(entry => entry.Option == option);
 
     /// <summary>Returns the last value given for the option, or null if the option is absent.</summary>
-    public string? Text(OptionSpec option) => options.LastOrDefault(given => given.Option == option).Value;
+    public string? GetText(OptionSpec option) => options.LastOrDefault(entry => entry.Option == option).Value;
 
-    public double? Number(OptionSpec option) =>
-        Text(option) is { } text ? double.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture) : null;
+    public double? GetNumber(OptionSpec option) =>
+        GetText(option) is { } text ? double.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture) : null;
 
     /// <summary>Returns all values given for the option, in order.</summary>
-    public string[] All(OptionSpec option) =>
-        [.. options.Where(given => given.Option == option).Select(given => given.Value!)];
+    public string[] GetAll(OptionSpec option) =>
+        [.. options.Where(entry => entry.Option == option).Select(entry => entry.Value!)];
 
-    public string[] All(ArgumentSpec argument) => arguments.GetValueOrDefault(argument, []);
+    public string[] GetAll(ArgumentSpec argument) => arguments.GetValueOrDefault(argument, []);
 
-    public string? One(ArgumentSpec argument) => All(argument).FirstOrDefault();
+    public string? GetFirst(ArgumentSpec argument) => GetAll(argument).FirstOrDefault();
 }

@@ -1,12 +1,14 @@
 using HaAgent.Core.Cluster;
 using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Execution;
 
 namespace HaAgent.Ctl.Commands;
 
 /// <summary><c>acknowledge-slot</c>: clears the warning about a recreated logical slot.</summary>
 internal sealed class AcknowledgeSlotCommand : CtlCommand
 {
-    private static readonly ArgumentSpec Slot = new("SLOT_NAME", ArgumentCount.One);
+    private static readonly ArgumentSpec Slot = new("SLOT_NAME", ArgumentArity.One);
 
     public override CommandSpec Spec { get; } =
         new(
@@ -16,7 +18,7 @@ internal sealed class AcknowledgeSlotCommand : CtlCommand
             [CommonOptions.Help]
         )
         {
-            Topic = CommandTopic.Servers,
+            Topic = CommandTopic.MemberManagement,
             Details =
             [
                 "The consumer of a recreated slot may have missed changes. The list command, the log and a metric "
@@ -27,8 +29,8 @@ internal sealed class AcknowledgeSlotCommand : CtlCommand
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
-        var (name, slot) = (args.One(CommonOptions.Cluster)!, args.One(Slot)!); // the parser requires both
-        await using var dcs = context.Open(name);
+        var (name, slot) = (args.GetFirst(CommonOptions.Cluster)!, args.GetFirst(Slot)!); // the parser requires both
+        await using var dcs = context.OpenDcs(name);
         var recreated = (await dcs.ReadAsync(cancellationToken)).RecreatedSlots;
         if (!recreated.Contains(slot))
         {
@@ -37,8 +39,8 @@ internal sealed class AcknowledgeSlotCommand : CtlCommand
             );
         }
 
-        var rest = RecreatedSlots.Write(recreated.Slots.Where(other => other.Name != slot));
-        var outcome = await dcs.WriteRecreatedSlotsAsync(rest, recreated.Version, cancellationToken);
+        var remaining = RecreatedSlots.Write(recreated.Slots.Where(other => other.Name != slot));
+        var outcome = await dcs.WriteRecreatedSlotsAsync(remaining, recreated.Version, cancellationToken);
         if (outcome != WriteOutcome.Written)
         {
             throw new CtlException(
@@ -46,6 +48,6 @@ internal sealed class AcknowledgeSlotCommand : CtlCommand
             );
         }
 
-        context.Terminal.Line($"Success: acknowledged that slot {slot} was recreated");
+        context.Terminal.WriteLine($"Success: acknowledged that slot {slot} was recreated");
     }
 }

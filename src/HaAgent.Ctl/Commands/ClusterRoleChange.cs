@@ -2,12 +2,15 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Options;
 using HaAgent.Core.Cluster;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Settings.Dynamic;
 using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Editing;
+using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Rest;
-using HaAgent.Ctl.Store;
 
 namespace HaAgent.Ctl.Commands;
 
@@ -29,8 +32,8 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, string 
     /// <exception cref="CtlException">The change is not possible, or the operator declined it.</exception>
     public async Task RunAsync(ParsedArguments args, JsonObject? standby, CancellationToken cancellationToken)
     {
-        var name = context.ClusterOrScope(args.One(CommonOptions.OptionalCluster));
-        await using var dcs = context.Open(name);
+        var name = context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster));
+        await using var dcs = context.OpenDcs(name);
         var cluster = await dcs.ReadAsync(cancellationToken);
         var leader = cluster.LeaderMember ?? throw new CtlException($"Cluster has no leader, {Noun} is not possible");
         if (leader.Role == targetRole)
@@ -38,14 +41,14 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, string 
             throw new CtlException("Cluster is already in the required state");
         }
 
-        if (ClusterConfig.Of(cluster).IsPaused)
+        if (ClusterConfig.From(cluster).IsPaused)
         {
             throw new CtlException(
-                $"Cannot change the cluster's role in maintenance mode. Run \"{context.Program} resume\" first."
+                $"Cannot change the cluster's role in maintenance mode. Run \"{context.ProgramName} resume\" first."
             );
         }
 
-        context.Terminal.Line("Current cluster topology");
+        context.Terminal.WriteLine("Current cluster topology");
         context.Terminal.Out.Write(MemberTable.Render(cluster, name));
         if (
             !args.Has(CommonOptions.Force)
@@ -65,12 +68,12 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, string 
         }
 
         await SendAsync(dcs, leader, name, standby, cancellationToken);
-        await AwaitAsync(dcs, leader, cancellationToken);
+        await WaitForTargetRoleAsync(dcs, leader, cancellationToken);
         context.Terminal.Out.Write(MemberTable.Render(await dcs.ReadAsync(cancellationToken), name));
     }
 
     private async Task SendAsync(
-        IClusterStore dcs,
+        IClusterDcs dcs,
         Member leader,
         string name,
         JsonObject? standby,
@@ -78,33 +81,33 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, string 
     )
     {
         var body = new JsonObject { ["standby_cluster"] = standby };
-        var answer = await context.Api.SendAsync(
+        var response = await context.Api.SendAsync(
             HttpMethod.Patch,
             leader,
             "config",
             body,
-            MemberApi.Promptly,
+            MemberApi.DefaultTimeout,
             cancellationToken
         );
-        var refusal = answer switch
+        var error = response switch
         {
-            ApiAnswer.Responded { Code: 200 } => null,
-            ApiAnswer.Responded denied when IsFromUnprotectedApi(denied) => await WriteToDcsAsync(
+            MemberApiResult.Responded { StatusCode: 200 } => null,
+            MemberApiResult.Responded denied when IsFromUnprotectedApi(denied) => await WriteToDcsAsync(
                 dcs,
                 body,
                 cancellationToken
             ),
-            ApiAnswer.Responded(var code, var text) => string.Create(
+            MemberApiResult.Responded(var code, var text) => string.Create(
                 CultureInfo.InvariantCulture,
                 $"status code={code}, ({text})"
             ),
-            ApiAnswer.Unreachable(var why) => why,
-            ApiAnswer.TimedOut silent => $"{silent.Why}: see show-config",
+            MemberApiResult.Unreachable(var reason) => reason,
+            MemberApiResult.TimedOut timedOut => $"{timedOut.Reason}: see show-config",
             _ => throw new System.Diagnostics.UnreachableException(),
         };
-        if (refusal is not null)
+        if (error is not null)
         {
-            throw new CtlException($"Failed to {verb} {name} cluster: {refusal}");
+            throw new CtlException($"Failed to {verb} {name} cluster: {error}");
         }
     }
 
@@ -112,16 +115,13 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, string 
     /// Whether the member refused only because its REST API has no authentication. Other refusals, such as by an
     /// allowlist, are deliberate and must not be bypassed through the DCS.
     /// </summary>
-    private static bool IsFromUnprotectedApi(ApiAnswer.Responded answer) =>
-        answer.Code == 403 && answer.Body.Contains(CommandPolicy.AllowUnauthenticatedKey, StringComparison.Ordinal);
+    private static bool IsFromUnprotectedApi(MemberApiResult.Responded response) =>
+        response.StatusCode == 403
+        && response.Body.Contains(CommandPolicy.AllowUnauthenticatedKey, StringComparison.Ordinal);
 
     /// <summary>Writes the patch directly to the DCS, as <c>edit-config</c> would.</summary>
     /// <returns>An error message, or null on success.</returns>
-    private async Task<string?> WriteToDcsAsync(
-        IClusterStore dcs,
-        JsonObject patch,
-        CancellationToken cancellationToken
-    )
+    private async Task<string?> WriteToDcsAsync(IClusterDcs dcs, JsonObject patch, CancellationToken cancellationToken)
     {
         var cluster = await dcs.ReadAsync(cancellationToken);
         if (cluster.Config is not { } stored || DynamicDocument.Parse(stored.Json) is not { } before)
@@ -135,34 +135,38 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, string 
         return await dcs.WriteConfigAsync(JsonText.Compact(after), stored.Version, cancellationToken) switch
         {
             WriteOutcome.Written => null,
-            WriteOutcome.Refused => "the configuration was changed concurrently: try again",
+            WriteOutcome.Conflict => "the configuration was changed concurrently: try again",
             WriteOutcome.Denied => "the DCS is out of space, or its user may not write the config key",
             _ => "the DCS did not confirm the change: see show-config",
         };
     }
 
-    private async Task AwaitAsync(IClusterStore dcs, Member before, CancellationToken cancellationToken)
+    private async Task WaitForTargetRoleAsync(
+        IClusterDcs dcs,
+        Member originalLeader,
+        CancellationToken cancellationToken
+    )
     {
         while (true)
         {
             await Task.Delay(PollInterval, context.Clock, cancellationToken);
             var cluster = await dcs.ReadAsync(cancellationToken);
             var leader = cluster.LeaderMember;
-            var previous = cluster.Find(before.Name);
+            var previous = cluster.FindMember(originalLeader.Name);
             var hasNewRole = leader is { IsRunning: true } && leader.Role == targetRole;
             if (hasNewRole && (!IsDemotion || previous is { IsRunning: true }))
             {
-                context.Terminal.Line($"{context.Timestamp()} cluster is successfully {verb}d");
+                context.Terminal.WriteLine($"{context.FormatCurrentTime()} cluster is successfully {verb}d");
                 return;
             }
 
-            var replacedLeader = IsDemotion && leader?.Name != before.Name ? previous : null;
-            context.Terminal.Line($"{context.Timestamp()} {Progress(leader, replacedLeader)}");
+            var replacedLeader = IsDemotion && leader?.Name != originalLeader.Name ? previous : null;
+            context.Terminal.WriteLine($"{context.FormatCurrentTime()} {DescribeProgress(leader, replacedLeader)}");
             await context.Terminal.Out.FlushAsync(cancellationToken);
         }
     }
 
-    private static string Progress(Member? leader, Member? previous)
+    private static string DescribeProgress(Member? leader, Member? previous)
     {
         var role = leader?.Role is { Length: > 0 } known ? known : "None";
         var progress =

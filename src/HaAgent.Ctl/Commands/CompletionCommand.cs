@@ -1,12 +1,13 @@
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Completion;
+using HaAgent.Ctl.Execution;
 
 namespace HaAgent.Ctl.Commands;
 
 /// <summary><c>completion</c>: prints a shell completion script.</summary>
 internal sealed class CompletionCommand : CtlCommand
 {
-    private static readonly ArgumentSpec Shell = new("{bash|zsh|fish}", ArgumentCount.One)
+    private static readonly ArgumentSpec Shell = new("{bash|zsh|fish}", ArgumentArity.One)
     {
         Choices = ["bash", "zsh", "fish"],
     };
@@ -14,7 +15,7 @@ internal sealed class CompletionCommand : CtlCommand
     public override CommandSpec Spec { get; } =
         new("completion", "Print a shell completion script.", [Shell], [CommonOptions.Help])
         {
-            Topic = CommandTopic.Tool,
+            Topic = CommandTopic.Utilities,
             Details =
             [
                 "The script completes commands, options, formats, roles and file names. It does not complete cluster "
@@ -36,13 +37,13 @@ internal sealed class CompletionCommand : CtlCommand
 
     public override Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
-        CommandSpec[] commands = [.. CommandTable.All.Select(command => command.Spec)];
+        CommandSpec[] commands = [.. CommandRegistry.All.Select(command => command.Spec)];
         return context.Terminal.Out.WriteAsync(
-            args.One(Shell) switch
+            args.GetFirst(Shell) switch
             {
-                "bash" => BashCompletion.Render(context.Program, CommonOptions.Global, commands),
-                "zsh" => ZshCompletion.Render(context.Program, CommonOptions.Global, commands),
-                _ => FishCompletion.Render(context.Program, CommonOptions.Global, commands),
+                "bash" => BashCompletion.Render(context.ProgramName, CommonOptions.Global, commands),
+                "zsh" => ZshCompletion.Render(context.ProgramName, CommonOptions.Global, commands),
+                _ => FishCompletion.Render(context.ProgramName, CommonOptions.Global, commands),
             }
         );
     }

@@ -1,6 +1,8 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Execution;
 
 namespace HaAgent.Ctl.Commands;
 
@@ -42,7 +44,7 @@ internal sealed class DemoteClusterCommand : CtlCommand
             [Host, Port, RestoreCommand, Slot, CommonOptions.Force, CommonOptions.Help]
         )
         {
-            Topic = CommandTopic.Lead,
+            Topic = CommandTopic.Leadership,
             Details =
             [
                 "The leader becomes a standby leader, which replicates from the given server or WAL archive. At least "
@@ -65,12 +67,12 @@ internal sealed class DemoteClusterCommand : CtlCommand
         }
 
         var standby = new JsonObject();
-        if (args.Text(Host) is { } host)
+        if (args.GetText(Host) is { } host)
         {
             standby["host"] = host;
         }
 
-        if (args.Text(Port) is { } port)
+        if (args.GetText(Port) is { } port)
         {
             standby["port"] =
                 ushort.TryParse(port, CultureInfo.InvariantCulture, out var number) && number > 0
@@ -78,12 +80,12 @@ internal sealed class DemoteClusterCommand : CtlCommand
                     : throw new CtlException($"--port is {port}: give a number from 1 to 65535");
         }
 
-        if (args.Text(RestoreCommand) is { } command)
+        if (args.GetText(RestoreCommand) is { } command)
         {
             standby["restore_command"] = command;
         }
 
-        if (args.Text(Slot) is { } slot)
+        if (args.GetText(Slot) is { } slot)
         {
             standby["primary_slot_name"] = slot;
         }

@@ -1,5 +1,7 @@
 using System.Globalization;
 using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
 
 namespace HaAgent.Ctl.Commands;
@@ -15,7 +17,7 @@ internal sealed class DsnCommand : CtlCommand
             [CommonOptions.Role, CommonOptions.Member, CommonOptions.Group, CommonOptions.Help]
         )
         {
-            Topic = CommandTopic.Look,
+            Topic = CommandTopic.Inspection,
             Details =
             [
                 "The host and port come from the member's key in the DCS; the command does not connect to PostgreSQL. "
@@ -29,14 +31,16 @@ internal sealed class DsnCommand : CtlCommand
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
-        var (role, member) = MemberSelection.RoleOrMember(args);
-        await using var dcs = context.Open(context.ClusterOrScope(args.One(CommonOptions.OptionalCluster)));
+        var (role, member) = MemberSelection.GetRoleOrMember(args);
+        await using var dcs = context.OpenDcs(context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster)));
         var cluster = await dcs.ReadAsync(cancellationToken);
         var address = MemberSelection
-            .Candidates(cluster, role ?? "leader", member)
-            .Select(MemberAddress.Of)
+            .FindMatching(cluster, role ?? "leader", member)
+            .Select(MemberAddress.From)
             .FirstOrDefault()
             ?? throw new CtlException("Can not find a suitable member");
-        context.Terminal.Line(string.Create(CultureInfo.InvariantCulture, $"host={address.Host} port={address.Port}"));
+        context.Terminal.WriteLine(
+            string.Create(CultureInfo.InvariantCulture, $"host={address.Host} port={address.Port}")
+        );
     }
 }

@@ -1,9 +1,13 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Yaml;
 using HaAgent.Core.Cluster;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Settings.Dynamic;
 using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Editing;
+using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Execution;
 
 namespace HaAgent.Ctl.Commands;
 
@@ -57,7 +61,7 @@ internal sealed class EditConfigCommand : CtlCommand
             ]
         )
         {
-            Topic = CommandTopic.Settings,
+            Topic = CommandTopic.ClusterConfiguration,
             Details =
             [
                 "Without -s, -p, --apply or --replace, the command opens an editor. It shows the change as a diff and "
@@ -76,8 +80,8 @@ internal sealed class EditConfigCommand : CtlCommand
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
-        var name = context.ClusterOrScope(args.One(CommonOptions.OptionalCluster));
-        await using var dcs = context.Open(name);
+        var name = context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster));
+        await using var dcs = context.OpenDcs(name);
         var cluster = await dcs.ReadAsync(cancellationToken);
         var stored = cluster.Config ?? throw new CtlException($"The config key does not exist in the cluster {name}");
 
@@ -91,11 +95,11 @@ internal sealed class EditConfigCommand : CtlCommand
         }
 
         await ChangeValidator.ValidateAsync(context, cluster, before, after, cancellationToken);
-        if (StoredConfig.Same(before, after))
+        if (StoredConfig.AreEqual(before, after))
         {
             if (!args.Has(Quiet))
             {
-                context.Terminal.Line("Not changed");
+                context.Terminal.WriteLine("Not changed");
             }
 
             return;
@@ -103,14 +107,14 @@ internal sealed class EditConfigCommand : CtlCommand
 
         if (!args.Has(Quiet))
         {
-            var diff = UnifiedDiff.Of(StoredConfig.Yaml(before), StoredConfig.Yaml(after));
+            var diff = UnifiedDiff.Create(StoredConfig.ToYaml(before), StoredConfig.ToYaml(after));
             await DiffDisplay.ShowAsync(context, diff, cancellationToken);
         }
 
-        if (await MayWriteAsync(context, args, cancellationToken))
+        if (await ConfirmWriteAsync(context, args, cancellationToken))
         {
             var outcome = await dcs.WriteConfigAsync(JsonText.Compact(after), stored.Version, cancellationToken);
-            Report(context, outcome);
+            ReportOutcome(context, outcome);
         }
     }
 
@@ -124,38 +128,38 @@ internal sealed class EditConfigCommand : CtlCommand
     {
         if (!args.Has(Set) && !args.Has(Parameter) && !args.Has(ApplyFile) && !args.Has(ReplaceFile))
         {
-            var text = await ExternalEditor.EditAsync(context, name, StoredConfig.Yaml(before), cancellationToken);
-            return Map(text, "the edited configuration");
+            var text = await ExternalEditor.EditAsync(context, name, StoredConfig.ToYaml(before), cancellationToken);
+            return ParseMapping(text, "the edited configuration");
         }
 
         var after = before.DeepClone().AsObject();
-        if (args.Text(ReplaceFile) is { } replacement)
+        if (args.GetText(ReplaceFile) is { } replacement)
         {
             after.Clear();
-            MergePatch.Apply(after, await ReadAsync(context, replacement, cancellationToken));
+            MergePatch.Apply(after, await ReadFileAsync(context, replacement, cancellationToken));
         }
 
-        if (args.Text(ApplyFile) is { } patch)
+        if (args.GetText(ApplyFile) is { } patch)
         {
-            MergePatch.Apply(after, await ReadAsync(context, patch, cancellationToken));
+            MergePatch.Apply(after, await ReadFileAsync(context, patch, cancellationToken));
         }
 
-        Array.ForEach(args.All(Set), pair => SettingPath.Apply(after, pair));
-        Array.ForEach(args.All(Parameter), pair => SettingPath.ApplyParameter(after, pair));
+        Array.ForEach(args.GetAll(Set), pair => SettingAssignment.Apply(after, pair));
+        Array.ForEach(args.GetAll(Parameter), pair => SettingAssignment.ApplyParameter(after, pair));
         return after;
     }
 
-    private static async Task<JsonObject> ReadAsync(
+    private static async Task<JsonObject> ReadFileAsync(
         CtlContext context,
         string file,
         CancellationToken cancellationToken
-    ) => Map(await OperatorFile.ReadAsync(context, file, cancellationToken), file == "-" ? "stdin" : file);
+    ) => ParseMapping(await InputFile.ReadAsync(context, file, cancellationToken), file == "-" ? "stdin" : file);
 
-    private static JsonObject Map(string text, string source) =>
+    private static JsonObject ParseMapping(string text, string source) =>
         Yaml11.Parse(text, source) as JsonObject
         ?? throw new CtlException($"{source} is not a YAML map: write settings as 'name: value'.");
 
-    private static async Task<bool> MayWriteAsync(
+    private static async Task<bool> ConfirmWriteAsync(
         CtlContext context,
         ParsedArguments args,
         CancellationToken cancellationToken
@@ -166,24 +170,24 @@ internal sealed class EditConfigCommand : CtlCommand
             return true;
         }
 
-        if (args.Text(ApplyFile) == "-" || args.Text(ReplaceFile) == "-")
+        if (args.GetText(ApplyFile) == "-" || args.GetText(ReplaceFile) == "-")
         {
             // The change was read from stdin, so the confirmation cannot be read from there.
-            context.Terminal.Line("Use --force option to apply changes");
+            context.Terminal.WriteLine("Use --force option to apply changes");
             return false;
         }
 
         return await context.Prompts.ConfirmAsync("Apply these changes?", cancellationToken);
     }
 
-    private static void Report(CtlContext context, WriteOutcome outcome)
+    private static void ReportOutcome(CtlContext context, WriteOutcome outcome)
     {
         switch (outcome)
         {
             case WriteOutcome.Written:
-                context.Terminal.Line("Configuration changed");
+                context.Terminal.WriteLine("Configuration changed");
                 break;
-            case WriteOutcome.Refused:
+            case WriteOutcome.Conflict:
                 throw new CtlException("Config modification aborted due to concurrent changes");
             case WriteOutcome.Unknown:
                 throw new CtlException("The DCS did not confirm the change: check show-config, then try again.");

@@ -1,4 +1,6 @@
 using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
 
 namespace HaAgent.Ctl.Commands;
@@ -11,10 +13,10 @@ internal sealed class FailoverCommand : CtlCommand
             "failover",
             "Fail over to a given member, even if there is no leader.",
             [CommonOptions.OptionalCluster],
-            [CommonOptions.Group, RoleChange.CandidateOption, CommonOptions.Force, CommonOptions.Help]
+            [CommonOptions.Group, LeaderChange.CandidateOption, CommonOptions.Force, CommonOptions.Help]
         )
         {
-            Topic = CommandTopic.Lead,
+            Topic = CommandTopic.Leadership,
             Details =
             [
                 "Use this command when the cluster has no leader or a switchover is not possible. If the leader is "
@@ -26,9 +28,12 @@ internal sealed class FailoverCommand : CtlCommand
     public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
         var force = args.Has(CommonOptions.Force);
-        await using var change = await RoleChange.BeginAsync(context, "failover", args, cancellationToken);
-        var candidate = await change.CandidateAsync(args.Text(RoleChange.CandidateOption), force, cancellationToken)
-            ?? throw new CtlException("Failover could be performed only to a specific candidate");
+        await using var change = await LeaderChange.BeginAsync(context, "failover", args, cancellationToken);
+        var candidate = await change.GetCandidateAsync(
+            args.GetText(LeaderChange.CandidateOption),
+            force,
+            cancellationToken
+        ) ?? throw new CtlException("Failover could be performed only to a specific candidate");
         change.CheckCandidate(candidate);
 
         if (!force)
@@ -44,14 +49,14 @@ internal sealed class FailoverCommand : CtlCommand
                 throw new CtlException("Aborting failover");
             }
 
-            await change.ConfirmAsync(at: null, cancellationToken);
+            await change.ConfirmAsync(scheduledAt: null, cancellationToken);
         }
 
-        await change.AskAsync(leader: null, candidate, at: null, cancellationToken);
+        await change.SubmitAsync(leader: null, candidate, scheduledAt: null, cancellationToken);
     }
 
-    private static bool IsAsynchronous(RoleChange change, string candidate) =>
+    private static bool IsAsynchronous(LeaderChange change, string candidate) =>
         change.Config.IsSynchronousMode
         && change.Cluster.Sync.IsActive
-        && !SyncNames.IsLeaderOrVoter(change.Cluster.Sync, candidate);
+        && !SyncKeyLookup.IsLeaderOrVoter(change.Cluster.Sync, candidate);
 }

@@ -1,16 +1,18 @@
 using System.Globalization;
 using HaAgent.Core.Cluster;
 using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.DcsAccess;
+using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Rest;
-using HaAgent.Ctl.Store;
 
 namespace HaAgent.Ctl.Commands;
 
 /// <summary><c>flush</c>: cancels scheduled restarts or a scheduled switchover.</summary>
 internal sealed class FlushCommand : CtlCommand
 {
-    private static readonly ArgumentSpec Target = new("{restart|switchover}", ArgumentCount.One)
+    private static readonly ArgumentSpec Target = new("{restart|switchover}", ArgumentArity.One)
     {
         Choices = ["restart", "switchover"],
     };
@@ -23,7 +25,7 @@ internal sealed class FlushCommand : CtlCommand
             [CommonOptions.Group, CommonOptions.Role, CommonOptions.Force, CommonOptions.Help]
         )
         {
-            Topic = CommandTopic.Servers,
+            Topic = CommandTopic.MemberManagement,
             Details =
             [
                 "With restart, the command cancels the scheduled restarts of the selected members. With switchover, "
@@ -38,20 +40,20 @@ internal sealed class FlushCommand : CtlCommand
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
-        var name = args.One(CommonOptions.Cluster)!; // the parser requires this argument
-        await using var dcs = context.Open(name);
+        var name = args.GetFirst(CommonOptions.Cluster)!; // the parser requires this argument
+        await using var dcs = context.OpenDcs(name);
         var cluster = await dcs.ReadAsync(cancellationToken);
-        if (args.One(Target) == "restart")
+        if (args.GetFirst(Target) == "restart")
         {
-            await RestartsAsync(args, context, cluster, name, cancellationToken);
+            await FlushRestartsAsync(args, context, cluster, name, cancellationToken);
         }
         else
         {
-            await SwitchoverAsync(context, dcs, cluster, name, cancellationToken);
+            await FlushSwitchoverAsync(context, dcs, cluster, name, cancellationToken);
         }
     }
 
-    private static async Task RestartsAsync(
+    private static async Task FlushRestartsAsync(
         ParsedArguments args,
         CtlContext context,
         ClusterState cluster,
@@ -59,7 +61,7 @@ internal sealed class FlushCommand : CtlCommand
         CancellationToken cancellationToken
     )
     {
-        var members = MemberSelection.Choose(context, cluster, name, MembersAsked.By(args));
+        var members = MemberSelection.PrintAndSelect(context, cluster, name, MemberFilter.From(args));
         if (!args.Has(CommonOptions.Force))
         {
             await MemberSelection.ConfirmAsync(context, "flush", members, cancellationToken);
@@ -68,22 +70,22 @@ internal sealed class FlushCommand : CtlCommand
         var report = new ActionReport(context);
         foreach (var member in members)
         {
-            if (ScheduledRestart.IsOn(member))
+            if (RestartCancellation.HasScheduledRestart(member))
             {
-                await ScheduledRestart.DeleteAsync(context, report, member, silent: false, cancellationToken);
+                await RestartCancellation.DeleteAsync(context, report, member, quiet: false, cancellationToken);
             }
             else
             {
-                context.Terminal.Line($"No scheduled restart for member {member.Name}");
+                context.Terminal.WriteLine($"No scheduled restart for member {member.Name}");
             }
         }
 
-        report.End();
+        report.ThrowIfAnyUnreachable();
     }
 
-    private static async Task SwitchoverAsync(
+    private static async Task FlushSwitchoverAsync(
         CtlContext context,
-        IClusterStore dcs,
+        IClusterDcs dcs,
         ClusterState cluster,
         string name,
         CancellationToken cancellationToken
@@ -92,40 +94,44 @@ internal sealed class FlushCommand : CtlCommand
         if (cluster.IsUnreadable(DcsRecord.Failover))
         {
             // Clear the key directly, because a Patroni member would respond that no switchover is scheduled.
-            await ClearAsync(dcs, cluster.Failover.Version, cancellationToken);
-            context.Terminal.Line("Success: unreadable switchover request deleted");
+            await ClearFailoverKeyAsync(dcs, cluster.Failover.Version, cancellationToken);
+            context.Terminal.WriteLine("Success: unreadable switchover request deleted");
             return;
         }
 
         if (cluster.Failover is not { IsPresent: true, IsScheduled: true } request)
         {
-            context.Terminal.Line("No pending scheduled switchover");
+            context.Terminal.WriteLine("No pending scheduled switchover");
             return;
         }
 
         foreach (var member in MemberSelection.LeaderFirst(cluster))
         {
-            var answer = await context.Api.SendAsync(
+            var response = await context.Api.SendAsync(
                 HttpMethod.Delete,
                 member,
                 "switchover",
                 body: null,
-                MemberApi.Promptly,
+                MemberApi.DefaultTimeout,
                 cancellationToken
             );
-            if (IsFinal(context, member, answer))
+            if (HandleResponse(context, member, response))
             {
                 return;
             }
         }
 
-        context.Terminal.Line(
-            $"{context.Timestamp(fractionalDigits: 5)} Could not find any accessible member of cluster {name}"
+        context.Terminal.WriteLine(
+            $"{context.FormatCurrentTime(fractionalDigits: 5)} Could not find any accessible member of cluster {name}"
         );
-        await ClearAsync(dcs, request.Version, cancellationToken);
+        await ClearFailoverKeyAsync(dcs, request.Version, cancellationToken);
     }
 
-    private static async Task ClearAsync(IClusterStore dcs, DcsVersion version, CancellationToken cancellationToken)
+    private static async Task ClearFailoverKeyAsync(
+        IClusterDcs dcs,
+        DcsVersion version,
+        CancellationToken cancellationToken
+    )
     {
         if (await dcs.ClearFailoverAsync(version, cancellationToken) != WriteOutcome.Written)
         {
@@ -136,29 +142,29 @@ internal sealed class FlushCommand : CtlCommand
     }
 
     /// <summary>Prints a member's response. Returns false if the request must be sent to the next member.</summary>
-    private static bool IsFinal(CtlContext context, Member member, ApiAnswer answer)
+    private static bool HandleResponse(CtlContext context, Member member, MemberApiResult response)
     {
-        switch (answer)
+        switch (response)
         {
-            case ApiAnswer.Responded { Code: 200 }:
-                context.Terminal.Line("Success: scheduled switchover deleted");
+            case MemberApiResult.Responded { StatusCode: 200 }:
+                context.Terminal.WriteLine("Success: scheduled switchover deleted");
                 return true;
-            case ApiAnswer.Responded { Code: 404 }:
-                context.Terminal.Line("Failed: no switchover is scheduled");
+            case MemberApiResult.Responded { StatusCode: 404 }:
+                context.Terminal.WriteLine("Failed: no switchover is scheduled");
                 return true;
-            case ApiAnswer.Responded(var code, var body):
-                context.Terminal.Line(
+            case MemberApiResult.Responded(var code, var body):
+                context.Terminal.WriteLine(
                     string.Create(
                         CultureInfo.InvariantCulture,
                         $"Failed: member={member.Name}, status_code={code}, ({body})"
                     )
                 );
                 return false;
-            case ApiAnswer.Unreachable(var why):
-                context.Log.Warning($"Member {member.Name} is not accessible: {why}");
+            case MemberApiResult.Unreachable(var reason):
+                context.Log.Warning($"Member {member.Name} is not accessible: {reason}");
                 return false;
-            case ApiAnswer.TimedOut silent:
-                context.Log.Warning($"Member {member.Name} is not accessible: {silent.Why}");
+            case MemberApiResult.TimedOut timedOut:
+                context.Log.Warning($"Member {member.Name} is not accessible: {timedOut.Reason}");
                 return false;
             default:
                 throw new System.Diagnostics.UnreachableException();

@@ -1,7 +1,8 @@
 using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Formats;
 using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Output;
 
 namespace HaAgent.Ctl.Commands;
@@ -26,7 +27,7 @@ internal sealed class HistoryCommand : CtlCommand
             [CommonOptions.Group, CommonOptions.Format, CommonOptions.Help]
         )
         {
-            Topic = CommandTopic.Look,
+            Topic = CommandTopic.Inspection,
             Details =
             [
                 "Each row describes the end of a timeline: the LSN of the switch (in bytes), the reason, the time and "
@@ -37,7 +38,7 @@ internal sealed class HistoryCommand : CtlCommand
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
-        await using var dcs = context.Open(context.ClusterOrScope(args.One(CommonOptions.OptionalCluster)));
+        await using var dcs = context.OpenDcs(context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster)));
         var cluster = await dcs.ReadAsync(cancellationToken);
         if (cluster.IsUnreadable(DcsRecord.History))
         {
@@ -45,18 +46,18 @@ internal sealed class HistoryCommand : CtlCommand
         }
 
         var lines = cluster.History ?? [];
-        var listing = new Listing(Columns, [.. lines.Select(Row)]);
-        context.Terminal.Out.Write(listing.Render(OutputFormats.Parse(args.Text(CommonOptions.Format))));
+        var listing = new Listing(Columns, [.. lines.Select(ToRow)]);
+        context.Terminal.Out.Write(listing.Render(OutputFormats.Parse(args.GetText(CommonOptions.Format))));
     }
 
-    private static JsonNode?[] Row(HistoryLine line) =>
+    private static JsonNode?[] ToRow(HistoryLine line) =>
         [
             line.ParentTimeline.Value,
             line.SwitchPoint.Value,
-            Text(line.Reason),
-            Text(line.Timestamp),
-            Text(line.NewLeader),
+            ToCell(line.Reason),
+            ToCell(line.Timestamp),
+            ToCell(line.NewLeader),
         ];
 
-    private static string Text(string? stored) => PrintableText.Escape(stored ?? "");
+    private static string ToCell(string? stored) => PrintableText.Escape(stored ?? "");
 }

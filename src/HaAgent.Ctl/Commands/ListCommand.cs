@@ -1,4 +1,6 @@
 using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.Execution;
+using HaAgent.Ctl.Interaction;
 using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Output;
 
@@ -35,7 +37,7 @@ internal sealed class ListCommand : CtlCommand
             ]
         )
         {
-            Topic = CommandTopic.Look,
+            Topic = CommandTopic.Inspection,
             Details =
             [
                 "The lag columns show, in MB, how far a member's receive and replay LSNs are behind the LSN that the "
@@ -50,18 +52,18 @@ internal sealed class ListCommand : CtlCommand
         };
 
     public override Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken) =>
-        Watching.RunAsync(
+        WatchLoop.RunAsync(
             context,
-            Watching.Interval(args),
-            args.All(CommonOptions.Clusters),
+            WatchLoop.GetInterval(args),
+            args.GetAll(CommonOptions.Clusters),
             args.Has(Timestamp),
             (cluster, name) =>
                 MemberTable.Render(
                     cluster,
                     name,
-                    OutputFormats.Parse(args.Text(CommonOptions.Format)),
+                    OutputFormats.Parse(args.GetText(CommonOptions.Format)),
                     args.Has(Extended),
-                    Colour.IsWanted(context.Terminal, context.Variable)
+                    AnsiColor.IsEnabled(context.Terminal, context.GetVariable)
                 ),
             cancellationToken
         );

@@ -2,9 +2,11 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
 using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.DcsAccess;
+using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Rest;
-using HaAgent.Ctl.Store;
 
 namespace HaAgent.Ctl.Commands;
 
@@ -19,34 +21,34 @@ internal static class MaintenanceMode
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
-    public static async Task SwitchAsync(
+    public static async Task SetAsync(
         CtlContext context,
         ParsedArguments args,
         bool pause,
         CancellationToken cancellationToken
     )
     {
-        var name = context.ClusterOrScope(args.One(CommonOptions.OptionalCluster));
-        await using var dcs = context.Open(name);
+        var name = context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster));
+        await using var dcs = context.OpenDcs(name);
         var cluster = await dcs.ReadAsync(cancellationToken);
-        if (ClusterConfig.Of(cluster) is { HasInvalidPause: false } config && config.IsPaused == pause)
+        if (ClusterConfig.From(cluster) is { HasInvalidPause: false } config && config.IsPaused == pause)
         {
             throw new CtlException(pause ? "Cluster is already paused" : "Cluster is not paused");
         }
 
-        var answer = await SendAsync(context, cluster, pause, cancellationToken);
-        if (answer.Code != 200)
+        var response = await SendAsync(context, cluster, pause, cancellationToken);
+        if (response.StatusCode != 200)
         {
-            context.Terminal.Line(
+            context.Terminal.WriteLine(
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"Failed: {Verb(pause)} cluster management status code={answer.Code}, ({answer.Body})"
+                    $"Failed: {GetCommandName(pause)} cluster management status code={response.StatusCode}, ({response.Body})"
                 )
             );
         }
         else if (args.Has(Wait))
         {
-            await AwaitAsync(context, dcs, cluster, pause, cancellationToken);
+            await WaitForMembersAsync(context, dcs, cluster, pause, cancellationToken);
         }
         else
         {
@@ -55,7 +57,7 @@ internal static class MaintenanceMode
     }
 
     /// <summary>Sends the change to the first member that responds. Any member can write the setting.</summary>
-    private static async Task<ApiAnswer.Responded> SendAsync(
+    private static async Task<MemberApiResult.Responded> SendAsync(
         CtlContext context,
         ClusterState cluster,
         bool pause,
@@ -66,23 +68,23 @@ internal static class MaintenanceMode
         {
             // Patroni resumes by removing the key, not by storing false.
             var body = new JsonObject { ["pause"] = pause ? JsonValue.Create(true) : null };
-            var answer = await context.Api.SendAsync(
+            var response = await context.Api.SendAsync(
                 HttpMethod.Patch,
                 member,
                 "config",
                 body,
-                MemberApi.Promptly,
+                MemberApi.DefaultTimeout,
                 cancellationToken
             );
-            switch (answer)
+            switch (response)
             {
-                case ApiAnswer.Responded answered:
-                    return answered;
-                case ApiAnswer.Unreachable(var why):
-                    context.Log.Warning($"Member {member.Name} is not accessible: {why}");
+                case MemberApiResult.Responded received:
+                    return received;
+                case MemberApiResult.Unreachable(var reason):
+                    context.Log.Warning($"Member {member.Name} is not accessible: {reason}");
                     break;
-                case ApiAnswer.TimedOut silent:
-                    context.Log.Warning($"Member {member.Name} is not accessible: {silent.Why}");
+                case MemberApiResult.TimedOut timedOut:
+                    context.Log.Warning($"Member {member.Name} is not accessible: {timedOut.Reason}");
                     break;
             }
         }
@@ -90,19 +92,21 @@ internal static class MaintenanceMode
         throw new CtlException("Can not find accessible cluster member");
     }
 
-    private static async Task AwaitAsync(
+    private static async Task WaitForMembersAsync(
         CtlContext context,
-        IClusterStore dcs,
+        IClusterDcs dcs,
         ClusterState before,
         bool pause,
         CancellationToken cancellationToken
     )
     {
-        context.Terminal.Line($"'{Verb(pause)}' request sent, waiting until it is recognized by all nodes");
+        context.Terminal.WriteLine(
+            $"'{GetCommandName(pause)}' request sent, waiting until it is recognized by all nodes"
+        );
         await context.Terminal.Out.FlushAsync(cancellationToken);
 
         // Each agent publishes the flag within loop_wait. Allow one more second for the last write.
-        var loopWait = ClusterConfig.Of(before).LoopWaitSeconds;
+        var loopWait = ClusterConfig.From(before).LoopWaitSeconds;
         string[] remaining = [];
         for (var second = 0; second <= loopWait; second++)
         {
@@ -122,7 +126,7 @@ internal static class MaintenanceMode
             await Task.Delay(PollInterval, context.Clock, cancellationToken);
         }
 
-        context.Terminal.Line(
+        context.Terminal.WriteLine(
             string.Create(
                 CultureInfo.InvariantCulture,
                 $"{string.Join(", ", remaining)} members didn't recognized pause state after {loopWait} seconds"
@@ -131,7 +135,7 @@ internal static class MaintenanceMode
     }
 
     private static void ReportSuccess(CtlContext context, bool pause) =>
-        context.Terminal.Line($"Success: cluster management is {(pause ? "paused" : "resumed")}");
+        context.Terminal.WriteLine($"Success: cluster management is {(pause ? "paused" : "resumed")}");
 
-    private static string Verb(bool pause) => pause ? "pause" : "resume";
+    private static string GetCommandName(bool pause) => pause ? "pause" : "resume";
 }

@@ -1,4 +1,5 @@
 using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Manual;
 
 namespace HaAgent.Ctl.Commands;
@@ -9,12 +10,12 @@ internal sealed class ManCommand : CtlCommand
     public override CommandSpec Spec { get; } =
         new("man", "Print the manual page.", [], [CommonOptions.Help])
         {
-            Topic = CommandTopic.Tool,
+            Topic = CommandTopic.Utilities,
             Examples = [new CommandExample("man | man -l -", "Display the manual page.")],
         };
 
     public override Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken) =>
         context.Terminal.Out.WriteAsync(
-            ManPage.Render(CommonOptions.Global, [.. CommandTable.All.Select(command => command.Spec)])
+            ManPage.Render(CommonOptions.Global, [.. CommandRegistry.All.Select(command => command.Spec)])
         );
 }

@@ -1,4 +1,5 @@
 using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.Execution;
 
 namespace HaAgent.Ctl.Commands;
 
@@ -13,7 +14,7 @@ internal sealed class PauseCommand : CtlCommand
             [CommonOptions.Group, MaintenanceMode.Wait, CommonOptions.Help]
         )
         {
-            Topic = CommandTopic.Lead,
+            Topic = CommandTopic.Leadership,
             Details =
             [
                 "While the cluster is paused (maintenance mode), the agents do not promote or fence any server "
@@ -26,5 +27,5 @@ internal sealed class PauseCommand : CtlCommand
         };
 
     public override Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken) =>
-        MaintenanceMode.SwitchAsync(context, args, pause: true, cancellationToken);
+        MaintenanceMode.SetAsync(context, args, pause: true, cancellationToken);
 }

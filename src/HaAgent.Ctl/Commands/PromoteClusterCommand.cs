@@ -1,4 +1,5 @@
 using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.Execution;
 
 namespace HaAgent.Ctl.Commands;
 
@@ -19,7 +20,7 @@ internal sealed class PromoteClusterCommand : CtlCommand
             [AcceptDataLoss, CommonOptions.Force, CommonOptions.Help]
         )
         {
-            Topic = CommandTopic.Lead,
+            Topic = CommandTopic.Leadership,
             Details =
             [
                 "The standby leader becomes a primary. Demote the source cluster first, or shut it down cleanly.",

@@ -1,6 +1,8 @@
 using HaAgent.Core.Cluster;
+using HaAgent.Ctl.DcsAccess;
+using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Rest;
-using HaAgent.Ctl.Store;
 
 namespace HaAgent.Ctl.Commands;
 
@@ -13,55 +15,56 @@ internal static class PromotionLossCheck
     /// <exception cref="CtlException">Commits may be lost, or the check could not be completed.</exception>
     public static async Task RequireNoLossAsync(
         CtlContext context,
-        IClusterStore dcs,
+        IClusterDcs dcs,
         Member leader,
         CancellationToken cancellationToken
     )
     {
         // This request can take long: the leader first fetches missing WAL, as long as it makes progress.
-        var answer = await context.Api.SendAsync(
+        var response = await context.Api.SendAsync(
             HttpMethod.Post,
             leader,
             "check-promotion",
             body: null,
-            MemberApi.Patiently,
+            MemberApi.LongOperationTimeout,
             cancellationToken
         );
-        if (answer is not ApiAnswer.Responded { Code: 200 })
+        if (response is not MemberApiResult.Responded { StatusCode: 200 })
         {
-            throw Refusal(Explain(context, leader, answer));
+            throw CreateRefusal(Explain(context, leader, response));
         }
 
         var cluster = await dcs.ReadAsync(cancellationToken);
         if (cluster.LeaderName != leader.Name)
         {
-            throw Refusal($"{leader.Name} lost the leader lock during the check.\nTry again.");
+            throw CreateRefusal($"{leader.Name} lost the leader lock during the check.\nTry again.");
         }
     }
 
-    private static string Explain(CtlContext context, Member leader, ApiAnswer answer) =>
-        answer switch
+    private static string Explain(CtlContext context, Member leader, MemberApiResult response) =>
+        response switch
         {
-            ApiAnswer.Responded(412, var reason) =>
-                $"{reason}.\nDemote the source cluster ({context.Program} demote-cluster) or shut it down cleanly, "
+            MemberApiResult.Responded(412, var reason) =>
+                $"{reason}.\nDemote the source cluster ({context.ProgramName} demote-cluster) or shut it down cleanly, "
                     + "let its WAL arrive here, and try again.",
-            ApiAnswer.Responded { Code: 501 } => $"the standby leader {leader.Name} cannot check for missing commits. "
-                + "It runs Patroni or an older agent.\n"
-                + "Switch over to a member that runs HaAgent, "
-                + "or compare the WAL positions of both clusters yourself.",
-            ApiAnswer.Responded(var code, var text) => CheckFailed(
+            MemberApiResult.Responded { StatusCode: 501 } =>
+                $"the standby leader {leader.Name} cannot check for missing commits. "
+                    + "It runs Patroni or an older agent.\n"
+                    + "Switch over to a member that runs HaAgent, "
+                    + "or compare the WAL positions of both clusters yourself.",
+            MemberApiResult.Responded(var code, var text) => DescribeFailure(
                 leader,
                 FormattableString.Invariant($"status code={code}, ({text})")
             ),
-            ApiAnswer.Unreachable(var reason) => CheckFailed(leader, reason),
-            ApiAnswer.TimedOut silent => CheckFailed(leader, silent.Why),
+            MemberApiResult.Unreachable(var reason) => DescribeFailure(leader, reason),
+            MemberApiResult.TimedOut timedOut => DescribeFailure(leader, timedOut.Reason),
             _ => throw new System.Diagnostics.UnreachableException(),
         };
 
-    private static string CheckFailed(Member leader, string reason) =>
+    private static string DescribeFailure(Member leader, string reason) =>
         $"the check for missing commits failed on {leader.Name}: {reason}.\nTry again.";
 
-    private static CtlException Refusal(string explanation) =>
+    private static CtlException CreateRefusal(string explanation) =>
         new(
             $"The cluster was not promoted: {explanation}\n"
                 + "To promote it anyway and lose any commits that have not arrived, add --accept-data-loss."

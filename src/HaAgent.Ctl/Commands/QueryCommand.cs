@@ -1,5 +1,7 @@
 using HaAgent.Core.Cluster;
 using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Output;
 using HaAgent.Ctl.Sql;
@@ -69,7 +71,7 @@ internal sealed class QueryCommand : CtlCommand
             ]
         )
         {
-            Topic = CommandTopic.Look,
+            Topic = CommandTopic.Inspection,
             Details =
             [
                 "The command connects to the member's host and port. It honors environment variables such as PGUSER, "
@@ -88,7 +90,7 @@ internal sealed class QueryCommand : CtlCommand
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
-        var (role, member) = Wanted(args);
+        var (role, member) = GetSelection(args);
         if (args.Has(File) == args.Has(Command))
         {
             throw new CtlException(
@@ -99,51 +101,60 @@ internal sealed class QueryCommand : CtlCommand
         }
 
         var password = args.Has(Password) ? await context.Prompts.AskSecretAsync("Password", cancellationToken) : null;
-        await using var dcs = context.Open(context.ClusterOrScope(args.One(CommonOptions.OptionalCluster)));
+        await using var dcs = context.OpenDcs(context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster)));
         var cluster = await dcs.ReadAsync(cancellationToken);
-        var sql = args.Text(Command) ?? await OperatorFile.ReadAsync(context, args.Text(File)!, cancellationToken);
-        var target = Target(args, cluster, role, member, password);
+        var sql = args.GetText(Command) ?? await InputFile.ReadAsync(context, args.GetText(File)!, cancellationToken);
+        var target = FindTarget(args, cluster, role, member, password);
 
-        var interval = Watching.Interval(args);
+        var interval = WatchLoop.GetInterval(args);
         while (true)
         {
-            var answer = target is null
-                ? new SqlAnswer.WrongRole()
+            var result = target is null
+                ? new QueryOutcome.WrongRole()
                 : await context.Sql.QueryAsync(target, sql, cancellationToken);
-            var output = new QueryOutput(OutputFormats.ParseLeniently(args.Text(Format)), args.Text(Delimiter) ?? "\t");
-            var text = answer switch
+            var output = new QueryOutput(
+                OutputFormats.ParseLeniently(args.GetText(Format)),
+                args.GetText(Delimiter) ?? "\t"
+            );
+            var text = result switch
             {
-                SqlAnswer.Rows rows => output.Render(rows),
-                SqlAnswer.WrongRole => output.RenderFailure(context.Timestamp(), NoConnection(role, member)),
-                SqlAnswer.Failed(var why) => output.RenderFailure(context.Timestamp(), $"ERROR, SQLSTATE: {why}"),
+                QueryOutcome.Rows rows => output.Render(rows),
+                QueryOutcome.WrongRole => output.RenderFailure(
+                    context.FormatCurrentTime(),
+                    FormatNoConnection(role, member)
+                ),
+                QueryOutcome.Failed(var reason) => output.RenderFailure(
+                    context.FormatCurrentTime(),
+                    $"ERROR, SQLSTATE: {reason}"
+                ),
                 _ => throw new System.Diagnostics.UnreachableException(),
             };
             context.Terminal.Out.Write(text);
-            if (interval is not { } pause)
+            if (interval is not { } delay)
             {
                 return;
             }
 
             await context.Terminal.Out.FlushAsync(cancellationToken);
-            await Task.Delay(pause, context.Clock, cancellationToken);
+            await Task.Delay(delay, context.Clock, cancellationToken);
         }
     }
 
     /// <summary>Returns the requested role or member. The default is the leader.</summary>
     /// <exception cref="CtlException">Both <c>--role</c> and <c>--member</c> were given.</exception>
-    private static (string? Role, string? Member) Wanted(ParsedArguments args)
+    private static (string? Role, string? Member) GetSelection(ParsedArguments args)
     {
-        var (role, member) = MemberSelection.RoleOrMember(args);
+        var (role, member) = MemberSelection.GetRoleOrMember(args);
         return (role ?? (member is null ? "leader" : null), member);
     }
 
-    private static string NoConnection(string? role, string? member) =>
+    private static string FormatNoConnection(string? role, string? member) =>
         member is null
             ? $"No connection to role '{role}' is available"
             : $"No connection to member {member} is available";
 
     /// <summary>Returns the connection parameters, or null if no member matches or the member has no address.</summary>
-    private static SqlTarget? Target(
+    private static SqlTarget? FindTarget(
         ParsedArguments args,
         ClusterState cluster,
         string? role,
@@ -151,16 +162,16 @@ internal sealed class QueryCommand : CtlCommand
         string? password
     )
     {
-        var chosen = MemberSelection.Candidates(cluster, role, member).FirstOrDefault();
-        return chosen is null || MemberAddress.Of(chosen) is not { } address
+        var chosen = MemberSelection.FindMatching(cluster, role, member).FirstOrDefault();
+        return chosen is null || MemberAddress.From(chosen) is not { } address
             ? null
             : new SqlTarget(
                 address.Host,
                 address.Port,
-                args.Text(User),
+                args.GetText(User),
                 password,
-                args.Text(Database),
-                InRecovery(role)
+                args.GetText(Database),
+                GetExpectedRecoveryState(role)
             );
     }
 
@@ -168,7 +179,7 @@ internal sealed class QueryCommand : CtlCommand
     /// Returns the result that <c>pg_is_in_recovery()</c> must have for the role, or null if either is acceptable. The
     /// server is checked because the member key may be out of date.
     /// </summary>
-    private static bool? InRecovery(string? role) =>
+    private static bool? GetExpectedRecoveryState(string? role) =>
         role switch
         {
             null or "leader" or "any" => null,

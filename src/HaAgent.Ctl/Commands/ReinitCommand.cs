@@ -1,10 +1,12 @@
 using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Formats;
 using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.DcsAccess;
+using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Rest;
-using HaAgent.Ctl.Store;
 
 namespace HaAgent.Ctl.Commands;
 
@@ -34,7 +36,7 @@ internal sealed class ReinitCommand : CtlCommand
             [CommonOptions.Group, CommonOptions.Force, FromLeader, Wait, CommonOptions.Help]
         )
         {
-            Topic = CommandTopic.Servers,
+            Topic = CommandTopic.MemberManagement,
             Details =
             [
                 "Use this command for a replica that can no longer follow the leader. Its data directory is deleted "
@@ -49,10 +51,10 @@ internal sealed class ReinitCommand : CtlCommand
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
-        var name = args.One(CommonOptions.Cluster)!; // the parser requires this argument
-        await using var dcs = context.Open(name);
+        var name = args.GetFirst(CommonOptions.Cluster)!; // the parser requires this argument
+        await using var dcs = context.OpenDcs(name);
         var cluster = await dcs.ReadAsync(cancellationToken);
-        var members = await ChooseAsync(args, context, cluster, name, cancellationToken);
+        var members = await SelectMembersAsync(args, context, cluster, name, cancellationToken);
 
         var report = new ActionReport(context);
         var started = new List<Member>();
@@ -66,13 +68,13 @@ internal sealed class ReinitCommand : CtlCommand
 
         if (args.Has(Wait))
         {
-            await AwaitAsync(context, started, cancellationToken);
+            await WaitForCompletionAsync(context, started, cancellationToken);
         }
 
-        report.End();
+        report.ThrowIfAnyUnreachable();
     }
 
-    private static async Task<Member[]> ChooseAsync(
+    private static async Task<Member[]> SelectMembersAsync(
         ParsedArguments args,
         CtlContext context,
         ClusterState cluster,
@@ -81,17 +83,17 @@ internal sealed class ReinitCommand : CtlCommand
     )
     {
         var force = args.Has(CommonOptions.Force);
-        var names = args.All(CommonOptions.Members);
-        var members = MemberSelection.Choose(
+        var names = args.GetAll(CommonOptions.Members);
+        var members = MemberSelection.PrintAndSelect(
             context,
             cluster,
             name,
-            new MembersAsked("replica", names, IsRoleFixed: true)
+            new MemberFilter("replica", names, IsRoleFixed: true)
         );
         if (names.Length == 0)
         {
             // Unlike the other commands, do not default to all members, because reinitialization deletes data.
-            members = force ? [] : [await AskAsync(context, members, cancellationToken)];
+            members = force ? [] : [await PromptForMemberAsync(context, members, cancellationToken)];
         }
 
         if (!force)
@@ -102,19 +104,19 @@ internal sealed class ReinitCommand : CtlCommand
         return members;
     }
 
-    private static async Task<Member> AskAsync(
+    private static async Task<Member> PromptForMemberAsync(
         CtlContext context,
         Member[] members,
         CancellationToken cancellationToken
     )
     {
-        var answer = await context.Prompts.AskAsync(
-            $"Which member do you want to reinitialize [{MemberSelection.Names(members)}]?",
-            whenEmpty: "",
+        var response = await context.Prompts.AskAsync(
+            $"Which member do you want to reinitialize [{MemberSelection.JoinNames(members)}]?",
+            defaultValue: "",
             cancellationToken
         );
-        return Array.Find(members, member => member.Name.Value == answer)
-            ?? throw new CtlException($"{answer} is not a member of cluster");
+        return Array.Find(members, member => member.Name.Value == response)
+            ?? throw new CtlException($"{response} is not a member of cluster");
     }
 
     /// <summary>Requests the reinitialization of one member and returns whether it has started.</summary>
@@ -130,20 +132,20 @@ internal sealed class ReinitCommand : CtlCommand
         while (true)
         {
             var body = new JsonObject { ["force"] = force, ["from_leader"] = args.Has(FromLeader) };
-            var answer = await context.Api.SendAsync(
+            var response = await context.Api.SendAsync(
                 HttpMethod.Post,
                 member,
                 Action,
                 body,
-                MemberApi.Promptly,
+                MemberApi.DefaultTimeout,
                 cancellationToken
             );
-            if (report.Tell(member, Action, answer))
+            if (report.Print(member, Action, response))
             {
                 return true;
             }
 
-            var canCancel = !force && IsAlreadyInProgress(answer);
+            var canCancel = !force && IsAlreadyInProgress(response);
             if (
                 !canCancel
                 || !await context.Prompts.ConfirmAsync(
@@ -159,55 +161,57 @@ internal sealed class ReinitCommand : CtlCommand
         }
     }
 
-    private static bool IsAlreadyInProgress(ApiAnswer answer) =>
-        answer is ApiAnswer.Responded refused
+    private static bool IsAlreadyInProgress(MemberApiResult response) =>
+        response is MemberApiResult.Responded refused
         && refused.Body.EndsWith(" already in progress", StringComparison.Ordinal);
 
     /// <summary>Polls until all members have finished. An unresponsive member counts as still in progress.</summary>
-    private static async Task AwaitAsync(
+    private static async Task WaitForCompletionAsync(
         CtlContext context,
         List<Member> waitingFor,
         CancellationToken cancellationToken
     )
     {
-        var shown = 0;
+        var printedCount = 0;
         while (waitingFor.Count > 0)
         {
-            if (waitingFor.Count != shown)
+            if (waitingFor.Count != printedCount)
             {
-                context.Terminal.Line($"Waiting for reinitialize to complete on: {MemberSelection.Names(waitingFor)}");
+                context.Terminal.WriteLine(
+                    $"Waiting for reinitialize to complete on: {MemberSelection.JoinNames(waitingFor)}"
+                );
                 await context.Terminal.Out.FlushAsync(cancellationToken);
-                shown = waitingFor.Count;
+                printedCount = waitingFor.Count;
             }
 
             await Task.Delay(PollInterval, context.Clock, cancellationToken);
             foreach (var member in waitingFor.ToArray())
             {
-                if (await HasEndedAsync(context, member, cancellationToken))
+                if (await HasFinishedAsync(context, member, cancellationToken))
                 {
-                    context.Terminal.Line($"Reinitialize is completed on: {member.Name}");
+                    context.Terminal.WriteLine($"Reinitialize is completed on: {member.Name}");
                     waitingFor.Remove(member);
                 }
             }
         }
     }
 
-    private static async Task<bool> HasEndedAsync(
+    private static async Task<bool> HasFinishedAsync(
         CtlContext context,
         Member member,
         CancellationToken cancellationToken
     )
     {
-        var answer = await context.Api.SendAsync(
+        var response = await context.Api.SendAsync(
             HttpMethod.Get,
             member,
             "patroni",
             body: null,
-            MemberApi.Promptly,
+            MemberApi.DefaultTimeout,
             cancellationToken
         );
-        return answer is ApiAnswer.Responded(_, var body)
-            && ValueParsers.Text(StoredJson.Object(body)["state"]) is { } state
+        return response is MemberApiResult.Responded(_, var body)
+            && ValueParsers.GetText(LenientJson.ParseObject(body)["state"]) is { } state
             && state != "creating replica";
     }
 }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using HaAgent.Core.Cluster;
 using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Rest;
 
@@ -17,7 +18,7 @@ internal sealed class ReloadCommand : CtlCommand
             [CommonOptions.Group, CommonOptions.Role, CommonOptions.Force, CommonOptions.Help]
         )
         {
-            Topic = CommandTopic.Servers,
+            Topic = CommandTopic.MemberManagement,
             Details =
             [
                 "Each member rereads its configuration file within loop_wait seconds. The list command then shows "
@@ -28,41 +29,41 @@ internal sealed class ReloadCommand : CtlCommand
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
-        var name = args.One(CommonOptions.Cluster)!; // the parser requires this argument
-        await using var dcs = context.Open(name);
+        var name = args.GetFirst(CommonOptions.Cluster)!; // the parser requires this argument
+        await using var dcs = context.OpenDcs(name);
         var cluster = await dcs.ReadAsync(cancellationToken);
-        var members = MemberSelection.Choose(context, cluster, name, MembersAsked.By(args));
+        var members = MemberSelection.PrintAndSelect(context, cluster, name, MemberFilter.From(args));
         if (!args.Has(CommonOptions.Force))
         {
             await MemberSelection.ConfirmAsync(context, "reload", members, cancellationToken);
         }
 
-        var within = ClusterConfig.Of(cluster).LoopWaitSeconds;
+        var loopWait = ClusterConfig.From(cluster).LoopWaitSeconds;
         var report = new ActionReport(context);
         foreach (var member in members)
         {
-            var answer = await context.Api.SendAsync(
+            var response = await context.Api.SendAsync(
                 HttpMethod.Post,
                 member,
                 "reload",
                 body: null,
-                MemberApi.Promptly,
+                MemberApi.DefaultTimeout,
                 cancellationToken
             );
-            report.Tell(member, "reload", answer, Meaning(member, answer, within));
+            report.Print(member, "reload", response, DescribeResponse(member, response, loopWait));
         }
 
-        report.End();
+        report.ThrowIfAnyUnreachable();
     }
 
-    private static string? Meaning(Member member, ApiAnswer answer, int within) =>
-        answer switch
+    private static string? DescribeResponse(Member member, MemberApiResult response, int loopWait) =>
+        response switch
         {
-            ApiAnswer.Responded { Code: 202 } => string.Create(
+            MemberApiResult.Responded { StatusCode: 202 } => string.Create(
                 CultureInfo.InvariantCulture,
-                $"Reload request received for member {member.Name} and will be processed within {within} seconds"
+                $"Reload request received for member {member.Name} and will be processed within {loopWait} seconds"
             ),
-            ApiAnswer.Responded { Code: 200 } => $"No changes to apply on member {member.Name}",
+            MemberApiResult.Responded { StatusCode: 200 } => $"No changes to apply on member {member.Name}",
             _ => null,
         };
 }

@@ -1,5 +1,7 @@
 using HaAgent.Core.Cluster;
 using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Output;
 
@@ -8,7 +10,7 @@ namespace HaAgent.Ctl.Commands;
 /// <summary><c>remove</c>: deletes a cluster from the DCS. The confirmations cannot be skipped.</summary>
 internal sealed class RemoveCommand : CtlCommand
 {
-    private const string Awareness = "Yes I am aware";
+    private const string ConfirmationPhrase = "Yes I am aware";
 
     public override CommandSpec Spec { get; } =
         new(
@@ -18,7 +20,7 @@ internal sealed class RemoveCommand : CtlCommand
             [CommonOptions.Group, CommonOptions.Format, CommonOptions.Help]
         )
         {
-            Topic = CommandTopic.Settings,
+            Topic = CommandTopic.ClusterConfiguration,
             Details =
             [
                 "The command deletes the dynamic configuration, the history and the member keys. It does not touch "
@@ -30,30 +32,30 @@ internal sealed class RemoveCommand : CtlCommand
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
-        var name = args.One(CommonOptions.Cluster)!; // the parser requires this argument
-        await using var dcs = context.Open(name);
+        var name = args.GetFirst(CommonOptions.Cluster)!; // the parser requires this argument
+        await using var dcs = context.OpenDcs(name);
         var cluster = await dcs.ReadAsync(cancellationToken);
         context.Terminal.Out.Write(
-            MemberTable.Render(cluster, name, OutputFormats.Parse(args.Text(CommonOptions.Format)))
+            MemberTable.Render(cluster, name, OutputFormats.Parse(args.GetText(CommonOptions.Format)))
         );
 
-        await DemandAsync(
+        await RequireInputAsync(
             context,
             "Please confirm the cluster name to remove",
             name,
             "Cluster names specified do not match",
             cancellationToken
         );
-        await DemandAsync(
+        await RequireInputAsync(
             context,
-            $"You are about to remove all information in DCS for {name}, please type: \"{Awareness}\"",
-            Awareness,
-            $"You did not exactly type \"{Awareness}\"",
+            $"You are about to remove all information in DCS for {name}, please type: \"{ConfirmationPhrase}\"",
+            ConfirmationPhrase,
+            $"You did not exactly type \"{ConfirmationPhrase}\"",
             cancellationToken
         );
-        if (!cluster.LeaderName.IsNobody)
+        if (!cluster.LeaderName.IsNone)
         {
-            await DemandAsync(
+            await RequireInputAsync(
                 context,
                 "This cluster currently is healthy. Please specify the leader name to continue",
                 cluster.LeaderName.Value,
@@ -70,17 +72,17 @@ internal sealed class RemoveCommand : CtlCommand
         }
     }
 
-    private static async Task DemandAsync(
+    private static async Task RequireInputAsync(
         CtlContext context,
-        string text,
+        string prompt,
         string expected,
-        string otherwise,
+        string errorMessage,
         CancellationToken cancellationToken
     )
     {
-        if (await context.Prompts.AskAsync(text, whenEmpty: null, cancellationToken) != expected)
+        if (await context.Prompts.AskAsync(prompt, defaultValue: null, cancellationToken) != expected)
         {
-            throw new CtlException(otherwise);
+            throw new CtlException(errorMessage);
         }
     }
 }

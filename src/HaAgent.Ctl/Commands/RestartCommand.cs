@@ -1,7 +1,9 @@
 using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Formats;
 using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Prompts;
 using HaAgent.Ctl.Rest;
@@ -62,7 +64,7 @@ internal sealed class RestartCommand : CtlCommand
             ]
         )
         {
-            Topic = CommandTopic.Servers,
+            Topic = CommandTopic.MemberManagement,
             Details =
             [
                 "The command prompts for the time and the version limit unless they are given as options. The "
@@ -86,24 +88,24 @@ internal sealed class RestartCommand : CtlCommand
     public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
         var force = args.Has(CommonOptions.Force);
-        var name = args.One(CommonOptions.Cluster)!; // the parser requires this argument
-        await using var dcs = context.Open(name);
+        var name = args.GetFirst(CommonOptions.Cluster)!; // the parser requires this argument
+        await using var dcs = context.OpenDcs(name);
         var cluster = await dcs.ReadAsync(cancellationToken);
-        var members = MemberSelection.Choose(context, cluster, name, MembersAsked.By(args));
+        var members = MemberSelection.PrintAndSelect(context, cluster, name, MemberFilter.From(args));
 
-        var when = args.Text(Scheduled);
-        if (when is null && !force)
+        var scheduleText = args.GetText(Scheduled);
+        if (scheduleText is null && !force)
         {
-            var example = ScheduleText.Example(context.Clock);
-            when = await context.Prompts.AskAsync(
+            var example = ScheduleText.FormatExample(context.Clock);
+            scheduleText = await context.Prompts.AskAsync(
                 $"When should the restart take place (e.g. {example}) ",
                 "now",
                 cancellationToken
             );
         }
 
-        var at = ScheduleText.Parse(when, context.Clock);
-        members = Narrow(context, args, members, isNow: at is null);
+        var scheduledAt = ScheduleText.Parse(scheduleText, context.Clock);
+        members = FilterMembers(context, args, members, isImmediate: scheduledAt is null);
         if (members.Length == 0)
         {
             return;
@@ -111,25 +113,25 @@ internal sealed class RestartCommand : CtlCommand
 
         if (!force)
         {
-            await ConfirmAsync(context, members, at, args.Has(Pending), cancellationToken);
+            await ConfirmAsync(context, members, scheduledAt, args.Has(Pending), cancellationToken);
         }
 
-        var request = await RequestAsync(context, args, at, cancellationToken);
-        if (at is not null && ClusterConfig.Of(cluster).IsPaused)
+        var request = await BuildRequestAsync(context, args, scheduledAt, cancellationToken);
+        if (scheduledAt is not null && ClusterConfig.From(cluster).IsPaused)
         {
             throw new CtlException("Can't schedule restart in the paused state");
         }
 
-        await SendAsync(context, members, request, isScheduled: at is not null, force, cancellationToken);
+        await SendAsync(context, members, request, isScheduled: scheduledAt is not null, force, cancellationToken);
     }
 
     /// <summary>
     /// Applies <c>--pending</c> and <c>--any</c>. For a scheduled restart, each member evaluates <c>--pending</c>
     /// itself when the restart is due.
     /// </summary>
-    private static Member[] Narrow(CtlContext context, ParsedArguments args, Member[] members, bool isNow)
+    private static Member[] FilterMembers(CtlContext context, ParsedArguments args, Member[] members, bool isImmediate)
     {
-        if (args.Has(Pending) && isNow)
+        if (args.Has(Pending) && isImmediate)
         {
             members = [.. members.Where(member => member.PendingRestart)];
             if (members.Length == 0)
@@ -144,41 +146,41 @@ internal sealed class RestartCommand : CtlCommand
     private static async Task ConfirmAsync(
         CtlContext context,
         Member[] members,
-        DateTimeOffset? at,
-        bool pending,
+        DateTimeOffset? scheduledAt,
+        bool pendingOnly,
         CancellationToken cancellationToken
     )
     {
-        if (at is not { } time)
+        if (scheduledAt is not { } time)
         {
             await MemberSelection.ConfirmAsync(context, "restart", members, cancellationToken);
             return;
         }
 
-        var names = MemberSelection.Names(members);
-        var question = pending
+        var names = MemberSelection.JoinNames(members);
+        var question = pendingOnly
             ? "The nodes needing a restart will be identified at the scheduled time, "
                 + "and might be different from the ones showing pending restart right now. Is this fine?"
-            : $"Are you sure you want to schedule restart of members {names} at {IsoTime.TextWithBlank(time)}?";
+            : $"Are you sure you want to schedule restart of members {names} at {IsoTime.FormatWithSpace(time)}?";
         if (!await context.Prompts.ConfirmAsync(question, cancellationToken))
         {
             throw new CtlException("Aborted scheduled restart");
         }
     }
 
-    private static async Task<JsonObject> RequestAsync(
+    private static async Task<JsonObject> BuildRequestAsync(
         CtlContext context,
         ParsedArguments args,
-        DateTimeOffset? at,
+        DateTimeOffset? scheduledAt,
         CancellationToken cancellationToken
     )
     {
-        var version = args.Text(PgVersion);
+        var version = args.GetText(PgVersion);
         if (version is null && !args.Has(CommonOptions.Force))
         {
             version = await context.Prompts.AskAsync(
                 "Restart if the PostgreSQL version is less than provided (e.g. 9.5.2) ",
-                whenEmpty: "",
+                defaultValue: "",
                 cancellationToken
             );
         }
@@ -191,16 +193,16 @@ internal sealed class RestartCommand : CtlCommand
 
         if (!string.IsNullOrEmpty(version))
         {
-            PostgresVersionText.Check(version);
+            PostgresVersionText.Validate(version);
             request["postgres_version"] = version;
         }
 
-        if (at is { } time)
+        if (scheduledAt is { } time)
         {
-            request["schedule"] = IsoTime.Text(time);
+            request["schedule"] = IsoTime.Format(time);
         }
 
-        if (args.Text(Timeout) is { } timeout)
+        if (args.GetText(Timeout) is { } timeout)
         {
             request["timeout"] = timeout;
         }
@@ -221,32 +223,32 @@ internal sealed class RestartCommand : CtlCommand
         foreach (var member in members)
         {
             // A member can have only one scheduled restart. With --force, the new one replaces the old one.
-            if (isScheduled && force && ScheduledRestart.IsOn(member))
+            if (isScheduled && force && RestartCancellation.HasScheduledRestart(member))
             {
-                await ScheduledRestart.DeleteAsync(context, report, member, silent: true, cancellationToken);
+                await RestartCancellation.DeleteAsync(context, report, member, quiet: true, cancellationToken);
             }
 
-            var answer = await context.Api.SendAsync(
+            var response = await context.Api.SendAsync(
                 HttpMethod.Post,
                 member,
                 "restart",
                 request,
-                MemberApi.Patiently,
+                MemberApi.LongOperationTimeout,
                 cancellationToken
             );
-            report.Tell(member, "restart", answer, Meaning(member, answer));
+            report.Print(member, "restart", response, DescribeResponse(member, response));
             await context.Terminal.Out.FlushAsync(cancellationToken); // the next restart may take minutes
         }
 
-        report.End();
+        report.ThrowIfAnyUnreachable();
     }
 
-    private static string? Meaning(Member member, ApiAnswer answer) =>
-        answer switch
+    private static string? DescribeResponse(Member member, MemberApiResult response) =>
+        response switch
         {
-            ApiAnswer.Responded { Code: 200 } => $"Success: restart on member {member.Name}",
-            ApiAnswer.Responded { Code: 202 } => $"Success: restart scheduled on member {member.Name}",
-            ApiAnswer.Responded { Code: 409 } =>
+            MemberApiResult.Responded { StatusCode: 200 } => $"Success: restart on member {member.Name}",
+            MemberApiResult.Responded { StatusCode: 202 } => $"Success: restart scheduled on member {member.Name}",
+            MemberApiResult.Responded { StatusCode: 409 } =>
                 $"Failed: another restart is already scheduled on member {member.Name}",
             _ => null,
         };

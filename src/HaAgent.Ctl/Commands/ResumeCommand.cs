@@ -1,4 +1,5 @@
 using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.Execution;
 
 namespace HaAgent.Ctl.Commands;
 
@@ -13,7 +14,7 @@ internal sealed class ResumeCommand : CtlCommand
             [CommonOptions.Group, MaintenanceMode.Wait, CommonOptions.Help]
         )
         {
-            Topic = CommandTopic.Lead,
+            Topic = CommandTopic.Leadership,
             Details = ["The command ends the maintenance mode that pause started."],
             Examples =
             [
@@ -25,5 +26,5 @@ internal sealed class ResumeCommand : CtlCommand
         };
 
     public override Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken) =>
-        MaintenanceMode.SwitchAsync(context, args, pause: false, cancellationToken);
+        MaintenanceMode.SetAsync(context, args, pause: false, cancellationToken);
 }

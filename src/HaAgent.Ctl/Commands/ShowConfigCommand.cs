@@ -1,5 +1,6 @@
 using HaAgent.Ctl.CommandLine;
-using HaAgent.Ctl.Editing;
+using HaAgent.Ctl.DcsAccess;
+using HaAgent.Ctl.Execution;
 
 namespace HaAgent.Ctl.Commands;
 
@@ -14,18 +15,18 @@ internal sealed class ShowConfigCommand : CtlCommand
             [CommonOptions.Group, CommonOptions.Help]
         )
         {
-            Topic = CommandTopic.Settings,
+            Topic = CommandTopic.ClusterConfiguration,
             Details = ["The dynamic configuration is stored in the DCS and applies to all members."],
             Examples = [new CommandExample("show-config batman", "Print the configuration as YAML.")],
         };
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
-        await using var dcs = context.Open(context.ClusterOrScope(args.One(CommonOptions.OptionalCluster)));
+        await using var dcs = context.OpenDcs(context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster)));
         var cluster = await dcs.ReadAsync(cancellationToken);
         if (cluster.Config is { } config)
         {
-            context.Terminal.Line(StoredConfig.Yaml(StoredConfig.Parse(config)));
+            context.Terminal.WriteLine(StoredConfig.ToYaml(StoredConfig.Parse(config)));
         }
     }
 }

@@ -1,7 +1,7 @@
 using HaAgent.Core.Cluster;
 using HaAgent.Ctl.CommandLine;
-using HaAgent.Ctl.Members;
-using HaAgent.Ctl.Output;
+using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Prompts;
 
 namespace HaAgent.Ctl.Commands;
@@ -39,7 +39,7 @@ internal sealed class SwitchoverCommand : CtlCommand
             [
                 CommonOptions.Group,
                 Leader,
-                RoleChange.CandidateOption,
+                LeaderChange.CandidateOption,
                 Scheduled,
                 AllowSlotLoss,
                 CommonOptions.Force,
@@ -47,7 +47,7 @@ internal sealed class SwitchoverCommand : CtlCommand
             ]
         )
         {
-            Topic = CommandTopic.Lead,
+            Topic = CommandTopic.Leadership,
             Details =
             [
                 "The leader shuts down cleanly before the candidate is promoted, so no committed transaction is lost. "
@@ -70,37 +70,41 @@ internal sealed class SwitchoverCommand : CtlCommand
     public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
         var force = args.Has(CommonOptions.Force);
-        await using var change = await RoleChange.BeginAsync(context, "switchover", args, cancellationToken);
-        var leader = await LeaderAsync(args.Text(Leader), change, force, cancellationToken);
-        var candidate = await change.CandidateAsync(args.Text(RoleChange.CandidateOption), force, cancellationToken);
+        await using var change = await LeaderChange.BeginAsync(context, "switchover", args, cancellationToken);
+        var leader = await GetLeaderAsync(args.GetText(Leader), change, force, cancellationToken);
+        var candidate = await change.GetCandidateAsync(
+            args.GetText(LeaderChange.CandidateOption),
+            force,
+            cancellationToken
+        );
         if (candidate is not null)
         {
             change.CheckCandidate(candidate);
         }
 
-        var at = await ScheduleAsync(context, args.Text(Scheduled), force, cancellationToken);
-        if (at is not null && change.Config.IsPaused)
+        var scheduledAt = await GetScheduleAsync(context, args.GetText(Scheduled), force, cancellationToken);
+        if (scheduledAt is not null && change.Config.IsPaused)
         {
             throw new CtlException("Can't schedule switchover in the paused state");
         }
 
         change.AllowSlotLoss = args.Has(AllowSlotLoss);
-        if (at is null)
+        if (scheduledAt is null)
         {
             change.CheckSlots(candidate); // the leader checks a scheduled switchover when it is due
         }
 
         if (!force)
         {
-            await change.ConfirmAsync(at, cancellationToken);
+            await change.ConfirmAsync(scheduledAt, cancellationToken);
         }
 
-        await change.AskAsync(leader, candidate, at, cancellationToken);
+        await change.SubmitAsync(leader, candidate, scheduledAt, cancellationToken);
     }
 
-    private static async Task<Member> LeaderAsync(
+    private static async Task<Member> GetLeaderAsync(
         string? given,
-        RoleChange change,
+        LeaderChange change,
         bool force,
         CancellationToken cancellationToken
     )
@@ -113,15 +117,15 @@ internal sealed class SwitchoverCommand : CtlCommand
         if (given is null && !force)
         {
             var role = change.Config.IsStandbyCluster ? "Standby Leader" : "Primary";
-            given = await change.Ctl.Prompts.AskAsync(role, leader.Name.Value, cancellationToken);
+            given = await change.Context.Prompts.AskAsync(role, leader.Name.Value, cancellationToken);
         }
 
         return given is null || given == leader.Name.Value
             ? leader
-            : throw new CtlException($"Member {given} is not the leader of cluster {change.Name}");
+            : throw new CtlException($"Member {given} is not the leader of cluster {change.ClusterName}");
     }
 
-    private static async Task<DateTimeOffset?> ScheduleAsync(
+    private static async Task<DateTimeOffset?> GetScheduleAsync(
         CtlContext context,
         string? given,
         bool force,
@@ -130,7 +134,7 @@ internal sealed class SwitchoverCommand : CtlCommand
     {
         if (given is null && !force)
         {
-            var example = ScheduleText.Example(context.Clock);
+            var example = ScheduleText.FormatExample(context.Clock);
             given = await context.Prompts.AskAsync(
                 $"When should the switchover take place (e.g. {example} ) ",
                 "now",

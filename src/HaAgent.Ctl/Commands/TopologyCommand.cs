@@ -1,4 +1,6 @@
 using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.Execution;
+using HaAgent.Ctl.Interaction;
 using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Output;
 
@@ -15,7 +17,7 @@ internal sealed class TopologyCommand : CtlCommand
             [CommonOptions.Group, CommonOptions.Refresh, CommonOptions.Watch, CommonOptions.Help]
         )
         {
-            Topic = CommandTopic.Look,
+            Topic = CommandTopic.Inspection,
             Details = ["The output is the same as for list, but each member appears below its upstream member."],
             Examples =
             [
@@ -24,17 +26,17 @@ internal sealed class TopologyCommand : CtlCommand
         };
 
     public override Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken) =>
-        Watching.RunAsync(
+        WatchLoop.RunAsync(
             context,
-            Watching.Interval(args),
-            args.All(CommonOptions.Clusters),
-            timestamps: false,
+            WatchLoop.GetInterval(args),
+            args.GetAll(CommonOptions.Clusters),
+            showTimestamp: false,
             (cluster, name) =>
                 MemberTable.Render(
                     cluster,
                     name,
                     OutputFormat.Topology,
-                    coloured: Colour.IsWanted(context.Terminal, context.Variable)
+                    useColor: AnsiColor.IsEnabled(context.Terminal, context.GetVariable)
                 ),
             cancellationToken
         );

@@ -1,17 +1,19 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Settings;
 using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.DcsAccess;
+using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Rest;
-using HaAgent.Ctl.Store;
 
 namespace HaAgent.Ctl.Commands;
 
 /// <summary><c>version</c>: prints the version of this program and, if a cluster is named, of its members.</summary>
 internal sealed class VersionCommand : CtlCommand
 {
-    private static readonly ArgumentSpec Cluster = new("CLUSTER_NAME", ArgumentCount.OneOrNone);
+    private static readonly ArgumentSpec Cluster = new("CLUSTER_NAME", ArgumentArity.OneOrNone);
 
     public override CommandSpec Spec { get; } =
         new(
@@ -21,76 +23,76 @@ internal sealed class VersionCommand : CtlCommand
             [CommonOptions.Group, CommonOptions.Help]
         )
         {
-            Topic = CommandTopic.Look,
+            Topic = CommandTopic.Inspection,
             Details = ["Without a cluster name, the command reads no configuration and contacts no member."],
             Examples = [new CommandExample("version batman", "Show the agent and PostgreSQL versions of each member.")],
         };
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
-        context.Terminal.Line(
-            context.Program == "patronictl"
-                ? $"patronictl version {ProductVersion.Compatibility}"
-                : $"haagentctl version {ProductVersion.Own}"
+        context.Terminal.WriteLine(
+            context.ProgramName == "patronictl"
+                ? $"patronictl version {ProductVersion.Patroni}"
+                : $"haagentctl version {ProductVersion.Current}"
         );
-        if (args.One(Cluster) is not { } name)
+        if (args.GetFirst(Cluster) is not { } name)
         {
             return;
         }
 
-        context.Terminal.Line("");
-        await using var dcs = context.Open(name);
+        context.Terminal.WriteLine("");
+        await using var dcs = context.OpenDcs(name);
         var cluster = await dcs.ReadAsync(cancellationToken);
-        var wanted = args.All(CommonOptions.Members);
+        var memberNames = args.GetAll(CommonOptions.Members);
         foreach (var member in cluster.Members)
         {
-            if (member.ApiUrl is not null && (wanted.Length == 0 || wanted.Contains(member.Name.Value)))
+            if (member.ApiUrl is not null && (memberNames.Length == 0 || memberNames.Contains(member.Name.Value)))
             {
-                var version = await OfMemberAsync(context, member, cancellationToken);
-                context.Terminal.Line($"{member.Name}: {PrintableText.Escape(version)}");
+                var version = await GetMemberVersionAsync(context, member, cancellationToken);
+                context.Terminal.WriteLine($"{member.Name}: {PrintableText.Escape(version)}");
             }
         }
     }
 
-    private static async Task<string> OfMemberAsync(
+    private static async Task<string> GetMemberVersionAsync(
         CtlContext context,
         Member member,
         CancellationToken cancellationToken
     )
     {
-        var answer = await context.Api.SendAsync(
+        var response = await context.Api.SendAsync(
             HttpMethod.Get,
             member,
             "patroni",
             body: null,
-            MemberApi.Promptly,
+            MemberApi.DefaultTimeout,
             cancellationToken
         );
-        return answer switch
+        return response switch
         {
-            ApiAnswer.Responded(_, var body) => FromStatus(body)
+            MemberApiResult.Responded(_, var body) => ParseVersions(body)
                 ?? $"failed to get version: not a status document: {body}",
-            ApiAnswer.Unreachable(var why) => $"failed to get version: {why}",
-            ApiAnswer.TimedOut silent => $"failed to get version: {silent.Why}",
+            MemberApiResult.Unreachable(var reason) => $"failed to get version: {reason}",
+            MemberApiResult.TimedOut timedOut => $"failed to get version: {timedOut.Reason}",
             _ => throw new System.Diagnostics.UnreachableException(),
         };
     }
 
-    private static string? FromStatus(string body)
+    private static string? ParseVersions(string body)
     {
-        var status = StoredJson.Object(body);
-        if (status["patroni"] is not JsonObject agent || ValueParsers.Text(agent["version"]) is not { } version)
+        var status = LenientJson.ParseObject(body);
+        if (status["patroni"] is not JsonObject agent || ValueParsers.GetText(agent["version"]) is not { } version)
         {
             return null;
         }
 
-        return ValueParsers.Integer(status["server_version"]) is { } server
-            ? $"Patroni {version} PostgreSQL {PostgresVersion(server)}"
+        return ValueParsers.ParseInteger(status["server_version"]) is { } server
+            ? $"Patroni {version} PostgreSQL {FormatPostgresVersion(server)}"
             : $"Patroni {version}";
     }
 
     /// <summary>Formats a <c>server_version_num</c>: 160004 is 16.4, and 90624 is 9.6.24.</summary>
-    private static string PostgresVersion(long number) =>
+    private static string FormatPostgresVersion(long number) =>
         number >= 100000
             ? string.Create(CultureInfo.InvariantCulture, $"{number / 10000}.{number % 10000}")
             : string.Create(CultureInfo.InvariantCulture, $"{number / 10000}.{number / 100 % 100}.{number % 100}");

@@ -10,7 +10,10 @@ internal static class BashCompletion
 {
     public static string Render(string program, OptionSpec[] globals, CommandSpec[] commands)
     {
-        var valued = string.Join('|', globals.Where(option => option.TakesValue).SelectMany(option => option.Names));
+        var optionsWithValue = string.Join(
+            '|',
+            globals.Where(option => option.TakesValue).SelectMany(option => option.Names)
+        );
         var script = new StringBuilder();
         script.Append(
             $$"""
@@ -19,7 +22,7 @@ internal static class BashCompletion
               local word=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD - 1]} command='' words='' i
               for ((i = 1; i < COMP_CWORD; i++)); do
                 case ${COMP_WORDS[i]} in
-                  {{valued}}) ((i++)) ;;
+                  {{optionsWithValue}}) ((i++)) ;;
                   -*) ;;
                   *) command=${COMP_WORDS[i]} && break ;;
                 esac
@@ -29,10 +32,15 @@ internal static class BashCompletion
             """
         );
         var names = commands.Select(command => command.Name);
-        Case(script, "''", globals, names);
+        AppendCase(script, "''", globals, names);
         foreach (var command in commands)
         {
-            Case(script, command.Name, command.Options, command.Arguments.SelectMany(argument => argument.Choices));
+            AppendCase(
+                script,
+                command.Name,
+                command.Options,
+                command.Arguments.SelectMany(argument => argument.Choices)
+            );
         }
 
         script.Append(
@@ -54,18 +62,23 @@ internal static class BashCompletion
 
     /// <summary>
     /// Appends the <c>case</c> branch for one command. After an option that takes a value, the branch offers that
-    /// option's choices or file names. Otherwise it offers all options and <paramref name="words"/>.
+    /// option's choices or file names. Otherwise it offers all options and <paramref name="candidates"/>.
     /// </summary>
-    private static void Case(StringBuilder script, string command, OptionSpec[] options, IEnumerable<string> words)
+    private static void AppendCase(
+        StringBuilder script,
+        string command,
+        OptionSpec[] options,
+        IEnumerable<string> candidates
+    )
     {
         script.Append($"    {command})\n      case $previous in\n");
         foreach (var option in options.Where(option => option.TakesValue))
         {
-            var values = CompletionWords.IsFile(option) ? "FILE" : string.Join(' ', option.Choices);
+            var values = CompletionSyntax.TakesFileName(option) ? "FILE" : string.Join(' ', option.Choices);
             script.Append($"        {string.Join('|', option.Names)}) words='{values}' ;;\n");
         }
 
-        var all = string.Join(' ', words.Concat(options.SelectMany(option => option.Names)));
+        var all = string.Join(' ', candidates.Concat(options.SelectMany(option => option.Names)));
         script.Append($"        *) words='{all}' ;;\n      esac\n      ;;\n");
     }
 }

@@ -12,18 +12,18 @@ internal static class FishCompletion
         script.Append($"complete -c {program} -f\n");
         foreach (var option in globals)
         {
-            Option(script, program, "__fish_use_subcommand", option);
+            AppendOption(script, program, "__fish_use_subcommand", option);
         }
 
         foreach (var command in commands)
         {
             script.Append(
-                $"complete -c {program} -n __fish_use_subcommand -a {command.Name} -d '{Quoted(command.Help)}'\n"
+                $"complete -c {program} -n __fish_use_subcommand -a {command.Name} -d '{Escape(command.Help)}'\n"
             );
             var condition = $"__fish_seen_subcommand_from {command.Name}";
             foreach (var option in command.Options)
             {
-                Option(script, program, condition, option);
+                AppendOption(script, program, condition, option);
             }
 
             var choices = string.Join(' ', command.Arguments.SelectMany(argument => argument.Choices));
@@ -33,7 +33,7 @@ internal static class FishCompletion
         return script.ToString();
     }
 
-    private static void Option(StringBuilder script, string program, string condition, OptionSpec option)
+    private static void AppendOption(StringBuilder script, string program, string condition, OptionSpec option)
     {
         script.Append($"complete -c {program} -n '{condition}'");
         foreach (var name in option.Names)
@@ -43,15 +43,17 @@ internal static class FishCompletion
 
         if (option.TakesValue)
         {
-            script.Append(CompletionWords.IsFile(option) ? " -r -F" : $" -x -a '{string.Join(' ', option.Choices)}'");
+            script.Append(
+                CompletionSyntax.TakesFileName(option) ? " -r -F" : $" -x -a '{string.Join(' ', option.Choices)}'"
+            );
         }
 
-        script.Append($" -d '{Quoted(option.Help)}'\n");
+        script.Append($" -d '{Escape(option.Help)}'\n");
     }
 
     /// <summary>
     /// Escapes text for use inside single quotes, where fish treats a backslash as an escape character.
     /// </summary>
-    private static string Quoted(string text) =>
+    private static string Escape(string text) =>
         text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("'", "\\'", StringComparison.Ordinal);
 }

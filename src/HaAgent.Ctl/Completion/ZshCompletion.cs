@@ -18,7 +18,7 @@ internal static class ZshCompletion
             _haagentctl() {
               local state line
               typeset -A opt_args
-              _arguments -C{{Specs(globals)}} '1:command:->command' '*::argument:->argument'
+              _arguments -C{{FormatOptions(globals)}} '1:command:->command' '*::argument:->argument'
               case $state in
                 command)
                   local -a commands=(
@@ -27,7 +27,7 @@ internal static class ZshCompletion
         );
         foreach (var command in commands)
         {
-            script.Append($"        '{command.Name}:{Escaped(command.Help)}'\n");
+            script.Append($"        '{command.Name}:{Escape(command.Help)}'\n");
         }
 
         script.Append(
@@ -36,8 +36,8 @@ internal static class ZshCompletion
         foreach (var command in commands)
         {
             var choices = command.Arguments.SelectMany(argument => argument.Choices).ToArray();
-            var words = choices.Length > 0 ? $"'*:word:({string.Join(' ', choices)})'" : "'*:name:'";
-            script.Append($"        {command.Name}) _arguments{Specs(command.Options)} {words} ;;\n");
+            var argumentSpec = choices.Length > 0 ? $"'*:word:({string.Join(' ', choices)})'" : "'*:name:'";
+            script.Append($"        {command.Name}) _arguments{FormatOptions(command.Options)} {argumentSpec} ;;\n");
         }
 
         script.Append(
@@ -57,27 +57,27 @@ internal static class ZshCompletion
         return script.ToString();
     }
 
-    private static string Specs(IEnumerable<OptionSpec> options) =>
+    private static string FormatOptions(IEnumerable<OptionSpec> options) =>
         string.Concat(
             options.SelectMany(option =>
-                option.Names.Select(name => $" \\\n      '{name}[{Escaped(option.Help)}]{Value(option)}'")
+                option.Names.Select(name => $" \\\n      '{name}[{Escape(option.Help)}]{FormatValue(option)}'")
             )
         );
 
-    private static string Value(OptionSpec option) =>
+    private static string FormatValue(OptionSpec option) =>
         option switch
         {
             { TakesValue: false } => "",
-            { Choices.Length: > 0 } => $":{option.Metavar}:({string.Join(' ', option.Choices)})",
-            _ when CompletionWords.IsFile(option) => $":{option.Metavar}:_files",
-            _ => $":{Escaped(option.Metavar)}:",
+            { Choices.Length: > 0 } => $":{option.Placeholder}:({string.Join(' ', option.Choices)})",
+            _ when CompletionSyntax.TakesFileName(option) => $":{option.Placeholder}:_files",
+            _ => $":{Escape(option.Placeholder)}:",
         };
 
     /// <summary>
     /// Escapes quotes, and the brackets and colons that are special in an <c>_arguments</c> specification.
     /// </summary>
-    private static string Escaped(string text) =>
-        CompletionWords.Quoted(
+    private static string Escape(string text) =>
+        CompletionSyntax.EscapeSingleQuotes(
             text.Replace("[", "\\[", StringComparison.Ordinal)
                 .Replace("]", "\\]", StringComparison.Ordinal)
                 .Replace(":", "\\:", StringComparison.Ordinal)

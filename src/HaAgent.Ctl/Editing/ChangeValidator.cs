@@ -1,9 +1,11 @@
 using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Ctl.DcsAccess;
+using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Execution;
 using HaAgent.Ctl.Members;
 using HaAgent.Ctl.Rest;
-using HaAgent.Ctl.Store;
 
 namespace HaAgent.Ctl.Editing;
 
@@ -24,11 +26,11 @@ internal static class ChangeValidator
         CancellationToken cancellationToken
     )
     {
-        var changes = DynamicDocument.Changes(before, after);
-        var invalid = CheckedConfig.Of(after).Invalid.ToLookup(setting => setting.IsTouchedBy(changes));
+        var changes = DynamicDocument.CreatePatch(before, after);
+        var invalid = CheckedConfig.Validate(after).Invalid.ToLookup(setting => setting.IsTouchedBy(changes));
         if (invalid[true].Any())
         {
-            throw Rejection(string.Join('\n', invalid[true].Select(setting => setting.Message)));
+            throw CreateRejection(string.Join('\n', invalid[true].Select(setting => setting.Message)));
         }
 
         foreach (var setting in invalid[false])
@@ -36,26 +38,29 @@ internal static class ChangeValidator
             context.Log.Warning($"The configuration still has an invalid setting: {setting.Message}");
         }
 
-        if (SettingsForMembers(changes) is { Count: > 0 } settings)
+        if (GetSettingsToValidateOnMember(changes) is { Count: > 0 } settings)
         {
-            await AskMembersAsync(context, cluster, settings, cancellationToken);
+            await ValidateOnMemberAsync(context, cluster, settings, cancellationToken);
         }
     }
 
-    private static CtlException Rejection(string lines) => new($"The configuration was not changed:\n{lines}");
+    private static CtlException CreateRejection(string lines) => new($"The configuration was not changed:\n{lines}");
 
     /// <summary>
     /// Returns the changes that only a member can validate: PostgreSQL parameters, and commands that its local
     /// configuration may forbid.
     /// </summary>
-    private static JsonObject SettingsForMembers(JsonObject changes)
+    private static JsonObject GetSettingsToValidateOnMember(JsonObject changes)
     {
         var changed = new JsonObject();
         foreach (var (name, value) in changes["postgresql"] as JsonObject ?? [])
         {
-            var setsParameters = HoldsParameters(name) && value is JsonObject map && map.Any(p => p.Value is not null);
-            var alone = new JsonObject { ["postgresql"] = new JsonObject { [name] = value?.DeepClone() } };
-            if (setsParameters || CommandSettings.In(alone).Any())
+            var setsParameters =
+                IsParameterSection(name)
+                && value is JsonObject map
+                && map.Any(parameter => parameter.Value is not null);
+            var singleSetting = new JsonObject { ["postgresql"] = new JsonObject { [name] = value?.DeepClone() } };
+            if (setsParameters || CommandSettings.FindAll(singleSetting).Any())
             {
                 changed[name] = value?.DeepClone();
             }
@@ -68,7 +73,7 @@ internal static class ChangeValidator
     /// Asks a member to validate the settings against its server's catalog, because this host may not have PostgreSQL
     /// installed.
     /// </summary>
-    private static async Task AskMembersAsync(
+    private static async Task ValidateOnMemberAsync(
         CtlContext context,
         ClusterState cluster,
         JsonObject settings,
@@ -79,7 +84,7 @@ internal static class ChangeValidator
         var failures = new List<string>();
         foreach (var member in MemberSelection.LeaderFirst(cluster).Where(RunsHaAgent))
         {
-            var answer = await context.Api.SendAsync(
+            var response = await context.Api.SendAsync(
                 HttpMethod.Post,
                 member,
                 "check-config",
@@ -87,20 +92,20 @@ internal static class ChangeValidator
                 MemberTimeout,
                 cancellationToken
             );
-            switch (answer)
+            switch (response)
             {
-                case ApiAnswer.Responded { Code: 200 }:
+                case MemberApiResult.Responded { StatusCode: 200 }:
                     return;
-                case ApiAnswer.Responded { Code: 422, Body: var lines }:
-                    throw Rejection(lines.TrimEnd());
+                case MemberApiResult.Responded { StatusCode: 422, Body: var lines }:
+                    throw CreateRejection(lines.TrimEnd());
                 default:
-                    failures.Add($"{member.Name}: {Describe(answer)}");
+                    failures.Add($"{member.Name}: {Describe(response)}");
                     break;
             }
         }
 
         var reason = failures.Count == 0 ? "no member runs HaAgent" : string.Join("; ", failures);
-        if (settings.Any(pair => HoldsParameters(pair.Key)))
+        if (settings.Any(pair => IsParameterSection(pair.Key)))
         {
             context.Log.Warning(
                 $"The PostgreSQL parameters could not be checked against a server's catalog ({reason})"
@@ -108,17 +113,17 @@ internal static class ChangeValidator
         }
     }
 
-    private static bool HoldsParameters(string key) =>
+    private static bool IsParameterSection(string key) =>
         key == "recovery_conf" || key.StartsWith("parameters", StringComparison.Ordinal);
 
-    private static bool RunsHaAgent(Member member) => StoredJson.Object(member.Raw).ContainsKey("haagent");
+    private static bool RunsHaAgent(Member member) => LenientJson.ParseObject(member.Raw).ContainsKey("haagent");
 
-    private static string Describe(ApiAnswer answer) =>
-        answer switch
+    private static string Describe(MemberApiResult response) =>
+        response switch
         {
-            ApiAnswer.Responded answered => FormattableString.Invariant($"status code={answered.Code}"),
-            ApiAnswer.Unreachable unreachable => unreachable.Why,
-            ApiAnswer.TimedOut silent => silent.Why,
+            MemberApiResult.Responded received => FormattableString.Invariant($"status code={received.StatusCode}"),
+            MemberApiResult.Unreachable unreachable => unreachable.Reason,
+            MemberApiResult.TimedOut timedOut => timedOut.Reason,
             _ => throw new System.Diagnostics.UnreachableException(),
         };
 }

@@ -1,4 +1,7 @@
 using System.Diagnostics;
+using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Execution;
+using HaAgent.Ctl.Interaction;
 
 namespace HaAgent.Ctl.Editing;
 
@@ -13,32 +16,32 @@ internal static class DiffDisplay
             return;
         }
 
-        var pager = ProgramFinder.Find(context.Variable("PAGER"), context.Variable)
-            ?? ProgramFinder.Find("less", context.Variable)
-            ?? ProgramFinder.Find("more", context.Variable)
+        var pager = ExecutableLocator.Find(context.GetVariable("PAGER"), context.GetVariable)
+            ?? ExecutableLocator.Find("less", context.GetVariable)
+            ?? ExecutableLocator.Find("more", context.GetVariable)
             ?? throw new CtlException(
                 "No pager could be found. Either set PAGER environment variable with your pager or install "
                     + "either \"less\" or \"more\" in the host."
             );
         await context.Terminal.Out.FlushAsync(cancellationToken);
-        using var loan = context.Interrupts.Lend();
+        using var suspension = context.Interrupts.Suspend();
         await PageAsync(
             pager,
-            Colour.IsWanted(context.Terminal, context.Variable) ? Coloured(diff) : diff,
+            AnsiColor.IsEnabled(context.Terminal, context.GetVariable) ? Colorize(diff) : diff,
             cancellationToken
         );
     }
 
-    internal static string Coloured(string diff) =>
+    internal static string Colorize(string diff) =>
         string.Concat(
             diff.TrimEnd('\n')
                 .Split('\n')
                 .Select(line =>
                     line switch
                     {
-                        _ when line.StartsWith('-') => Colour.Red(line) + "\n",
-                        _ when line.StartsWith('+') => Colour.Green(line) + "\n",
-                        _ when line.StartsWith('@') => Colour.Cyan(line) + "\n",
+                        _ when line.StartsWith('-') => AnsiColor.Red(line) + "\n",
+                        _ when line.StartsWith('+') => AnsiColor.Green(line) + "\n",
+                        _ when line.StartsWith('@') => AnsiColor.Cyan(line) + "\n",
                         _ => line + "\n",
                     }
                 )

@@ -1,6 +1,8 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
+using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Execution;
 
 namespace HaAgent.Ctl.Editing;
 
@@ -18,13 +20,13 @@ internal static class ExternalEditor
         CancellationToken cancellationToken
     )
     {
-        var editor = Choose(context.Variable);
-        var unique = Path.GetRandomFileName().Replace(".", "", StringComparison.Ordinal);
-        var file = Path.Combine(Path.GetTempPath(), $"{cluster.Replace('/', '_')}-config-{unique}.yaml");
+        var editor = FindEditor(context.GetVariable);
+        var suffix = Path.GetRandomFileName().Replace(".", "", StringComparison.Ordinal);
+        var file = Path.Combine(Path.GetTempPath(), $"{cluster.Replace('/', '_')}-config-{suffix}.yaml");
         try
         {
             await WriteAsync(file, text, cancellationToken);
-            using (context.Interrupts.Lend())
+            using (context.Interrupts.Suspend())
             {
                 await RunAsync(editor, file, cancellationToken);
             }
@@ -50,10 +52,14 @@ internal static class ExternalEditor
     /// Finds the editor. <c>$EDITOR</c> is treated as a single path; it is not split into arguments or passed to a
     /// shell.
     /// </summary>
-    private static string Choose(Func<string, string?> variable) =>
-        (variable("EDITOR") is { Length: > 0 } chosen ? ProgramFinder.Find(chosen, variable) ?? chosen : null)
-        ?? ProgramFinder.Find("editor", variable)
-        ?? ProgramFinder.Find("vi", variable)
+    private static string FindEditor(Func<string, string?> getVariable) =>
+        (
+            getVariable("EDITOR") is { Length: > 0 } configured
+                ? ExecutableLocator.Find(configured, getVariable) ?? configured
+                : null
+        )
+        ?? ExecutableLocator.Find("editor", getVariable)
+        ?? ExecutableLocator.Find("vi", getVariable)
         ?? throw new CtlException("EDITOR environment variable is not set. editor or vi are not available");
 
     private static async Task WriteAsync(string file, string text, CancellationToken cancellationToken)

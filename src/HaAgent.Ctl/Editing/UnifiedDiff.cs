@@ -9,7 +9,7 @@ internal static partial class UnifiedDiff
     private const int ContextLines = 3;
 
     /// <summary>Returns the diff without file names in its header, or an empty string if the texts are equal.</summary>
-    public static string Of(string before, string after)
+    public static string Create(string before, string after)
     {
         // DiffPlex would treat a final newline as the start of another, empty line.
         var diff = UnidiffRenderer.GenerateUnidiff(

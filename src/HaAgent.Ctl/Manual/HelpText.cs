@@ -1,28 +1,31 @@
 using System.Text;
 using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.Interaction;
 
 namespace HaAgent.Ctl.Manual;
 
 /// <summary>Renders the <c>--help</c> output from the command specifications.</summary>
-internal sealed class HelpText(string program, bool isColoured)
+internal sealed class HelpText(string program, bool useColor)
 {
     private const int Width = 80;
-    private const int WidestLeft = 26;
+    private const int MaxLeftColumnWidth = 26;
 
     private readonly StringBuilder _text = new();
 
     public string Render(CommandSpec command)
     {
-        _text.Append(UsageText.Line(program, command)).Append("\n\n");
-        Paragraphs([command.Help, .. command.Details]);
-        Columns("Options", command.Options.Select(option => (Left(option), option.FullHelp)));
+        _text.Append(UsageText.FormatUsageLine(program, command)).Append("\n\n");
+        AppendParagraphs([command.Help, .. command.Details]);
+        AppendColumns("Options", command.Options.Select(option => (FormatOptionNames(option), option.FullHelp)));
         if (command.Examples.Length > 0)
         {
             _text.Append('\n');
-            Heading("Examples");
+            AppendHeading("Examples");
             foreach (var example in command.Examples)
             {
-                _text.Append($"  {Prose.Call(program, command, example)}\n      {example.Meaning}\n");
+                _text.Append(
+                    $"  {GeneralHelp.FormatExample(program, command, example)}\n      {example.Description}\n"
+                );
             }
         }
 
@@ -31,13 +34,13 @@ internal sealed class HelpText(string program, bool isColoured)
 
     public string Render(OptionSpec[] globals, CommandSpec[] commands)
     {
-        _text.Append(UsageText.Line(program, command: null)).Append("\n\n");
-        Paragraphs([Prose.Purpose, .. Prose.Description]);
-        Columns("Options", globals.Select(option => (Left(option), option.FullHelp)));
-        foreach (var (topic, title) in Prose.Topics)
+        _text.Append(UsageText.FormatUsageLine(program, command: null)).Append("\n\n");
+        AppendParagraphs([GeneralHelp.Summary, .. GeneralHelp.Description]);
+        AppendColumns("Options", globals.Select(option => (FormatOptionNames(option), option.FullHelp)));
+        foreach (var (topic, title) in GeneralHelp.Topics)
         {
             _text.Append('\n');
-            Columns(
+            AppendColumns(
                 title,
                 commands.Where(command => command.Topic == topic).Select(command => (command.Name, command.Help))
             );
@@ -48,15 +51,16 @@ internal sealed class HelpText(string program, bool isColoured)
     }
 
     /// <summary>Formats an option's names, shortest first, followed by its placeholder.</summary>
-    public static string Left(OptionSpec option)
+    public static string FormatOptionNames(OptionSpec option)
     {
         var names = string.Join(", ", option.Names.OrderBy(name => name.Length));
-        return option.TakesValue ? $"{names} {option.Metavar}" : names;
+        return option.TakesValue ? $"{names} {option.Placeholder}" : names;
     }
 
-    private void Heading(string title) => _text.Append(isColoured ? Colour.Bold(title + ":") + "\n" : $"{title}:\n");
+    private void AppendHeading(string title) =>
+        _text.Append(useColor ? AnsiColor.Bold(title + ":") + "\n" : $"{title}:\n");
 
-    private void Paragraphs(IEnumerable<string> paragraphs)
+    private void AppendParagraphs(IEnumerable<string> paragraphs)
     {
         foreach (var paragraph in paragraphs)
         {
@@ -64,11 +68,11 @@ internal sealed class HelpText(string program, bool isColoured)
         }
     }
 
-    private void Columns(string title, IEnumerable<(string Term, string Description)> lines)
+    private void AppendColumns(string title, IEnumerable<(string Term, string Description)> lines)
     {
-        Heading(title);
+        AppendHeading(title);
         var rows = lines.ToArray();
-        var width = Math.Min(WidestLeft, rows.Max(row => row.Term.Length));
+        var width = Math.Min(MaxLeftColumnWidth, rows.Max(row => row.Term.Length));
         var indent = "\n" + new string(' ', width + 4);
         foreach (var (left, right) in rows)
         {

@@ -1,8 +1,9 @@
 using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Settings;
-using HaAgent.Ctl.Editing;
-using HaAgent.Ctl.Store;
+using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Ctl.DcsAccess;
 
 namespace HaAgent.Ctl.Members;
 
@@ -13,14 +14,14 @@ internal sealed class ClusterConfig
     private const int MaxLoopWaitSeconds = 3600;
 
     private readonly ClusterState _cluster;
-    private readonly CheckedConfig _checked;
+    private readonly CheckedConfig _validated;
     private readonly JsonObject _config;
 
     private ClusterConfig(ClusterState cluster)
     {
         _cluster = cluster;
-        _checked = CheckedConfig.Of(cluster.Config is { } stored ? StoredConfig.Parse(stored) : []);
-        _config = _checked.Document;
+        _validated = CheckedConfig.Validate(cluster.Config is { } stored ? StoredConfig.Parse(stored) : []);
+        _config = _validated.Document;
     }
 
     public bool HasInvalidPause => IsInvalid("pause");
@@ -30,50 +31,54 @@ internal sealed class ClusterConfig
     /// know its last valid value.
     /// </summary>
     public bool IsPaused =>
-        HasInvalidPause ? _cluster.Members.Any(member => member.Pause) : ValueParsers.Bool(_config["pause"]) == true;
+        HasInvalidPause
+            ? _cluster.Members.Any(member => member.Pause)
+            : ValueParsers.ParseBool(_config["pause"]) == true;
 
     public int LoopWaitSeconds =>
         (int)
             Math.Clamp(
-                ValueParsers.Integer(_config["loop_wait"], "s") ?? DefaultLoopWaitSeconds,
+                ValueParsers.ParseInteger(_config["loop_wait"], "s") ?? DefaultLoopWaitSeconds,
                 1,
                 MaxLoopWaitSeconds
             );
 
     public bool IsQuorumMode =>
-        string.Equals(ValueParsers.Text(_config["synchronous_mode"]), "quorum", StringComparison.OrdinalIgnoreCase);
+        string.Equals(ValueParsers.GetText(_config["synchronous_mode"]), "quorum", StringComparison.OrdinalIgnoreCase);
 
     public bool IsSynchronousMode =>
         IsInvalid("synchronous_mode")
             ? _cluster.Sync.IsActive
-            : IsQuorumMode || ValueParsers.Bool(_config["synchronous_mode"]) == true;
+            : IsQuorumMode || ValueParsers.ParseBool(_config["synchronous_mode"]) == true;
 
     public bool IsStandbyCluster =>
         IsInvalid("standby_cluster")
             ? _cluster.LeaderMember?.Role == "standby_leader"
-            : StandbyCluster.In(_config) is not null;
+            : StandbyCluster.FindSection(_config) is not null;
 
     /// <summary>The settings as an agent reads them; null if an agent would reject them.</summary>
     public HaSettings? Settings =>
         (
             HaSettingsReader.Read(_config, new LocalSettings(Postgresql: null, Tags: null, HasBootstrap: false))
-            as HaSettingsReading.Accepted
+            as HaSettingsResult.Accepted
         )?.Settings;
 
-    public static ClusterConfig Of(ClusterState cluster) => new(cluster);
+    public static ClusterConfig From(ClusterState cluster) => new(cluster);
 
     /// <summary>
     /// Returns one message for each invalid setting, including those that members found by checking their server's
     /// catalog.
     /// </summary>
     public IEnumerable<string> DescribeInvalidSettings() =>
-        _checked.Invalid.Select(setting => setting.Message).Union(_cluster.Members.SelectMany(ReportedBy));
+        _validated
+            .Invalid.Select(setting => setting.Message)
+            .Union(_cluster.Members.SelectMany(GetInvalidSettingsReportedBy));
 
-    private static IEnumerable<string> ReportedBy(Member member)
+    private static IEnumerable<string> GetInvalidSettingsReportedBy(Member member)
     {
-        var reported = (StoredJson.Object(member.Raw)["haagent"] as JsonObject)?["invalid_settings"] as JsonArray;
-        return ValueParsers.List(reported).Where(line => PrintableText.IsPrintable(line));
+        var reported = (LenientJson.ParseObject(member.Raw)["haagent"] as JsonObject)?["invalid_settings"] as JsonArray;
+        return ValueParsers.ParseList(reported).Where(line => PrintableText.IsPrintable(line));
     }
 
-    private bool IsInvalid(string name) => _checked.Invalid.Any(setting => setting.Path[0] == name);
+    private bool IsInvalid(string name) => _validated.Invalid.Any(setting => setting.Path[0] == name);
 }

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
-using HaAgent.Core.Settings;
-using HaAgent.Ctl.Store;
+using HaAgent.Ctl.DcsAccess;
 
 namespace HaAgent.Ctl.Members;
 
@@ -43,7 +43,7 @@ internal sealed record ListedMember
     /// <summary>
     /// A problem that needs the operator's attention. Empty if there is none or the member runs Patroni.
     /// </summary>
-    public string Trouble { get; init; } = "";
+    public string Problem { get; init; } = "";
 
     /// <summary>The <c>replicatefrom</c> tag. If it is not set, the member replicates from the leader.</summary>
     public NodeName ReplicateFrom { get; init; }
@@ -51,13 +51,13 @@ internal sealed record ListedMember
     /// <summary>Builds the table entry from a member key.</summary>
     public static ListedMember From(Member member, ClusterState cluster, ClusterConfig config)
     {
-        var published = StoredJson.Object(member.Raw);
+        var published = LenientJson.ParseObject(member.Raw);
         var isLeader = member.Name == cluster.LeaderName;
-        var role = RoleOf(member, isLeader, cluster, config);
-        var state = ValueParsers.Text(published["state"]) ?? "";
-        var address = MemberAddress.Of(member);
-        var (received, replayed) = Positions(member);
-        var own = published["haagent"] as JsonObject;
+        var role = GetRole(member, isLeader, cluster, config);
+        var state = ValueParsers.GetText(published["state"]) ?? "";
+        var address = MemberAddress.From(member);
+        var (received, replayed) = GetLsns(member);
+        var agentFields = published["haagent"] as JsonObject;
         return new ListedMember
         {
             Name = member.Name.Value,
@@ -73,20 +73,20 @@ internal sealed record ListedMember
             PendingRestartReason = published["pending_restart_reason"] as JsonObject ?? [],
             ScheduledRestart = published["scheduled_restart"] as JsonObject ?? [],
             Tags = published["tags"] as JsonObject ?? [],
-            CopiedBytes = ValueParsers.Integer(own?["copied_bytes"]),
-            Trouble = PrintableText.Escape(ValueParsers.Text(own?["trouble"]) ?? ""),
+            CopiedBytes = ValueParsers.ParseInteger(agentFields?["copied_bytes"]),
+            Problem = PrintableText.Escape(ValueParsers.GetText(agentFields?["trouble"]) ?? ""),
             ReplicateFrom = member.Tags.ReplicateFrom,
         };
     }
 
-    private static string RoleOf(Member member, bool isLeader, ClusterState cluster, ClusterConfig config)
+    private static string GetRole(Member member, bool isLeader, ClusterState cluster, ClusterConfig config)
     {
         if (isLeader)
         {
             return config.IsStandbyCluster ? "standby_leader" : "leader";
         }
 
-        if (!config.IsSynchronousMode || !SyncNames.IsVoter(cluster.Sync, member.Name))
+        if (!config.IsSynchronousMode || !SyncKeyLookup.IsVoter(cluster.Sync, member.Name))
         {
             return "replica";
         }
@@ -98,7 +98,7 @@ internal sealed record ListedMember
     /// Returns the receive and replay LSNs. If a member publishes only <c>xlog_location</c>, that is the receive LSN
     /// while the member is streaming and the replay LSN otherwise.
     /// </summary>
-    private static (Lsn Received, Lsn Replayed) Positions(Member member)
+    private static (Lsn Received, Lsn Replayed) GetLsns(Member member)
     {
         if (member.ReceiveLsn.IsKnown || member.ReplayLsn.IsKnown || !member.Position.IsKnown)
         {

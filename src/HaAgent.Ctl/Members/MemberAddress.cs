@@ -1,5 +1,5 @@
 using HaAgent.Core.Cluster;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Formats;
 
 namespace HaAgent.Ctl.Members;
 
@@ -10,18 +10,18 @@ internal sealed record MemberAddress(string Host, int Port)
     private const int DefaultPort = 5432;
 
     /// <summary>Returns the member's address, or null if its <c>conn_url</c> is missing or invalid.</summary>
-    public static MemberAddress? Of(Member member)
+    public static MemberAddress? From(Member member)
     {
         var url = member.ConnUrl ?? "";
-        var scheme = url.IndexOf("://", StringComparison.Ordinal);
-        if (scheme < 0)
+        var schemeEnd = url.IndexOf("://", StringComparison.Ordinal);
+        if (schemeEnd < 0)
         {
             return null;
         }
 
-        var authority = url[(scheme + "://".Length)..].Split('/', '?')[0];
+        var authority = url[(schemeEnd + "://".Length)..].Split('/', '?')[0];
         authority = authority[(authority.LastIndexOf('@') + 1)..];
-        return ValueParsers.HostAndPort(authority, DefaultPort) is var (host, port) && host.Length > 0
+        return ValueParsers.ParseHostAndPort(authority, DefaultPort) is var (host, port) && host.Length > 0
             ? new MemberAddress(host, port)
             : null;
     }

@@ -1,5 +1,7 @@
 using HaAgent.Core.Cluster;
 using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Execution;
 
 namespace HaAgent.Ctl.Members;
 
@@ -9,7 +11,7 @@ internal static class MemberSelection
     /// <summary>Returns the members that have a role.</summary>
     /// <param name="role">One of the values of <c>--role</c>.</param>
     public static Member[] WithRole(ClusterState cluster, string role) =>
-        [.. cluster.Members.Where(member => Has(role, member, member.Name == cluster.LeaderName))];
+        [.. cluster.Members.Where(member => HasRole(role, member, member.Name == cluster.LeaderName))];
 
     /// <summary>
     /// Returns the leader followed by the other members in name order. Cluster-wide requests try the members in this
@@ -20,43 +22,43 @@ internal static class MemberSelection
 
     /// <summary>Returns the values of <c>--role</c> and <c>--member</c>, each null if absent.</summary>
     /// <exception cref="CtlException">Both options were given.</exception>
-    public static (string? Role, string? Member) RoleOrMember(ParsedArguments args) =>
+    public static (string? Role, string? Member) GetRoleOrMember(ParsedArguments args) =>
         args.Has(CommonOptions.Role) && args.Has(CommonOptions.Member)
             ? throw new CtlException("--role and --member are mutually exclusive options")
-            : (args.Text(CommonOptions.Role), args.Text(CommonOptions.Member));
+            : (args.GetText(CommonOptions.Role), args.GetText(CommonOptions.Member));
 
     /// <summary>
     /// Returns the named member or, if <paramref name="member"/> is null, the members that have the role.
     /// </summary>
-    public static IEnumerable<Member> Candidates(ClusterState cluster, string? role, string? member) =>
+    public static IEnumerable<Member> FindMatching(ClusterState cluster, string? role, string? member) =>
         member is null
             ? WithRole(cluster, role ?? "any")
             : cluster.Members.Where(candidate => candidate.Name.Value == member);
 
     /// <summary>Prints the member table and returns the members that match the filter.</summary>
     /// <exception cref="CtlException">No member matches.</exception>
-    public static Member[] Choose(CtlContext context, ClusterState cluster, string name, MembersAsked asked)
+    public static Member[] PrintAndSelect(CtlContext context, ClusterState cluster, string name, MemberFilter filter)
     {
-        var eligible = WithRole(cluster, asked.Role);
-        if (eligible.Length == 0 && asked.Names.Length == 0)
+        var eligible = WithRole(cluster, filter.Role);
+        if (eligible.Length == 0 && filter.Names.Length == 0)
         {
             throw new CtlException($"{name} cluster doesn't have any members");
         }
 
         context.Terminal.Out.Write(MemberTable.Render(cluster, name));
-        if (asked.Names.Length == 0)
+        if (filter.Names.Length == 0)
         {
             return eligible;
         }
 
-        Member[] chosen = [.. eligible.Where(member => asked.Names.Contains(member.Name.Value))];
-        if (chosen.Length == 0)
+        Member[] selected = [.. eligible.Where(member => filter.Names.Contains(member.Name.Value))];
+        if (selected.Length == 0)
         {
-            var role = asked.IsRoleFixed ? asked.Role : $"'{asked.Role}'";
+            var role = filter.IsRoleFixed ? filter.Role : $"'{filter.Role}'";
             throw new CtlException($"No {role} among provided members");
         }
 
-        return chosen;
+        return selected;
     }
 
     /// <summary>Asks the operator to confirm an action on the members.</summary>
@@ -71,7 +73,7 @@ internal static class MemberSelection
     {
         if (
             !await context.Prompts.ConfirmAsync(
-                $"Are you sure you want to {action} members {Names(members)}?",
+                $"Are you sure you want to {action} members {JoinNames(members)}?",
                 cancellationToken
             )
         )
@@ -80,9 +82,10 @@ internal static class MemberSelection
         }
     }
 
-    public static string Names(IEnumerable<Member> members) => string.Join(", ", members.Select(member => member.Name));
+    public static string JoinNames(IEnumerable<Member> members) =>
+        string.Join(", ", members.Select(member => member.Name));
 
-    private static bool Has(string role, Member member, bool isLeader) =>
+    private static bool HasRole(string role, Member member, bool isLeader) =>
         role switch
         {
             "any" => true,
@@ -97,9 +100,9 @@ internal static class MemberSelection
 /// <summary>The role and the member names given on the command line.</summary>
 /// <param name="Names">If empty, all members with the role match.</param>
 /// <param name="IsRoleFixed">Whether the role is implied by the command instead of given with <c>--role</c>.</param>
-internal sealed record MembersAsked(string Role, string[] Names, bool IsRoleFixed = false)
+internal sealed record MemberFilter(string Role, string[] Names, bool IsRoleFixed = false)
 {
     /// <summary>Reads the filter from <c>--role</c> and the member name arguments.</summary>
-    public static MembersAsked By(ParsedArguments args) =>
-        new(args.Text(CommonOptions.Role) ?? "any", args.All(CommonOptions.Members));
+    public static MemberFilter From(ParsedArguments args) =>
+        new(args.GetText(CommonOptions.Role) ?? "any", args.GetAll(CommonOptions.Members));
 }

@@ -2,8 +2,9 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Yaml;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
-using HaAgent.Core.Settings;
+using HaAgent.Ctl.Interaction;
 using HaAgent.Ctl.Output;
 
 namespace HaAgent.Ctl.Members;
@@ -12,7 +13,7 @@ namespace HaAgent.Ctl.Members;
 internal sealed class MemberTable
 {
     private const int DefaultPort = 5432;
-    private const int LongestReason = 50;
+    private const int MaxReasonLength = 50;
     private const double BytesPerMebibyte = 1024 * 1024;
 
     private readonly ClusterState _cluster;
@@ -20,20 +21,20 @@ internal sealed class MemberTable
     private readonly OutputFormat _format;
     private readonly string _name;
     private readonly bool _extended;
-    private readonly bool _coloured;
+    private readonly bool _useColor;
     private readonly IReadOnlyList<ListedMember> _members;
-    private readonly IReadOnlyList<ListedMember> _addressed;
+    private readonly IReadOnlyList<ListedMember> _membersWithHost;
 
-    private MemberTable(ClusterState cluster, string name, OutputFormat format, bool extended, bool coloured)
+    private MemberTable(ClusterState cluster, string name, OutputFormat format, bool extended, bool useColor)
     {
         _cluster = cluster;
-        _config = ClusterConfig.Of(cluster);
+        _config = ClusterConfig.From(cluster);
         _name = name;
         _format = format;
         _extended = extended;
-        _coloured = coloured;
+        _useColor = useColor;
         _members = [.. cluster.Members.Select(member => ListedMember.From(member, cluster, _config))];
-        _addressed = [.. _members.Where(member => member.Host is not null)];
+        _membersWithHost = [.. _members.Where(member => member.Host is not null)];
     }
 
     public static string Render(
@@ -41,29 +42,29 @@ internal sealed class MemberTable
         string name,
         OutputFormat format = OutputFormat.Pretty,
         bool extended = false,
-        bool coloured = false
+        bool useColor = false
     )
     {
-        var table = new MemberTable(cluster, name, format, extended, coloured);
-        return table.Rows() + (format.IsTable() ? table.Footer() : "");
+        var table = new MemberTable(cluster, name, format, extended, useColor);
+        return table.RenderRows() + (format.IsTable() ? table.RenderFooter() : "");
     }
 
-    private string Rows()
+    private string RenderRows()
     {
-        var columns = Columns().ToArray();
+        var columns = GetColumns().ToArray();
         var members = _format == OutputFormat.Topology ? MemberTree.Arrange(_members) : _members;
         var listing = new Listing(
             [.. columns.Select(column => column.Column)],
             [.. members.Select(member => columns.Select(column => column.Cell(member)).ToArray())]
         )
         {
-            Title = $" Cluster: {_name} ({InitializeText()}) ",
+            Title = $" Cluster: {_name} ({FormatInitializeKey()}) ",
             OmitEmpty = true,
         };
         return listing.Render(_format);
     }
 
-    private string InitializeText() =>
+    private string FormatInitializeKey() =>
         _cluster.Initialize switch
         {
             null => "uninitialized",
@@ -71,7 +72,7 @@ internal sealed class MemberTable
             { } identifier => identifier,
         };
 
-    private IEnumerable<(Column Column, Func<ListedMember, JsonNode?> Cell)> Columns() =>
+    private IEnumerable<(Column Column, Func<ListedMember, JsonNode?> Cell)> GetColumns() =>
         GetStandardColumns().Concat(GetOptionalColumns());
 
     private IEnumerable<(Column Column, Func<ListedMember, JsonNode?> Cell)> GetStandardColumns()
@@ -85,36 +86,38 @@ internal sealed class MemberTable
         var receiveLag = new Column(_format.IsTable() ? "Lag" : "Receive Lag", AlignRight: true);
         var replayLag = new Column(_format.IsTable() ? "Lag" : "Replay Lag", AlignRight: true);
         yield return (new Column("Member"), member => member.Name);
-        yield return (new Column("Host"), Host);
-        yield return (new Column("Role"), member => RoleText(member.Role));
-        yield return (new Column("State", Painted: _coloured ? Colour.OfState : null), member => member.State);
+        yield return (new Column("Host"), FormatHost);
+        yield return (new Column("Role"), member => FormatRole(member.Role));
+        yield return (new Column("State", Colorize: _useColor ? AnsiColor.HighlightState : null), member =>
+            member.State
+        );
         yield return (timeline, member => member.Timeline.IsKnown ? member.Timeline.Value : "");
-        yield return (new Column("Receive LSN", AlignRight: true), member => LsnText(member, member.Received));
-        yield return (receiveLag, member => Lag(member, member.Received));
-        yield return (new Column("Replay LSN", AlignRight: true), member => LsnText(member, member.Replayed));
-        yield return (replayLag, member => Lag(member, member.Replayed));
+        yield return (new Column("Receive LSN", AlignRight: true), member => FormatLsn(member, member.Received));
+        yield return (receiveLag, member => FormatLag(member, member.Received));
+        yield return (new Column("Replay LSN", AlignRight: true), member => FormatLsn(member, member.Replayed));
+        yield return (replayLag, member => FormatLag(member, member.Replayed));
     }
 
     private IEnumerable<(Column Column, Func<ListedMember, JsonNode?> Cell)> GetOptionalColumns()
     {
-        if (Shown(member => member.PendingRestart))
+        if (IsColumnShown(member => member.PendingRestart))
         {
             yield return (new Column("Pending restart"), member => member.PendingRestart ? "*" : "");
         }
 
-        if (Shown(member => member.PendingRestartReason.Count > 0))
+        if (IsColumnShown(member => member.PendingRestartReason.Count > 0))
         {
-            yield return (new Column("Pending restart reason"), Reasons);
+            yield return (new Column("Pending restart reason"), FormatRestartReasons);
         }
 
-        if (Shown(member => member.ScheduledRestart.Count > 0))
+        if (IsColumnShown(member => member.ScheduledRestart.Count > 0))
         {
             yield return (new Column("Scheduled restart"), FormatScheduledRestart);
         }
 
-        if (Shown(member => member.Tags.Count > 0))
+        if (IsColumnShown(member => member.Tags.Count > 0))
         {
-            yield return (new Column("Tags"), Tags);
+            yield return (new Column("Tags"), FormatTags);
         }
 
         if (!_format.IsTable() && !_cluster.RecreatedSlots.Slots.IsEmpty)
@@ -130,32 +133,32 @@ internal sealed class MemberTable
         }
 
         // The table formats show problems in the footer instead, because a column would make the rows too wide.
-        if (!_format.IsTable() && _members.Any(member => member.Trouble.Length > 0))
+        if (!_format.IsTable() && _members.Any(member => member.Problem.Length > 0))
         {
-            yield return (new Column("Trouble"), member => member.Trouble);
+            yield return (new Column("Trouble"), member => member.Problem);
         }
     }
 
-    private bool Shown(Func<ListedMember, bool> has) => _extended || _addressed.Any(has);
+    private bool IsColumnShown(Func<ListedMember, bool> hasValue) => _extended || _membersWithHost.Any(hasValue);
 
-    private bool WithPorts =>
-        _addressed.Any(member => member.Port != DefaultPort)
-        || _addressed.DistinctBy(member => member.Host).Count() < _addressed.Count;
+    private bool ShowsPorts =>
+        _membersWithHost.Any(member => member.Port != DefaultPort)
+        || _membersWithHost.DistinctBy(member => member.Host).Count() < _membersWithHost.Count;
 
-    private JsonNode Host(ListedMember member)
+    private JsonNode FormatHost(ListedMember member)
     {
         if (member.Host is null)
         {
             return "";
         }
 
-        return WithPorts ? string.Create(CultureInfo.InvariantCulture, $"{member.Host}:{member.Port}") : member.Host;
+        return ShowsPorts ? string.Create(CultureInfo.InvariantCulture, $"{member.Host}:{member.Port}") : member.Host;
     }
 
-    private static string RoleText(string role) =>
+    private static string FormatRole(string role) =>
         string.Join(' ', role.Split('_').Select(word => char.ToUpperInvariant(word[0]) + word[1..]));
 
-    private static JsonNode LsnText(ListedMember member, Lsn lsn)
+    private static JsonNode FormatLsn(ListedMember member, Lsn lsn)
     {
         if (member.IsLeader)
         {
@@ -169,7 +172,7 @@ internal sealed class MemberTable
     /// Returns the lag behind the leader's last published LSN in MiB, rounded half to even. The cell is empty for the
     /// leader and for an unknown LSN.
     /// </summary>
-    private JsonNode Lag(ListedMember member, Lsn lsn)
+    private JsonNode FormatLag(ListedMember member, Lsn lsn)
     {
         if (member.IsLeader || !lsn.IsKnown)
         {
@@ -180,36 +183,37 @@ internal sealed class MemberTable
         return (long)Math.Round(bytes / BytesPerMebibyte, MidpointRounding.ToEven);
     }
 
-    private JsonNode Reasons(ListedMember member) => string.Join('\n', member.PendingRestartReason.Select(Reason));
+    private JsonNode FormatRestartReasons(ListedMember member) =>
+        string.Join('\n', member.PendingRestartReason.Select(FormatRestartReason));
 
-    private string Reason(KeyValuePair<string, JsonNode?> parameter)
+    private string FormatRestartReason(KeyValuePair<string, JsonNode?> parameter)
     {
         var values = parameter.Value as JsonObject;
         var reason =
-            $"{parameter.Key}: {ValueParsers.Text(values?["old_value"])}->{ValueParsers.Text(values?["new_value"])}";
-        var isHidden = _format.IsTable() && reason.Length > LongestReason;
+            $"{parameter.Key}: {ValueParsers.GetText(values?["old_value"])}->{ValueParsers.GetText(values?["new_value"])}";
+        var isHidden = _format.IsTable() && reason.Length > MaxReasonLength;
         return PrintableText.Escape(isHidden ? $"{parameter.Key}: [hidden - too long]" : reason);
     }
 
     private static JsonNode FormatScheduledRestart(ListedMember member)
     {
-        var schedule = PrintableText.Escape(ValueParsers.Text(member.ScheduledRestart["schedule"]) ?? "");
-        return ValueParsers.Text(member.ScheduledRestart["postgres_version"]) is { } version
+        var schedule = PrintableText.Escape(ValueParsers.GetText(member.ScheduledRestart["schedule"]) ?? "");
+        return ValueParsers.GetText(member.ScheduledRestart["postgres_version"]) is { } version
             ? $"{schedule} if version < {PrintableText.Escape(version)}"
             : schedule;
     }
 
-    private JsonNode Tags(ListedMember member) =>
+    private JsonNode FormatTags(ListedMember member) =>
         member.Tags.Count == 0
             ? ""
             : _format switch
             {
                 OutputFormat.Json or OutputFormat.Yaml => member.Tags.DeepClone(),
-                OutputFormat.Pretty => Yaml11Writer.Block(member.Tags).TrimEnd('\n'),
-                _ => PrintableText.Escape(Yaml11Writer.Flow(member.Tags)),
+                OutputFormat.Pretty => Yaml11Writer.WriteBlock(member.Tags).TrimEnd('\n'),
+                _ => PrintableText.Escape(Yaml11Writer.WriteFlow(member.Tags)),
             };
 
-    private static IEnumerable<string> Remarks(ListedMember member)
+    private static IEnumerable<string> GetFooterLines(ListedMember member)
     {
         if (member.CopiedBytes is { } copied)
         {
@@ -219,34 +223,34 @@ internal sealed class MemberTable
             );
         }
 
-        if (member.Trouble.Length > 0)
+        if (member.Problem.Length > 0)
         {
-            yield return $" {member.Name}: {member.Trouble}\n";
+            yield return $" {member.Name}: {member.Problem}\n";
         }
     }
 
     private static string Describe(UnreadableRecord record) => $"Unreadable DCS record {record.Key}: {record.Problem}";
 
-    private string RecreatedSlotRemark(RecreatedSlot slot) =>
+    private string FormatRecreatedSlotWarning(RecreatedSlot slot) =>
         $" Logical slot {slot.Name} had to be recreated on {slot.Member} at {slot.At}:"
         + " its consumer may have missed changes."
         + $" Resynchronize it, then run \"haagentctl acknowledge-slot {_name} {slot.Name}\"\n";
 
-    private string Footer()
+    private string RenderFooter()
     {
         var footer =
             (_config.IsPaused ? " Maintenance mode: on\n" : "")
             + string.Concat(_config.DescribeInvalidSettings().Select(line => $" Invalid setting: {line}\n"))
-            + string.Concat(_cluster.RecreatedSlots.Slots.Select(RecreatedSlotRemark))
+            + string.Concat(_cluster.RecreatedSlots.Slots.Select(FormatRecreatedSlotWarning))
             + string.Concat(_cluster.Unreadable.Select(record => $" {Describe(record)}\n"))
-            + string.Concat(_members.SelectMany(Remarks));
-        if (_cluster.Failover is not { IsPresent: true, ScheduledAt: { } at } request)
+            + string.Concat(_members.SelectMany(GetFooterLines));
+        if (_cluster.Failover is not { IsPresent: true, ScheduledAt: { } scheduledAt } request)
         {
             return footer;
         }
 
-        footer += $" Switchover scheduled at: {IsoTime.Text(at)}\n";
-        footer += request.Leader.IsNobody ? "" : $"{"from", 24}: {request.Leader}\n";
-        return footer + (request.Candidate.IsNobody ? "" : $"{"to", 24}: {request.Candidate}\n");
+        footer += $" Switchover scheduled at: {IsoTime.Format(scheduledAt)}\n";
+        footer += request.Leader.IsNone ? "" : $"{"from", 24}: {request.Leader}\n";
+        return footer + (request.Candidate.IsNone ? "" : $"{"to", 24}: {request.Candidate}\n");
     }
 }

@@ -13,17 +13,21 @@ internal static class MemberTree
         var root = members.FirstOrDefault(member => member.Role.EndsWith("leader", StringComparison.Ordinal));
         var replicas = members.Where(member => member != root).ToList();
         var names = replicas.Select(replica => new NodeName(replica.Name)).ToHashSet();
-        var below = replicas.ToLookup(replica =>
-            names.Contains(replica.ReplicateFrom) ? replica.ReplicateFrom : NodeName.Nobody
+        var childrenByParent = replicas.ToLookup(replica =>
+            names.Contains(replica.ReplicateFrom) ? replica.ReplicateFrom : NodeName.None
         );
-        var top = Below(NodeName.Nobody, level: 1, below);
-        return root is null ? top : top.Prepend(root);
+        var descendants = GetDescendants(NodeName.None, level: 1, childrenByParent);
+        return root is null ? descendants : descendants.Prepend(root);
     }
 
-    private static IEnumerable<ListedMember> Below(NodeName parent, int level, ILookup<NodeName, ListedMember> below) =>
-        below[parent]
+    private static IEnumerable<ListedMember> GetDescendants(
+        NodeName parent,
+        int level,
+        ILookup<NodeName, ListedMember> childrenByParent
+    ) =>
+        childrenByParent[parent]
             .SelectMany(member =>
-                Below(new NodeName(member.Name), level + 1, below)
+                GetDescendants(new NodeName(member.Name), level + 1, childrenByParent)
                     .Prepend(member with { Name = new string(' ', 2 * (level - 1)) + "+ " + member.Name })
             );
 }

@@ -1,13 +1,13 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Yaml;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Formats;
 
 namespace HaAgent.Ctl.Output;
 
 /// <summary>A column of a <see cref="Listing"/>.</summary>
 /// <param name="Title">The column heading, which is also the key in JSON and YAML.</param>
-/// <param name="Painted">Adds color to a cell in the table formats, or null for no color.</param>
-internal sealed record Column(string Title, bool AlignRight = false, Func<string, string>? Painted = null);
+/// <param name="Colorize">Adds color to a cell in the table formats, or null for no color.</param>
+internal sealed record Column(string Title, bool AlignRight = false, Func<string, string>? Colorize = null);
 
 /// <summary>
 /// Tabular data that can be rendered in any output format. Each cell is a JSON value. Null is printed as <c>None</c> in
@@ -27,20 +27,24 @@ internal sealed record Listing(Column[] Columns, IReadOnlyList<JsonNode?[]> Rows
     public string Render(OutputFormat format) =>
         format switch
         {
-            OutputFormat.Pretty or OutputFormat.Topology => TableText.Render(Columns, [.. Rows.Select(Texts)], Title),
+            OutputFormat.Pretty or OutputFormat.Topology => AsciiTable.Render(
+                Columns,
+                [.. Rows.Select(FormatRow)],
+                Title
+            ),
             OutputFormat.Tsv => string.Concat(
-                Rows.Select(Texts)
+                Rows.Select(FormatRow)
                     .Prepend([.. Columns.Select(column => column.Title)])
                     .Select(row => string.Join(Delimiter, row) + "\n")
             ),
-            OutputFormat.Json => JsonText.Spaced(Objects()) + "\n",
-            OutputFormat.Yaml => Yaml11Writer.Block(Objects()) + "\n",
+            OutputFormat.Json => JsonText.Spaced(ToJsonArray()) + "\n",
+            OutputFormat.Yaml => Yaml11Writer.WriteBlock(ToJsonArray()) + "\n",
             _ => throw new System.Diagnostics.UnreachableException(),
         };
 
-    private static string[] Texts(JsonNode?[] row) => [.. row.Select(Text)];
+    private static string[] FormatRow(JsonNode?[] row) => [.. row.Select(FormatCell)];
 
-    private static string Text(JsonNode? cell) =>
+    private static string FormatCell(JsonNode? cell) =>
         cell switch
         {
             null => "None",
@@ -50,27 +54,27 @@ internal sealed record Listing(Column[] Columns, IReadOnlyList<JsonNode?[]> Rows
                 System.Text.Json.JsonValueKind.True => "True",
                 System.Text.Json.JsonValueKind.False => "False",
                 System.Text.Json.JsonValueKind.Null => "None",
-                _ => ValueParsers.Text(cell) ?? "None",
+                _ => ValueParsers.GetText(cell) ?? "None",
             },
         };
 
-    private JsonArray Objects()
+    private JsonArray ToJsonArray()
     {
-        var all = new JsonArray();
+        var array = new JsonArray();
         foreach (var row in Rows)
         {
-            var one = new JsonObject();
+            var item = new JsonObject();
             foreach (var (column, cell) in Columns.Zip(row))
             {
-                if (!OmitEmpty || Text(cell).Length > 0)
+                if (!OmitEmpty || FormatCell(cell).Length > 0)
                 {
-                    one[column.Title] = cell?.DeepClone();
+                    item[column.Title] = cell?.DeepClone();
                 }
             }
 
-            all.Add((JsonNode)one);
+            array.Add((JsonNode)item);
         }
 
-        return all;
+        return array;
     }
 }

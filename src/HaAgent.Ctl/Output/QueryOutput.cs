@@ -6,14 +6,14 @@ namespace HaAgent.Ctl.Output;
 /// <summary>Renders the result or the error of the <c>query</c> command in the format of <c>patronictl</c>.</summary>
 internal sealed class QueryOutput(OutputFormat format, string delimiter)
 {
-    public string Render(SqlAnswer.Rows answer)
+    public string Render(QueryOutcome.Rows result)
     {
-        if (answer.Columns.Length == 0 && format is OutputFormat.Tsv or OutputFormat.Pretty)
+        if (result.Columns.Length == 0 && format is OutputFormat.Tsv or OutputFormat.Pretty)
         {
             return ""; // the statement has no result set, so omit the header too
         }
 
-        return new Listing([.. answer.Columns.Select(title => new Column(title))], answer.Values)
+        return new Listing([.. result.Columns.Select(title => new Column(title))], result.Values)
         {
             Delimiter = delimiter,
         }.Render(format);
@@ -22,14 +22,14 @@ internal sealed class QueryOutput(OutputFormat format, string delimiter)
     /// <summary>
     /// Renders an error as one row with a timestamp. As in <c>patronictl</c>, JSON and YAML show only an empty object.
     /// </summary>
-    public string RenderFailure(string at, string message) =>
+    public string RenderFailure(string timestamp, string message) =>
         format switch
         {
-            OutputFormat.Tsv => $"{at}{delimiter}{message}\n",
+            OutputFormat.Tsv => $"{timestamp}{delimiter}{message}\n",
             OutputFormat.Pretty => new Listing(
                 [new Column("Field 1"), new Column("Field 2")],
                 [
-                    [at, message],
+                    [timestamp, message],
                 ]
             ).Render(format),
             _ => new Listing([], [Array.Empty<JsonNode?>()]).Render(format),

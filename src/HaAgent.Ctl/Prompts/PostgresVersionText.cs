@@ -1,15 +1,16 @@
 using System.Globalization;
+using HaAgent.Ctl.Errors;
 
 namespace HaAgent.Ctl.Prompts;
 
 /// <summary>Validates a PostgreSQL version in the format that <c>POST /restart</c> accepts.</summary>
 internal static class PostgresVersionText
 {
-    private const int FirstWithTwoParts = 10;
+    private const int FirstTwoPartMajorVersion = 10;
 
     /// <summary>Accepts <c>X.Y.Z</c>, and <c>X.Y</c> for version 10 and later.</summary>
     /// <exception cref="CtlException">The version has another format.</exception>
-    public static void Check(string version)
+    public static void Validate(string version)
     {
         var parts = version.Split('.');
         if (!parts.All(part => int.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out _)))
@@ -17,8 +18,9 @@ internal static class PostgresVersionText
             throw new CtlException($"Invalid PostgreSQL version: {version}");
         }
 
-        var isModern = parts.Length == 2 && int.Parse(parts[0], CultureInfo.InvariantCulture) >= FirstWithTwoParts;
-        if (!isModern && parts.Length != 3)
+        var isTwoPartVersion =
+            parts.Length == 2 && int.Parse(parts[0], CultureInfo.InvariantCulture) >= FirstTwoPartMajorVersion;
+        if (!isTwoPartVersion && parts.Length != 3)
         {
             throw new CtlException($"Invalid PostgreSQL version format: X.Y or X.Y.Z is accepted: {version}");
         }

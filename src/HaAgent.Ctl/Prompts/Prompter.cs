@@ -1,3 +1,6 @@
+using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Interaction;
+
 namespace HaAgent.Ctl.Prompts;
 
 /// <summary>
@@ -6,16 +9,16 @@ namespace HaAgent.Ctl.Prompts;
 internal sealed class Prompter(Terminal terminal)
 {
     /// <summary>Prompts for a value.</summary>
-    /// <param name="whenEmpty">
+    /// <param name="defaultValue">
     /// The default, which the prompt shows even if it is empty. If it is null, the prompt is repeated until the input
     /// is not empty.
     /// </param>
-    public async Task<string> AskAsync(string text, string? whenEmpty, CancellationToken cancellationToken)
+    public async Task<string> AskAsync(string text, string? defaultValue, CancellationToken cancellationToken)
     {
         while (true)
         {
-            var answer = await AnswerAsync(
-                whenEmpty is null ? $"{text}: " : $"{text} [{whenEmpty}]: ",
+            var answer = await ReadAnswerAsync(
+                defaultValue is null ? $"{text}: " : $"{text} [{defaultValue}]: ",
                 cancellationToken
             );
             if (answer.Length > 0)
@@ -23,9 +26,9 @@ internal sealed class Prompter(Terminal terminal)
                 return answer;
             }
 
-            if (whenEmpty is not null)
+            if (defaultValue is not null)
             {
-                return whenEmpty;
+                return defaultValue;
             }
         }
     }
@@ -35,9 +38,9 @@ internal sealed class Prompter(Terminal terminal)
     {
         while (true)
         {
-            await QuestionAsync($"{text}: ", cancellationToken);
+            await WritePromptAsync($"{text}: ", cancellationToken);
             var answer = await terminal.ReadSecretAsync(cancellationToken) ?? throw new AbortedException();
-            terminal.Line(""); // the newline that the operator typed was not echoed
+            terminal.WriteLine(""); // the newline that the operator typed was not echoed
             if (answer.Length > 0)
             {
                 return answer;
@@ -50,7 +53,7 @@ internal sealed class Prompter(Terminal terminal)
     {
         while (true)
         {
-            var answer = await AnswerAsync($"{text} [y/N]: ", cancellationToken);
+            var answer = await ReadAnswerAsync($"{text} [y/N]: ", cancellationToken);
             switch (answer.Trim().ToLowerInvariant())
             {
                 case "y" or "yes":
@@ -58,19 +61,19 @@ internal sealed class Prompter(Terminal terminal)
                 case "n" or "no" or "":
                     return false;
                 default:
-                    terminal.Line("Error: invalid input");
+                    terminal.WriteLine("Error: invalid input");
                     break;
             }
         }
     }
 
-    private async Task<string> AnswerAsync(string question, CancellationToken cancellationToken)
+    private async Task<string> ReadAnswerAsync(string question, CancellationToken cancellationToken)
     {
-        await QuestionAsync(question, cancellationToken);
+        await WritePromptAsync(question, cancellationToken);
         return await terminal.ReadLineAsync(cancellationToken) ?? throw new AbortedException();
     }
 
-    private async Task QuestionAsync(string question, CancellationToken cancellationToken)
+    private async Task WritePromptAsync(string question, CancellationToken cancellationToken)
     {
         await terminal.Out.WriteAsync(question);
         await terminal.Out.FlushAsync(cancellationToken);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using HaAgent.Core.Settings;
+using HaAgent.Ctl.Errors;
 
 namespace HaAgent.Ctl.Prompts;
 
@@ -7,7 +8,7 @@ namespace HaAgent.Ctl.Prompts;
 internal static class ScheduleText
 {
     /// <summary>Returns the time one hour from now, as an example for a prompt.</summary>
-    public static string Example(TimeProvider clock) =>
+    public static string FormatExample(TimeProvider clock) =>
         clock.GetLocalNow().AddHours(1).ToString("yyyy-MM-ddTHH:mm", CultureInfo.InvariantCulture);
 
     /// <summary>Parses a time. The time zone defaults to the local one, and the date to today.</summary>
@@ -23,9 +24,9 @@ internal static class ScheduleText
         }
 
         var culture = CultureInfo.InvariantCulture;
-        const DateTimeStyles Zones = DateTimeStyles.RoundtripKind | DateTimeStyles.NoCurrentDateDefault;
+        const DateTimeStyles Styles = DateTimeStyles.RoundtripKind | DateTimeStyles.NoCurrentDateDefault;
         if (
-            !DateTime.TryParse(text, culture, Zones, out var read)
+            !DateTime.TryParse(text, culture, Styles, out var parsed)
             || !DateTimeOffset.TryParse(text, culture, out var withZone)
         )
         {
@@ -34,19 +35,19 @@ internal static class ScheduleText
             );
         }
 
-        var at = Bounded(withZone, text);
-        if (read.Kind != DateTimeKind.Unspecified)
+        var time = RequireInRange(withZone, text);
+        if (parsed.Kind != DateTimeKind.Unspecified)
         {
-            return at;
+            return time;
         }
 
-        var local = read.Date == DateTime.MinValue ? clock.GetLocalNow().Date + read.TimeOfDay : read;
-        return Bounded(new DateTimeOffset(local, clock.LocalTimeZone.GetUtcOffset(local)), text);
+        var local = parsed.Date == DateTime.MinValue ? clock.GetLocalNow().Date + parsed.TimeOfDay : parsed;
+        return RequireInRange(new DateTimeOffset(local, clock.LocalTimeZone.GetUtcOffset(local)), text);
     }
 
-    private static DateTimeOffset Bounded(DateTimeOffset at, string text) =>
-        ScheduleRange.Contains(at)
-            ? at
+    private static DateTimeOffset RequireInRange(DateTimeOffset time, string text) =>
+        ScheduleRange.Contains(time)
+            ? time
             : throw new CtlException(
                 $"The scheduled timestamp ({text}) is out of range: give {ScheduleRange.Description}"
             );

@@ -6,6 +6,7 @@ using System.Text.Json.Nodes;
 using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Tls;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Settings;
 using Polly;
 using Polly.Retry;
@@ -16,12 +17,12 @@ namespace HaAgent.Ctl.Rest;
 internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisposable
 {
     /// <summary>The timeout for requests that a member handles immediately.</summary>
-    public static readonly TimeSpan Promptly = TimeSpan.FromSeconds(30);
+    public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>
     /// The timeout for long operations such as a restart, whose shutdown checkpoint and recovery can take hours.
     /// </summary>
-    public static readonly TimeSpan Patiently = TimeSpan.FromHours(6);
+    public static readonly TimeSpan LongOperationTimeout = TimeSpan.FromHours(6);
 
     private const int MaxResponseBytes = 4 * 1024 * 1024;
 
@@ -31,7 +32,7 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
     /// Retries connection failures, which bridges a restart of the agent. This is safe because no request has been sent
     /// yet.
     /// </summary>
-    private readonly ResiliencePipeline _untilConnected = new ResiliencePipelineBuilder { TimeProvider = clock }
+    private readonly ResiliencePipeline _connectRetry = new ResiliencePipelineBuilder { TimeProvider = clock }
         .AddRetry(
             new RetryStrategyOptions
             {
@@ -46,7 +47,7 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
         )
         .Build();
 
-    private readonly HttpClient _http = new(Handler(settings))
+    private readonly HttpClient _http = new(CreateHandler(settings))
     {
         Timeout = Timeout.InfiniteTimeSpan,
         MaxResponseContentBufferSize = MaxResponseBytes,
@@ -57,51 +58,56 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
 
     /// <summary>Sends a request to a member. Network errors and timeouts are returned, not thrown.</summary>
     /// <param name="endpoint">Replaces the path of the member's <c>api_url</c>, such as <c>config</c>.</param>
-    /// <param name="patience">The timeout for the whole request, including retries.</param>
-    public async Task<ApiAnswer> SendAsync(
+    /// <param name="timeout">The timeout for the whole request, including retries.</param>
+    public async Task<MemberApiResult> SendAsync(
         HttpMethod method,
         Member member,
         string endpoint,
         JsonObject? body,
-        TimeSpan patience,
+        TimeSpan timeout,
         CancellationToken cancellationToken
     )
     {
-        if (Url(member, endpoint) is not { } url)
+        if (BuildUrl(member, endpoint) is not { } url)
         {
-            return new ApiAnswer.Unreachable(
+            return new MemberApiResult.Unreachable(
                 member.ApiUrl is null
                     ? $"{member.Name} has published no api_url"
                     : $"{member.Name} has published an api_url that is not a URL: {member.ApiUrl}"
             );
         }
 
-        if (CredentialsFor(method) is not null && !settings.MaySendCredentialsTo(url))
+        if (GetCredentials(method) is not null && !settings.MaySendCredentialsTo(url))
         {
-            return new ApiAnswer.Unreachable(
+            return new MemberApiResult.Unreachable(
                 $"{url.Authority} does not use TLS, so the password is not sent there. "
                     + "Set restapi.certfile on that member, or use --insecure"
             );
         }
 
-        using var deadline = new CancellationTokenSource(patience, clock);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
+        using var deadline = new CancellationTokenSource(timeout, clock);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
         try
         {
-            return await _untilConnected.ExecuteAsync(ask => AskAsync(method, url, body, ask), either.Token);
+            return await _connectRetry.ExecuteAsync(
+                attemptToken => SendOnceAsync(method, url, body, attemptToken),
+                linked.Token
+            );
         }
         catch (Exception exception) when (exception is SocketException or HttpRequestException)
         {
-            return new ApiAnswer.Unreachable(PrintableText.Escape(Reason(exception)) + TlsAdvice(exception));
+            return new MemberApiResult.Unreachable(
+                PrintableText.Escape(DescribeFailure(exception)) + GetTlsHint(exception)
+            );
         }
         catch (OperationCanceledException)
             when (deadline.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
-            return new ApiAnswer.TimedOut(patience);
+            return new MemberApiResult.TimedOut(timeout);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return new ApiAnswer.Unreachable(
+            return new MemberApiResult.Unreachable(
                 FormattableString.Invariant(
                     $"no connection to {url.Authority} within {ConnectTimeout.TotalSeconds:0} seconds"
                 )
@@ -111,30 +117,30 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
 
     public void Dispose() => _http.Dispose();
 
-    private async ValueTask<ApiAnswer> AskAsync(
+    private async ValueTask<MemberApiResult> SendOnceAsync(
         HttpMethod method,
         Uri url,
         JsonObject? body,
         CancellationToken cancellationToken
     )
     {
-        using var request = Request(method, url, body);
+        using var request = CreateRequest(method, url, body);
         using var response = await _http.SendAsync(request, cancellationToken);
 
         // Read bytes, because ReadAsStringAsync throws for an unknown charset. Escape the text, because commands print
         // it.
         var text = Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync(cancellationToken));
         var printable = PrintableText.Escape(text.Replace("\r\n", "\n", StringComparison.Ordinal), keep: "\n\t");
-        return new ApiAnswer.Responded((int)response.StatusCode, printable);
+        return new MemberApiResult.Responded((int)response.StatusCode, printable);
     }
 
-    private HttpRequestMessage Request(HttpMethod method, Uri url, JsonObject? body)
+    private HttpRequestMessage CreateRequest(HttpMethod method, Uri url, JsonObject? body)
     {
         var request = new HttpRequestMessage(method, url);
-        request.Headers.UserAgent.Add(new ProductInfoHeaderValue("haagentctl", ProductVersion.Own));
-        if (CredentialsFor(method) is { } who)
+        request.Headers.UserAgent.Add(new ProductInfoHeaderValue("haagentctl", ProductVersion.Current));
+        if (GetCredentials(method) is { } credentials)
         {
-            request.Headers.TryAddWithoutValidation("Authorization", who.ToHeader());
+            request.Headers.TryAddWithoutValidation("Authorization", credentials.ToHeader());
         }
 
         if (body is not null)
@@ -145,31 +151,31 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
         return request;
     }
 
-    private BasicCredentials? CredentialsFor(HttpMethod method) =>
+    private BasicCredentials? GetCredentials(HttpMethod method) =>
         CtlOptions.NeedsCredentials(method) ? Credentials.Value : null;
 
-    private static Uri? Url(Member member, string endpoint) =>
+    private static Uri? BuildUrl(Member member, string endpoint) =>
         Uri.TryCreate(member.ApiUrl, UriKind.Absolute, out var published) && published.Scheme is "http" or "https"
             ? new UriBuilder(published.Scheme, published.Host, published.Port, endpoint).Uri
             : null;
 
-    private static string Reason(Exception exception) =>
+    private static string DescribeFailure(Exception exception) =>
         exception.InnerException is { } cause && !exception.Message.Contains(cause.Message, StringComparison.Ordinal)
             ? $"{exception.Message} {cause.Message}"
             : exception.Message;
 
-    private static string TlsAdvice(Exception exception) =>
+    private static string GetTlsHint(Exception exception) =>
         exception.InnerException is AuthenticationException
             ? " (ctl.cacert must hold the CA of the member's certificate, which must match the host in api_url)"
             : "";
 
-    private static SocketsHttpHandler Handler(CtlOptions settings) =>
+    private static SocketsHttpHandler CreateHandler(CtlOptions settings) =>
         new()
         {
             UseProxy = false, // like Patroni, connect to members directly
             UseCookies = false,
             AllowAutoRedirect = false,
             ConnectTimeout = ConnectTimeout,
-            SslOptions = MemberTls.Options(settings),
+            SslOptions = MemberTls.CreateForCtl(settings),
         };
 }

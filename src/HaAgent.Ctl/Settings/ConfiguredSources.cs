@@ -1,8 +1,9 @@
 using HaAgent.Configuration.Ctl;
-using HaAgent.Configuration.Rules;
-using HaAgent.Core.Settings;
-using HaAgent.Ctl.Store;
-using HaAgent.Dcs.Etcd;
+using HaAgent.Configuration.Local;
+using HaAgent.Core.Formats;
+using HaAgent.Ctl.DcsAccess;
+using HaAgent.Ctl.Interaction;
+using HaAgent.Dcs.Etcd.Options;
 
 namespace HaAgent.Ctl.Settings;
 
@@ -24,17 +25,17 @@ internal sealed class ConfiguredSources(IReadOnlyDictionary<string, string> envi
         };
     }
 
-    public IClusterStore Open(CtlSettings settings, string scope)
+    public IClusterDcs OpenDcs(CtlSettings settings, string scope)
     {
         var (name, _) = DcsSections.Choose(settings.Configuration);
         var section = settings.WithSecret($"{name}.password")[name]!.AsObject();
         var options = EtcdOptions.Read(
             section,
             scope,
-            ValueParsers.Text(settings.Configuration["namespace"]),
+            ValueParsers.GetText(settings.Configuration["namespace"]),
             memberName: "",
             sectionName: name
         );
-        return new EtcdClusterStore(options, clock);
+        return new EtcdClusterDcs(options, clock);
     }
 }

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Formats;
 
 namespace HaAgent.Ctl.Settings;
 
@@ -35,27 +35,32 @@ internal sealed record CtlSettings
         {
             Configuration = configuration,
             Insecure = insecure,
-            Scope = ValueParsers.Text(configuration["scope"]) is { Length: > 0 } scope ? scope : null,
+            Scope = ValueParsers.GetText(configuration["scope"]) is { Length: > 0 } scope ? scope : null,
             HasCitus =
                 configuration["citus"] is JsonObject citus
-                && ValueParsers.Integer(citus["group"]) is not null
-                && ValueParsers.Text(citus["database"]) is { Length: > 0 },
+                && ValueParsers.ParseInteger(citus["group"]) is not null
+                && ValueParsers.GetText(citus["database"]) is { Length: > 0 },
         };
 
     /// <summary>The TLS settings for the members' REST APIs, without credentials.</summary>
-    /// <exception cref="ConfigurationException">A setting is missing or a password file is unreadable.</exception>
+    /// <exception cref="HaAgent.Core.Settings.ConfigurationException">
+    /// A setting is missing or a password file is unreadable.
+    /// </exception>
     public CtlOptions ReadTls() => CtlOptions.ReadTls(WithSecret("ctl.keyfile_password"), Insecure);
 
     /// <summary>The credentials for the members' REST APIs; null if there are none.</summary>
-    /// <exception cref="ConfigurationException">A setting is missing or a password file is unreadable.</exception>
+    /// <exception cref="HaAgent.Core.Settings.ConfigurationException">
+    /// A setting is missing or a password file is unreadable.
+    /// </exception>
     public BasicCredentials? ReadCredentials()
     {
         var ctl = Configuration["ctl"] as JsonObject;
-        var section = Truthy.Is(ctl?["authentication"]) || Truthy.Is(ctl?["auth"]) ? "ctl" : "restapi";
+        var section =
+            PythonTruth.IsTruthy(ctl?["authentication"]) || PythonTruth.IsTruthy(ctl?["auth"]) ? "ctl" : "restapi";
         return CtlOptions.ReadCredentials(WithSecret($"{section}.authentication.password"));
     }
 
     /// <summary>A copy of the configuration in which this one secret has been read from its file.</summary>
-    /// <exception cref="ConfigurationException">The file cannot be read.</exception>
+    /// <exception cref="HaAgent.Core.Settings.ConfigurationException">The file cannot be read.</exception>
     public JsonObject WithSecret(string setting) => SecretFiles.Resolve(Configuration, [setting], Environment);
 }

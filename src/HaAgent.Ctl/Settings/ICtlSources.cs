@@ -1,4 +1,5 @@
-using HaAgent.Ctl.Store;
+using HaAgent.Ctl.DcsAccess;
+using HaAgent.Ctl.Interaction;
 
 namespace HaAgent.Ctl.Settings;
 
@@ -11,5 +12,5 @@ internal interface ICtlSources
 
     /// <summary>Creates a DCS client for the cluster named <paramref name="scope"/>.</summary>
     /// <exception cref="ConfigurationException">No supported DCS is configured.</exception>
-    IClusterStore Open(CtlSettings settings, string scope);
+    IClusterDcs OpenDcs(CtlSettings settings, string scope);
 }

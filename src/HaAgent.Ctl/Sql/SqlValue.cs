@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Formats;
 
 namespace HaAgent.Ctl.Sql;
 
@@ -29,7 +29,7 @@ internal static class SqlValue
                 return long.Parse(text, CultureInfo.InvariantCulture);
             case Float4Oid or Float8Oid when IsFinite(text):
             case JsonOid or JsonbOid:
-                return Json(text) ?? text;
+                return ParseJsonOrNull(text) ?? text;
             default:
                 return text;
         }
@@ -39,6 +39,6 @@ internal static class SqlValue
         double.TryParse(text, CultureInfo.InvariantCulture, out var number) && double.IsFinite(number);
 
     /// <summary>Parses JSON, preserving the notation of numbers. Returns null if the text is not valid JSON.</summary>
-    private static JsonNode? Json(string text) =>
+    private static JsonNode? ParseJsonOrNull(string text) =>
         JsonInput.TryParse(text, out var root, out _) ? JsonInput.ToNode(root) : null;
 }

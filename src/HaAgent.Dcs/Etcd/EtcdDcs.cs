@@ -3,6 +3,13 @@ using Etcdserverpb;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
+using HaAgent.Dcs.Etcd.Caching;
+using HaAgent.Dcs.Etcd.Client;
+using HaAgent.Dcs.Etcd.Endpoints;
+using HaAgent.Dcs.Etcd.Locking;
+using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Dcs.Etcd.Protocol;
+using HaAgent.Dcs.Etcd.V2;
 using HaAgent.Dcs.Records;
 using Microsoft.Extensions.Logging;
 
@@ -13,16 +20,16 @@ namespace HaAgent.Dcs.Etcd;
 /// lock.
 /// </summary>
 /// <remarks>See docs/etcd.md and docs/adr/0016-etcd-over-grpc-net-client.md.</remarks>
-public sealed class EtcdDcs : IDcs, INameLeases
+public sealed class EtcdDcs : IDcs, INameConflictDcs
 {
     private readonly EtcdOptions _options;
     private readonly EtcdClient _client;
     private readonly EtcdConnection _connection;
     private readonly EtcdLease _lease;
-    private readonly EtcdLeaderLock _leader;
+    private readonly EtcdLeaderLock _leaderLock;
     private readonly EtcdWatch _watch;
     private readonly KeyCache _cache;
-    private readonly EtcdPicture _picture;
+    private readonly KeyCacheRefresher _refresher;
     private readonly DcsKeys _keys;
     private readonly NodeName _self;
     private readonly TimeProvider _clock;
@@ -37,9 +44,9 @@ public sealed class EtcdDcs : IDcs, INameLeases
         _client = new EtcdClient(options, connection);
         _cache = new KeyCache(_self);
         _lease = new EtcdLease(_connection, log);
-        _picture = new EtcdPicture(_connection, _cache, _keys);
-        _leader = new EtcdLeaderLock(_client, _lease, _picture, options, log);
-        _watch = new EtcdWatch(_client, _picture, clock, log);
+        _refresher = new KeyCacheRefresher(_connection, _cache, _keys);
+        _leaderLock = new EtcdLeaderLock(_client, _lease, _refresher, options, log);
+        _watch = new EtcdWatch(_client, _refresher, clock, log);
         _cache.Changed += change => Changed?.Invoke(change);
         _watch.Changed += change => Changed?.Invoke(change);
     }
@@ -59,17 +66,17 @@ public sealed class EtcdDcs : IDcs, INameLeases
     public string LastFailure => _client.LastFailure;
 
     /// <summary>The configuration error if etcd last rejected the user name or password; otherwise null.</summary>
-    public ConfigurationException? LoginRefused => _connection.Login.Refused;
+    public ConfigurationException? LoginError => _connection.Login.Error;
 
     /// <inheritdoc/>
-    public bool IsNameUnclear
+    public bool IsNameUnverified
     {
-        get => _leader.IsNameUnclear;
-        set => _leader.IsNameUnclear = value;
+        get => _leaderLock.IsNameUnverified;
+        set => _leaderLock.IsNameUnverified = value;
     }
 
     /// <summary>The round-trip times of all etcd requests since startup.</summary>
-    public DelayHistogram RoundTrips => _connection.RoundTrips.All;
+    public DelayHistogram RoundTrips => _connection.RoundTrips.Histogram;
 
     /// <summary>
     /// Creates the DCS and starts the watch. <see cref="Latest"/> is unavailable until etcd first responds.
@@ -90,21 +97,21 @@ public sealed class EtcdDcs : IDcs, INameLeases
         return dcs;
     }
 
-    public async Task<DcsReading> ReadAsync(Instant notAfter, CancellationToken stop)
+    public async Task<DcsReading> ReadAsync(Instant deadline, CancellationToken cancellationToken)
     {
         while (true)
         {
-            var next = _watch.NextKnown;
+            var next = _watch.NextRefresh;
             var latest = _watch.Latest;
-            var timeLeft = notAfter - _connection.Now;
-            if (latest is DcsReading.Answered || timeLeft <= TimeSpan.Zero)
+            var timeLeft = deadline - _connection.Now;
+            if (latest is DcsReading.Available || timeLeft <= TimeSpan.Zero)
             {
                 return latest;
             }
 
             try
             {
-                await next.WaitAsync(timeLeft, _clock, stop);
+                await next.WaitAsync(timeLeft, _clock, cancellationToken);
             }
             catch (TimeoutException)
             {
@@ -113,98 +120,114 @@ public sealed class EtcdDcs : IDcs, INameLeases
         }
     }
 
-    public Task<DcsReading> ReadFreshAsync(Instant notAfter, CancellationToken stop) =>
-        _client.ReadAsync(notAfter, stop);
+    public Task<DcsReading> ReadFreshAsync(Instant deadline, CancellationToken cancellationToken) =>
+        _client.ReadAsync(deadline, cancellationToken);
 
     /// <summary>Checks whether the cluster has keys in etcd's v2 key space, which v3 clients cannot see.</summary>
-    /// <param name="patience">The timeout for each step: listing the members, and querying them.</param>
+    /// <param name="timeout">The timeout for each step: listing the members, and querying them.</param>
     /// <remarks>
     /// All members are queried, not only the configured hosts, because only some members may serve the v2 API.
     /// </remarks>
-    public async Task<OldKeys> AskOldKeysAsync(TimeSpan patience, CancellationToken stop)
+    public async Task<V2KeysResult> CheckV2KeysAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
-        var asked = _connection.Endpoints.Current;
+        var queriedEndpoint = _connection.Endpoints.Current;
         var reply = await _connection.RunAsync(
-            EtcdPath.Bulk,
-            EtcdEffort.UntilDeadline,
+            EtcdChannelKind.Bulk,
+            EtcdRetryMode.UntilDeadline,
             attempt =>
             {
-                asked = attempt.Endpoint;
+                queriedEndpoint = attempt.Endpoint;
                 return _connection.CallAsync(
-                    EtcdPath.Bulk,
+                    EtcdChannelKind.Bulk,
                     EtcdMethods.MemberList,
                     new MemberListRequest(),
                     attempt,
-                    stop
+                    cancellationToken
                 );
             },
-            _connection.Now + patience,
-            stop
+            _connection.Now + timeout,
+            cancellationToken
         );
         if (reply.Message is not { } list)
         {
-            return new OldKeys.Unclear($"could not get the etcd member list: {reply.Status}");
+            return new V2KeysResult.Unknown($"could not get the etcd member list: {reply.Status}");
         }
 
-        var said = await OldKeySpace.AskAsync(
+        var result = await V2KeyCheck.QueryAsync(
             _options,
-            OldKeySpace.Addresses(list, asked.Address, isProxy: !_connection.Discovers),
-            patience,
+            V2KeyCheck.GetMemberAddresses(list, queriedEndpoint.Address, isProxy: !_connection.DiscoversMembers),
+            timeout,
             _clock,
-            stop
+            cancellationToken
         );
 
         // The advertised client URLs may be unreachable from this host. Fall back to the configured endpoints if there
         // are enough of them to cover all members.
         var configured = _options.Endpoints.Distinct().Select(url => ImmutableArray.Create(url)).ToImmutableArray();
-        if (said is not OldKeys.Unclear || !_connection.Discovers || configured.Length < list.Members.Count)
+        if (
+            result is not V2KeysResult.Unknown
+            || !_connection.DiscoversMembers
+            || configured.Length < list.Members.Count
+        )
         {
-            return said;
+            return result;
         }
 
-        var fallback = await OldKeySpace.AskAsync(_options, configured, patience, _clock, stop);
-        return fallback is OldKeys.Unclear ? said : fallback;
+        var fallback = await V2KeyCheck.QueryAsync(_options, configured, timeout, _clock, cancellationToken);
+        return fallback is V2KeysResult.Unknown ? result : fallback;
     }
 
-    public void Inherit(IEnumerable<long> leases) => _leader.Inherit(leases);
+    public void InheritLeases(IEnumerable<long> leases) => _leaderLock.InheritLeases(leases);
 
-    public async Task<LeaseTimeToLive?> ReadTimeToLiveAsync(long lease, Instant notAfter, CancellationToken stop)
+    public async Task<LeaseTimeToLive?> ReadTimeToLiveAsync(
+        long lease,
+        Instant deadline,
+        CancellationToken cancellationToken
+    )
     {
         var request = new LeaseTimeToLiveRequest { ID = lease };
         var reply = await _connection.RunAsync(
-            EtcdPath.Bulk,
-            EtcdEffort.UntilDeadline,
-            attempt => _connection.CallAsync(EtcdPath.Bulk, EtcdMethods.LeaseTimeToLive, request, attempt, stop),
-            notAfter,
-            stop
+            EtcdChannelKind.Bulk,
+            EtcdRetryMode.UntilDeadline,
+            attempt =>
+                _connection.CallAsync(
+                    EtcdChannelKind.Bulk,
+                    EtcdMethods.LeaseTimeToLive,
+                    request,
+                    attempt,
+                    cancellationToken
+                ),
+            deadline,
+            cancellationToken
         );
-        return reply.Message is { } answer
-            ? new LeaseTimeToLive(TimeSpan.FromSeconds(answer.TTL), answer.Header.RaftTerm)
+        return reply.Message is { } response
+            ? new LeaseTimeToLive(TimeSpan.FromSeconds(response.TTL), response.Header.RaftTerm)
             : null;
     }
 
-    public Task<LeaseAnswer> AcquireAsync(Instant notAfter, CancellationToken stop) =>
-        _leader.AcquireAsync(notAfter, stop);
+    public Task<LeaseResult> AcquireAsync(Instant deadline, CancellationToken cancellationToken) =>
+        _leaderLock.AcquireAsync(deadline, cancellationToken);
 
-    public Task<LeaseAnswer> TakeAsync(Instant notAfter, CancellationToken stop) => _leader.TakeAsync(notAfter, stop);
+    public Task<LeaseResult> ForceAcquireAsync(Instant deadline, CancellationToken cancellationToken) =>
+        _leaderLock.TakeAsync(deadline, cancellationToken);
 
-    public Task<LeaseAnswer> RenewAsync(bool mayCreate, Instant notAfter, CancellationToken stop) =>
-        _leader.RenewAsync(mayCreate, notAfter, stop);
+    public Task<LeaseResult> RenewAsync(bool mayCreate, Instant deadline, CancellationToken cancellationToken) =>
+        _leaderLock.RenewAsync(mayCreate, deadline, cancellationToken);
 
-    public Task<LeaseAnswer> ReclaimAsync(DcsVersion over, Instant notAfter, CancellationToken stop) =>
-        _leader.ReclaimAsync(over, notAfter, stop);
+    public Task<LeaseResult> ReclaimAsync(DcsVersion expected, Instant deadline, CancellationToken cancellationToken) =>
+        _leaderLock.ReclaimAsync(expected, deadline, cancellationToken);
 
-    public Task<WriteOutcome> ReleaseAsync(Instant notAfter, CancellationToken stop) =>
-        _leader.ReleaseAsync(notAfter, stop);
+    public Task<WriteOutcome> ReleaseAsync(Instant deadline, CancellationToken cancellationToken) =>
+        _leaderLock.ReleaseAsync(deadline, cancellationToken);
 
-    public async Task<WriteOutcome> WriteMemberAsync(string json, Instant notAfter, CancellationToken stop)
+    public async Task<WriteOutcome> WriteMemberAsync(string json, Instant deadline, CancellationToken cancellationToken)
     {
-        var name = DcsKeys.Member(_self);
-        var lease = await LeaseAsync(notAfter, stop);
+        var name = DcsKeys.GetMemberKeyName(_self);
+        var lease = await EnsureLeaseAsync(deadline, cancellationToken);
 
         // The member key may belong to another agent with the same name. Overwriting the key would erase that agent's
         // addresses.
-        if (lease is null || IsNameUnclear)
+        if (lease is null || IsNameUnverified)
         {
             return WriteOutcome.Unknown;
         }
@@ -215,37 +238,37 @@ public sealed class EtcdDcs : IDcs, INameLeases
         }
 
         WritingMemberKey?.Invoke(lease.Id);
-        using var own = _cache.BeginOwn(name, json);
+        using var ownWrite = _cache.BeginOwnWrite(name, json);
         var write = await _client.TransactAsync(
-            EtcdPath.Bulk,
-            _keys.MemberPath(_self),
-            EtcdTransactions.Set(_keys.MemberPath(_self), json, lease.Id),
-            EtcdEffort.Once,
+            EtcdChannelKind.Bulk,
+            _keys.GetMemberPath(_self),
+            EtcdRequests.Set(_keys.GetMemberPath(_self), json, lease.Id),
+            EtcdRetryMode.Once,
             key => key?.Value == json && key.Lease == lease.Id,
-            notAfter,
-            stop
+            deadline,
+            cancellationToken
         );
-        if (write.Outcome == WriteOutcome.Refused)
+        if (write.Outcome == WriteOutcome.Conflict)
         {
             // This write is refused only if the lease no longer exists. The next call gets a new lease.
             _lease.Forget(lease.Id);
         }
 
-        return Noted(name, write);
+        return UpdateCache(name, write);
     }
 
-    public async Task<WriteOutcome> KeepSessionAsync(Instant notAfter, CancellationToken stop)
+    public async Task<WriteOutcome> RenewSessionAsync(Instant deadline, CancellationToken cancellationToken)
     {
         var reply = await _connection.RunAsync(
-            EtcdPath.Lease,
-            EtcdEffort.UntilDeadline,
-            attempt => _lease.ProlongAsync(attempt, stop),
-            notAfter,
-            stop
+            EtcdChannelKind.Lease,
+            EtcdRetryMode.UntilDeadline,
+            attempt => _lease.RenewOrGrantAsync(attempt, cancellationToken),
+            deadline,
+            cancellationToken
         );
         if (!reply.IsOk)
         {
-            _client.Fail(reply.Status);
+            _client.RecordFailure(reply.Status);
         }
 
         return reply.IsOk ? WriteOutcome.Written : WriteOutcome.Unknown;
@@ -254,80 +277,88 @@ public sealed class EtcdDcs : IDcs, INameLeases
     public async Task<WriteOutcome> CreateAsync(
         DcsRecord record,
         string value,
-        Instant notAfter,
-        CancellationToken stop
+        Instant deadline,
+        CancellationToken cancellationToken
     )
     {
-        var name = DcsKeys.NameOf(record);
-        using var own = _cache.BeginOwn(name, value);
+        var name = DcsKeys.GetName(record);
+        using var ownWrite = _cache.BeginOwnWrite(name, value);
         var isClaim = record == DcsRecord.Initialize && value.Length == 0;
         var creating =
-            isClaim && OwnMember() is { } member
-                ? _client.ClaimAsync(_self, member, notAfter, stop)
-                : _client.CreateKeyAsync(record, value, notAfter, stop);
-        return Noted(name, await creating);
+            isClaim && FindOwnMemberKey() is { } member
+                ? _client.ClaimBootstrapAsync(_self, member, deadline, cancellationToken)
+                : _client.CreateKeyAsync(record, value, deadline, cancellationToken);
+        return UpdateCache(name, await creating);
     }
 
     public async Task<WriteOutcome> WriteAsync(
         DcsRecord record,
         string value,
         DcsVersion? expected,
-        Instant notAfter,
-        CancellationToken stop
+        Instant deadline,
+        CancellationToken cancellationToken
     )
     {
-        using var own = _cache.BeginOwn(DcsKeys.NameOf(record), value);
-        return Noted(DcsKeys.NameOf(record), await _client.WriteKeyAsync(record, value, expected, notAfter, stop));
+        using var ownWrite = _cache.BeginOwnWrite(DcsKeys.GetName(record), value);
+        return UpdateCache(
+            DcsKeys.GetName(record),
+            await _client.WriteKeyAsync(record, value, expected, deadline, cancellationToken)
+        );
     }
 
     public async Task<WriteOutcome> DeleteAsync(
         DcsRecord record,
         DcsVersion? expected,
-        Instant notAfter,
-        CancellationToken stop
+        Instant deadline,
+        CancellationToken cancellationToken
     )
     {
-        using var own = _cache.BeginOwn(DcsKeys.NameOf(record), value: null);
-        return Noted(DcsKeys.NameOf(record), await _client.DeleteKeyAsync(record, expected, notAfter, stop));
+        using var ownWrite = _cache.BeginOwnWrite(DcsKeys.GetName(record), value: null);
+        return UpdateCache(
+            DcsKeys.GetName(record),
+            await _client.DeleteKeyAsync(record, expected, deadline, cancellationToken)
+        );
     }
 
-    public async Task<WriteOutcome> WriteWhileLeadingAsync(
+    public async Task<WriteOutcome> WriteIfLeaderAsync(
         DcsRecord record,
         string? value,
         DcsVersion expected,
-        Instant notAfter,
-        CancellationToken stop
+        Instant deadline,
+        CancellationToken cancellationToken
     )
     {
-        if (_leader.Term is not { } term)
+        if (_leaderLock.Tenure is not { } tenure)
         {
-            return WriteOutcome.Refused;
+            return WriteOutcome.Conflict;
         }
 
-        using var own = _cache.BeginOwn(DcsKeys.NameOf(record), value);
-        return Noted(
-            DcsKeys.NameOf(record),
-            await _client.WriteKeyWhileLeadingAsync(_self, term, record, value, expected, notAfter, stop)
+        using var ownWrite = _cache.BeginOwnWrite(DcsKeys.GetName(record), value);
+        return UpdateCache(
+            DcsKeys.GetName(record),
+            await _client.WriteKeyAsLeaderAsync(_self, tenure, record, value, expected, deadline, cancellationToken)
         );
     }
 
     public void Configure(TimeSpan ttl, TimeSpan loopWait, TimeSpan retryTimeout)
     {
         _connection.Timing = new EtcdTiming(ttl, loopWait, retryTimeout);
-        _picture.JudgeAnew();
+        _refresher.NotifyTimingChanged();
     }
 
     /// <summary>
     /// Switches to the user name and password of a reloaded configuration as soon as etcd accepts them. All other etcd
     /// settings need a restart.
     /// </summary>
-    public async Task UseAsync(EtcdOptions reloaded, CancellationToken stop)
+    public async Task ReloadCredentialsAsync(EtcdOptions reloaded, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(reloaded);
-        if (reloaded.User is { } user && _connection.Login.Offer(user))
+        if (reloaded.User is { } user && _connection.Login.SetPendingUser(user))
         {
-            var attempt = new EtcdAttempt(_connection.Endpoints.Current, _connection.Now + _connection.TryTime);
-            await _connection.Login.TryOfferedAsync(_connection.LoginAt(EtcdPath.Bulk, attempt, stop));
+            var attempt = new EtcdAttempt(_connection.Endpoints.Current, _connection.Now + _connection.AttemptTimeout);
+            await _connection.Login.TryPendingUserAsync(
+                _connection.CreateLoginCalls(EtcdChannelKind.Bulk, attempt, cancellationToken)
+            );
         }
     }
 
@@ -338,44 +369,46 @@ public sealed class EtcdDcs : IDcs, INameLeases
     }
 
     /// <summary>Returns this node's member key if it is attached to the current lease; otherwise null.</summary>
-    private StoredKey? OwnMember() =>
-        _cache.Find(DcsKeys.Member(_self)) is { } member && member.Lease == _lease.Current?.Id ? member : null;
+    private StoredKey? FindOwnMemberKey() =>
+        _cache.Find(DcsKeys.GetMemberKeyName(_self)) is { } member && member.Lease == _lease.Current?.Id
+            ? member
+            : null;
 
     /// <summary>
     /// Returns the current lease. Renews or replaces it first if there is none, <c>ttl</c> has changed, or etcd was
     /// restored. Returns null if that fails.
     /// </summary>
-    private async Task<LeaseState?> LeaseAsync(Instant notAfter, CancellationToken stop)
+    private async Task<EtcdLeaseState?> EnsureLeaseAsync(Instant deadline, CancellationToken cancellationToken)
     {
         if (
             _lease.Current is { } current
-            && current.Asked == _connection.Timing.Ttl
-            && current.Epoch == _connection.Guard.Epoch
+            && current.RequestedTtl == _connection.Timing.Ttl
+            && current.Epoch == _connection.TermTracker.Epoch
         )
         {
             return current;
         }
 
         var reply = await _connection.RunAsync(
-            EtcdPath.Lease,
-            EtcdEffort.Once,
-            attempt => _lease.ProlongAsync(attempt, stop),
-            notAfter,
-            stop
+            EtcdChannelKind.Lease,
+            EtcdRetryMode.Once,
+            attempt => _lease.RenewOrGrantAsync(attempt, cancellationToken),
+            deadline,
+            cancellationToken
         );
         if (!reply.IsOk)
         {
-            _client.Fail(reply.Status);
+            _client.RecordFailure(reply.Status);
         }
 
         return reply.Message;
     }
 
-    private WriteOutcome Noted(string name, EtcdWrite write)
+    private WriteOutcome UpdateCache(string name, EtcdWriteResult write)
     {
         if (write.Revision > 0)
         {
-            _cache.Learn(name, write.Key, write.Revision);
+            _cache.ApplyWriteResult(name, write.Key, write.Revision);
         }
 
         return write.Outcome;

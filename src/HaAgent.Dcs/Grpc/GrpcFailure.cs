@@ -15,31 +15,31 @@ internal static class GrpcFailure
 
     /// <summary>Converts an expected exception to a status.</summary>
     /// <param name="timedOutAfter">The timeout of the call if it has elapsed; otherwise null.</param>
-    public static GrpcStatus Status(Exception e, TimeSpan? timedOutAfter)
+    public static GrpcStatus ToStatus(Exception e, TimeSpan? timedOutAfter)
     {
         // A status that Grpc.Net.Client generates itself has a DebugException, or is Cancelled (for a response without
         // a status, or a closed channel). Any other status comes from the server.
-        if (e is RpcException { Status: { DebugException: null, StatusCode: not StatusCode.Cancelled } said })
+        if (e is RpcException { Status: { DebugException: null, StatusCode: not StatusCode.Cancelled } status })
         {
-            return new(said.StatusCode, said.Detail, GrpcOrigin.Server);
+            return new(status.StatusCode, status.Detail, GrpcOrigin.Server);
         }
 
-        return timedOutAfter is { } time
+        return timedOutAfter is { } timeout
             ? GrpcStatus.TimedOut(
-                string.Create(CultureInfo.InvariantCulture, $"no answer within {time.TotalSeconds:0.0##} s")
+                string.Create(CultureInfo.InvariantCulture, $"no answer within {timeout.TotalSeconds:0.0##} s")
             )
-            : GrpcStatus.Broken(Cause(e));
+            : GrpcStatus.TransportError(DescribeCause(e));
     }
 
     // The innermost exception has the most specific message, such as "connection refused", except when this process
     // closed the connection.
-    private static string Cause(Exception e) =>
+    private static string DescribeCause(Exception e) =>
         e switch
         {
-            RpcException { Status: { DebugException: null } said } => said.Detail,
-            RpcException { Status.DebugException: { } cause } => Cause(cause),
+            RpcException { Status: { DebugException: null } status } => status.Detail,
+            RpcException { Status.DebugException: { } cause } => DescribeCause(cause),
             OperationCanceledException or ObjectDisposedException => "the connection was closed",
-            { InnerException: { } inner and not ObjectDisposedException } => Cause(inner),
+            { InnerException: { } inner and not ObjectDisposedException } => DescribeCause(inner),
             _ => e.Message,
         };
 }

@@ -30,12 +30,12 @@ internal sealed class GrpcHandler(HttpMessageHandler inner) : DelegatingHandler(
         }
 
         var response = await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
-        var type = response.Content.Headers.ContentType?.MediaType ?? "missing";
+        var contentType = response.Content.Headers.ContentType?.MediaType ?? "missing";
         if (
             response.Headers.Contains("grpc-status")
             || (
                 response.StatusCode == HttpStatusCode.OK
-                && type.StartsWith("application/grpc", StringComparison.Ordinal)
+                && contentType.StartsWith("application/grpc", StringComparison.Ordinal)
             )
         )
         {
@@ -45,7 +45,7 @@ internal sealed class GrpcHandler(HttpMessageHandler inner) : DelegatingHandler(
         // Grpc.Net.Client would map this response to a gRPC status that appears to come from etcd.
         response.Dispose();
         throw new HttpRequestException(
-            $"not a gRPC server: HTTP status {(int)response.StatusCode}, content type {type}"
+            $"not a gRPC server: HTTP status {(int)response.StatusCode}, content type {contentType}"
         );
     }
 }

@@ -9,7 +9,7 @@ namespace HaAgent.Dcs.Grpc;
 internal sealed class GrpcNetChannel : IGrpcChannel
 {
     /// <summary>Far more than the keys of a cluster, which total a few kilobytes.</summary>
-    private const int LargestMessage = 64 * 1024 * 1024;
+    private const int MaxMessageBytes = 64 * 1024 * 1024;
 
     private readonly GrpcChannel _channel;
     private readonly CallInvoker _invoker;
@@ -28,7 +28,7 @@ internal sealed class GrpcNetChannel : IGrpcChannel
                 // backoff.
                 HttpClient = new HttpClient(new GrpcHandler(handler)) { Timeout = Timeout.InfiniteTimeSpan },
                 DisposeHttpClient = true,
-                MaxReceiveMessageSize = LargestMessage,
+                MaxReceiveMessageSize = MaxMessageBytes,
             }
         );
         _invoker = _channel.CreateCallInvoker();
@@ -37,27 +37,27 @@ internal sealed class GrpcNetChannel : IGrpcChannel
     public async Task<GrpcReply<TResponse>> UnaryAsync<TRequest, TResponse>(
         GrpcMethod<TRequest, TResponse> method,
         TRequest request,
-        GrpcCall call,
-        CancellationToken stop
+        GrpcCallOptions call,
+        CancellationToken cancellationToken
     )
         where TRequest : class
         where TResponse : class
     {
-        using var deadline = new CancellationTokenSource(Positive(call.Timeout), _clock);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, deadline.Token);
+        using var deadline = new CancellationTokenSource(ClampTimeout(call.Timeout), _clock);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
         try
         {
-            var headers = Headers(call);
+            var headers = CreateHeaders(call);
             headers.Add(
                 GrpcHandler.TimeoutKey,
                 string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{(long)Math.Ceiling(Positive(call.Timeout).TotalMilliseconds)}m"
+                    $"{(long)Math.Ceiling(ClampTimeout(call.Timeout).TotalMilliseconds)}m"
                 )
             );
-            return GrpcReply<TResponse>.Of(
+            return GrpcReply<TResponse>.Success(
                 await method
-                    .Call(_invoker, request, new CallOptions(headers, cancellationToken: either.Token))
+                    .Call(_invoker, request, new CallOptions(headers, cancellationToken: linked.Token))
                     .ConfigureAwait(false)
             );
         }
@@ -65,34 +65,38 @@ internal sealed class GrpcNetChannel : IGrpcChannel
         {
             // This may be running inside a cancellation callback. Yield before the token sources are disposed.
             await Task.Yield();
-            stop.ThrowIfCancellationRequested();
+            cancellationToken.ThrowIfCancellationRequested();
             return GrpcReply<TResponse>.Failed(
-                GrpcFailure.Status(e, deadline.IsCancellationRequested ? call.Timeout : null)
+                GrpcFailure.ToStatus(e, deadline.IsCancellationRequested ? call.Timeout : null)
             );
         }
     }
 
-    public async Task<GrpcReply<IWatchStream>> WatchAsync(WatchRequest request, GrpcCall call, CancellationToken stop)
+    public async Task<GrpcReply<IWatchStream>> WatchAsync(
+        WatchRequest request,
+        GrpcCallOptions call,
+        CancellationToken cancellationToken
+    )
     {
-        using var deadline = new CancellationTokenSource(Positive(call.Timeout), _clock);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, deadline.Token);
+        using var deadline = new CancellationTokenSource(ClampTimeout(call.Timeout), _clock);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
         GrpcNetWatch? watch = null;
         try
         {
             // The watch outlives this call, so neither token is passed to it.
             watch = new GrpcNetWatch(
-                new Watch.WatchClient(_invoker).Watch(Headers(call), cancellationToken: CancellationToken.None)
+                new Watch.WatchClient(_invoker).Watch(CreateHeaders(call), cancellationToken: CancellationToken.None)
             );
-            await watch.BeginAsync(request, either.Token).ConfigureAwait(false);
-            return GrpcReply<IWatchStream>.Of(watch);
+            await watch.BeginAsync(request, linked.Token).ConfigureAwait(false);
+            return GrpcReply<IWatchStream>.Success(watch);
         }
         catch (Exception e) when (GrpcFailure.IsExpected(e))
         {
             await Task.Yield();
             watch?.Dispose();
-            stop.ThrowIfCancellationRequested();
+            cancellationToken.ThrowIfCancellationRequested();
             return GrpcReply<IWatchStream>.Failed(
-                GrpcFailure.Status(e, deadline.IsCancellationRequested ? call.Timeout : null)
+                GrpcFailure.ToStatus(e, deadline.IsCancellationRequested ? call.Timeout : null)
             );
         }
     }
@@ -100,9 +104,9 @@ internal sealed class GrpcNetChannel : IGrpcChannel
     public void Dispose() => _channel.Dispose();
 
     // A timer rejects a negative timeout. A call that starts after its deadline should simply time out.
-    private static TimeSpan Positive(TimeSpan timeout) =>
+    private static TimeSpan ClampTimeout(TimeSpan timeout) =>
         timeout > TimeSpan.FromMilliseconds(1) ? timeout : TimeSpan.FromMilliseconds(1);
 
-    private static Metadata Headers(GrpcCall call) =>
+    private static Metadata CreateHeaders(GrpcCallOptions call) =>
         call.Token is { } token ? new Metadata { { "token", token } } : [];
 }

@@ -29,16 +29,17 @@ internal readonly record struct GrpcStatus(StatusCode Code, string Message, Grpc
 
     public bool IsOk => Code == StatusCode.OK;
 
-    public static GrpcStatus TimedOut(string what) => new(StatusCode.DeadlineExceeded, what, GrpcOrigin.Deadline);
+    public static GrpcStatus TimedOut(string message) => new(StatusCode.DeadlineExceeded, message, GrpcOrigin.Deadline);
 
-    public static GrpcStatus Broken(string what) => new(StatusCode.Unavailable, what, GrpcOrigin.Transport);
+    public static GrpcStatus TransportError(string message) =>
+        new(StatusCode.Unavailable, message, GrpcOrigin.Transport);
 
-    public static GrpcStatus StaleMember(string what) => new(StatusCode.Unavailable, what, GrpcOrigin.Stale);
+    public static GrpcStatus StaleMember(string message) => new(StatusCode.Unavailable, message, GrpcOrigin.Stale);
 
-    public static GrpcStatus Unconfirmed(string what) => new(StatusCode.Aborted, what, GrpcOrigin.Unconfirmed);
+    public static GrpcStatus Unconfirmed(string message) => new(StatusCode.Aborted, message, GrpcOrigin.Unconfirmed);
 
     /// <summary>Returns this status with the endpoint prepended to the message.</summary>
-    public GrpcStatus From(object server) => this with { Message = $"{server}: {Message}" };
+    public GrpcStatus WithEndpoint(object endpoint) => this with { Message = $"{endpoint}: {Message}" };
 
     public override string ToString() =>
         Origin switch
@@ -53,7 +54,7 @@ internal readonly record struct GrpcStatus(StatusCode Code, string Message, Grpc
 internal readonly record struct GrpcReply<T>(GrpcStatus Status, T? Message)
     where T : class
 {
-    public static GrpcReply<T> Of(T message) => new(GrpcStatus.Ok, message);
+    public static GrpcReply<T> Success(T message) => new(GrpcStatus.Ok, message);
 
     public static GrpcReply<T> Failed(GrpcStatus status) => new(status, null);
 

@@ -18,7 +18,8 @@ internal static class Http2Handlers
         var handler = new SocketsHttpHandler
         {
             ConnectTimeout = connectTimeout,
-            ConnectCallback = (context, cancel) => ConnectAsync(context.DnsEndPoint, connectTimeout, cancel),
+            ConnectCallback = (context, cancellationToken) =>
+                ConnectAsync(context.DnsEndPoint, connectTimeout, cancellationToken),
             PooledConnectionIdleTimeout = TimeSpan.FromMinutes(10),
             EnableMultipleHttp2Connections = false,
             AllowAutoRedirect = false,
@@ -38,11 +39,15 @@ internal static class Http2Handlers
     /// Connects to each address of the host in order. Each address gets an equal share of the timeout, so that an
     /// unreachable one cannot use it all.
     /// </summary>
-    private static async ValueTask<Stream> ConnectAsync(DnsEndPoint server, TimeSpan timeout, CancellationToken cancel)
+    private static async ValueTask<Stream> ConnectAsync(
+        DnsEndPoint server,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var addresses = IPAddress.TryParse(server.Host, out var literal)
             ? [literal]
-            : await Dns.GetHostAddressesAsync(server.Host, cancel).ConfigureAwait(false);
+            : await Dns.GetHostAddressesAsync(server.Host, cancellationToken).ConfigureAwait(false);
         if (addresses.Length == 0)
         {
             throw new SocketException((int)SocketError.HostNotFound);
@@ -50,19 +55,21 @@ internal static class Http2Handlers
 
         for (var i = 0; ; i++)
         {
-            using var slice = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-            slice.CancelAfter(timeout / addresses.Length);
+            using var addressTimeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            addressTimeout.CancelAfter(timeout / addresses.Length);
             var socket = new Socket(addresses[i].AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
             try
             {
-                KeepAlive(socket);
-                await socket.ConnectAsync(new IPEndPoint(addresses[i], server.Port), slice.Token).ConfigureAwait(false);
+                EnableTcpKeepAlive(socket);
+                await socket
+                    .ConnectAsync(new IPEndPoint(addresses[i], server.Port), addressTimeout.Token)
+                    .ConfigureAwait(false);
                 return new NetworkStream(socket, ownsSocket: true);
             }
             catch (Exception e)
                 when (e is SocketException or OperationCanceledException
                     && i < addresses.Length - 1
-                    && !cancel.IsCancellationRequested
+                    && !cancellationToken.IsCancellationRequested
                 )
             {
                 socket.Dispose();
@@ -79,7 +86,7 @@ internal static class Http2Handlers
     /// Lets the kernel detect an unreachable host within 8 seconds. A watch can be idle for a long time, and TCP
     /// keepalives test its connection without waking this process.
     /// </summary>
-    private static void KeepAlive(Socket socket)
+    private static void EnableTcpKeepAlive(Socket socket)
     {
         socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, optionValue: true);
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 5);
@@ -90,10 +97,10 @@ internal static class Http2Handlers
     /// <summary>
     /// Creates TLS options that trust only the given CAs and present the client certificate, if there is one.
     /// </summary>
-    /// <param name="authorities">The trusted CAs; null to use the system's trust store.</param>
-    public static SslClientAuthenticationOptions Tls(
-        X509Certificate2Collection? authorities,
-        X509Certificate2? client,
+    /// <param name="caCertificates">The trusted CAs; null to use the system's trust store.</param>
+    public static SslClientAuthenticationOptions CreateTlsOptions(
+        X509Certificate2Collection? caCertificates,
+        X509Certificate2? clientCertificate,
         X509Certificate2Collection? clientIntermediates
     )
     {
@@ -101,16 +108,16 @@ internal static class Http2Handlers
         {
             CertificateRevocationCheckMode = X509RevocationMode.NoCheck,
         };
-        if (client is not null)
+        if (clientCertificate is not null)
         {
             options.ClientCertificateContext = SslStreamCertificateContext.Create(
-                client,
+                clientCertificate,
                 clientIntermediates,
                 offline: true
             );
         }
 
-        if (authorities is not null)
+        if (caCertificates is not null)
         {
             options.CertificateChainPolicy = new X509ChainPolicy
             {
@@ -118,8 +125,8 @@ internal static class Http2Handlers
                 RevocationMode = X509RevocationMode.NoCheck,
                 DisableCertificateDownloads = true,
             };
-            options.CertificateChainPolicy.CustomTrustStore.AddRange(authorities);
-            options.CertificateChainPolicy.ExtraStore.AddRange(authorities);
+            options.CertificateChainPolicy.CustomTrustStore.AddRange(caCertificates);
+            options.CertificateChainPolicy.ExtraStore.AddRange(caCertificates);
         }
 
         return options;

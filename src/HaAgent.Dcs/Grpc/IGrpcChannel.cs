@@ -5,12 +5,12 @@ namespace HaAgent.Dcs.Grpc;
 
 /// <summary>A unary method of the etcd API.</summary>
 /// <param name="Call">Invokes the method through the generated client.</param>
-/// <param name="Header">
+/// <param name="GetHeader">
 /// Returns the response header, which contains the cluster ID, the member ID and the Raft term.
 /// </param>
 internal sealed record GrpcMethod<TRequest, TResponse>(
     Func<CallInvoker, TRequest, CallOptions, AsyncUnaryCall<TResponse>> Call,
-    Func<TResponse, ResponseHeader?> Header
+    Func<TResponse, ResponseHeader?> GetHeader
 )
     where TRequest : class
     where TResponse : class;
@@ -20,7 +20,7 @@ internal sealed record GrpcMethod<TRequest, TResponse>(
 /// When this time has elapsed, the HTTP/2 stream is reset and the call fails with <see cref="GrpcOrigin.Deadline"/>.
 /// </param>
 /// <param name="Token">The etcd auth token; null for none.</param>
-internal readonly record struct GrpcCall(TimeSpan Timeout, string? Token);
+internal readonly record struct GrpcCallOptions(TimeSpan Timeout, string? Token);
 
 /// <summary>A gRPC connection to one etcd server. The simulator has its own implementation.</summary>
 /// <remarks>
@@ -34,14 +34,18 @@ internal interface IGrpcChannel : IDisposable
     Task<GrpcReply<TResponse>> UnaryAsync<TRequest, TResponse>(
         GrpcMethod<TRequest, TResponse> method,
         TRequest request,
-        GrpcCall call,
-        CancellationToken stop
+        GrpcCallOptions call,
+        CancellationToken cancellationToken
     )
         where TRequest : class
         where TResponse : class;
 
     /// <summary>Opens a watch and waits for its first response. The timeout applies only to this wait.</summary>
-    Task<GrpcReply<IWatchStream>> WatchAsync(WatchRequest request, GrpcCall call, CancellationToken stop);
+    Task<GrpcReply<IWatchStream>> WatchAsync(
+        WatchRequest request,
+        GrpcCallOptions call,
+        CancellationToken cancellationToken
+    );
 }
 
 /// <summary>An open watch stream. Reads must not overlap.</summary>
@@ -51,5 +55,5 @@ internal interface IWatchStream : IDisposable
     /// Returns the next response, starting with the first, or an error status if the stream has ended. There is no
     /// timeout.
     /// </summary>
-    Task<GrpcReply<WatchResponse>> ReadAsync(CancellationToken stop);
+    Task<GrpcReply<WatchResponse>> ReadAsync(CancellationToken cancellationToken);
 }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Cluster;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Settings.Dynamic;
 
 namespace HaAgent.Dcs.Records;
 
@@ -17,13 +18,13 @@ public static class ClusterStateParser
     ) => Parse(keys.Select(key => new StoredKey(key.Key, key.Value, key.ModRevision, key.CreateRevision, key.Lease)));
 
     /// <summary>Parses the keys.</summary>
-    /// <param name="earlier">
+    /// <param name="previous">
     /// The previous result, or null. It supplies the last valid value of an unreadable key, and the parsed members
     /// whose keys have not changed.
     /// </param>
     internal static ClusterState Parse(
         IEnumerable<StoredKey> keys,
-        ClusterState? earlier = null,
+        ClusterState? previous = null,
         ulong clusterId = 0,
         long epoch = 0
     )
@@ -33,7 +34,7 @@ public static class ClusterStateParser
         var problems = new RecordProblems();
 
         // Do not reuse values from before the DCS was restored or replaced.
-        var last = earlier?.Epoch == epoch && earlier.Mark.ClusterId == clusterId ? earlier : ClusterState.Empty;
+        var last = previous?.Epoch == epoch && previous.Mark.ClusterId == clusterId ? previous : ClusterState.Empty;
         return new ClusterState
         {
             Initialize = Find(DcsKeys.Initialize) is { } initialize ? ReadInitialize(initialize, problems) : null,
@@ -54,14 +55,14 @@ public static class ClusterStateParser
             Timelines = Find(DcsKeys.Timelines) is { } timelines
                 ? TimelineNumbersRecord.Read(timelines, last.Timelines, problems)
                 : TimelineNumbers.None,
-            Mark = new DcsMark(clusterId, MarkRevision(byName.Values)),
+            Mark = new DcsMark(clusterId, GetMarkRevision(byName.Values)),
             Epoch = epoch,
             Unreadable = problems.All, // Must be last: the readers above add to it.
         };
     }
 
-    private static long MarkRevision(IEnumerable<StoredKey> keys) =>
-        keys.Where(key => DcsKeys.CountsForMark(key.Name)).Select(key => key.ModRevision).DefaultIfEmpty().Max();
+    private static long GetMarkRevision(IEnumerable<StoredKey> keys) =>
+        keys.Where(key => DcsKeys.IsPartOfMark(key.Name)).Select(key => key.ModRevision).DefaultIfEmpty().Max();
 
     private static string ReadInitialize(StoredKey key, RecordProblems problems)
     {
@@ -95,14 +96,14 @@ public static class ClusterStateParser
         var members = ImmutableArray.CreateBuilder<Member>();
         foreach (var key in keys)
         {
-            if (!DcsKeys.TryMember(key.Name, out var name))
+            if (!DcsKeys.TryParseMemberKey(key.Name, out var name))
             {
                 continue;
             }
 
             if (PrintableText.IsName(name.Value))
             {
-                members.Add(MemberRecord.Read(name, key, last.Find(name), problems));
+                members.Add(MemberRecord.Read(name, key, last.FindMember(name), problems));
             }
             else
             {

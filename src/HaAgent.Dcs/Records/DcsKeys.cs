@@ -44,13 +44,13 @@ public sealed class DcsKeys
 
     public string LeaderPath => Prefix + Leader;
 
-    public string MemberPath(NodeName name) => Prefix + Member(name);
+    public string GetMemberPath(NodeName name) => Prefix + GetMemberKeyName(name);
 
-    public string PathOf(DcsRecord record) => Prefix + NameOf(record);
+    public string GetPath(DcsRecord record) => Prefix + GetName(record);
 
-    internal static string Member(NodeName name) => Members + name.Value;
+    internal static string GetMemberKeyName(NodeName name) => Members + name.Value;
 
-    internal static string NameOf(DcsRecord record) =>
+    internal static string GetName(DcsRecord record) =>
         record switch
         {
             DcsRecord.Initialize => Initialize,
@@ -65,16 +65,16 @@ public sealed class DcsKeys
             _ => throw new System.Diagnostics.UnreachableException(),
         };
 
-    /// <summary>The inverse of <see cref="NameOf"/>; null for any other key.</summary>
-    internal static DcsRecord? RecordOf(string name) =>
-        Enum.GetValues<DcsRecord>().Where(record => NameOf(record) == name).Cast<DcsRecord?>().FirstOrDefault();
+    /// <summary>The inverse of <see cref="GetName"/>; null for any other key.</summary>
+    internal static DcsRecord? FindRecord(string name) =>
+        Enum.GetValues<DcsRecord>().Where(record => GetName(record) == name).Cast<DcsRecord?>().FirstOrDefault();
 
     /// <summary>
     /// Extracts the member name from a key named <c>members/NAME</c>. Keys at deeper levels do not match.
     /// </summary>
-    internal static bool TryMember(string name, out NodeName member)
+    internal static bool TryParseMemberKey(string name, out NodeName member)
     {
-        member = NodeName.Nobody;
+        member = NodeName.None;
         if (
             !name.StartsWith(Members, StringComparison.Ordinal)
             || name.Length == Members.Length
@@ -89,17 +89,17 @@ public sealed class DcsKeys
     }
 
     /// <summary>Whether the version of the key is part of <see cref="DcsMark.Revision"/>.</summary>
-    internal static bool CountsForMark(string name) =>
+    internal static bool IsPartOfMark(string name) =>
         name is Initialize or Config or Status or Sync or History or Timelines;
 
     /// <summary>Returns the kind of notification that a change to this key raises.</summary>
-    internal static DcsChange ChangeOf(string name) =>
+    internal static DcsChange GetChangeKind(string name) =>
         name switch
         {
             Leader => DcsChange.Leader,
             Failover => DcsChange.Failover,
             Config => DcsChange.Config,
             Status or LegacyOptime => DcsChange.Status,
-            _ => TryMember(name, out _) ? DcsChange.Members : DcsChange.Other,
+            _ => TryParseMemberKey(name, out _) ? DcsChange.Members : DcsChange.Other,
         };
 }

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Cluster.Records;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
 
@@ -14,7 +15,7 @@ internal static class FailoverRecord
     [
         FieldRule.ShortText("leader"),
         FieldRule.ShortText("member"),
-        FieldRule.Text("scheduled_at", ScheduleRange.Description, text => Time(text) is not null),
+        FieldRule.Text("scheduled_at", ScheduleRange.Description, text => ParseTime(text) is not null),
     ];
 
     /// <summary>Parses the key. An unreadable value is treated as no request.</summary>
@@ -44,10 +45,10 @@ internal static class FailoverRecord
 
         return none with
         {
-            Leader = new NodeName(record.Text("leader") ?? ""),
-            Candidate = new NodeName(record.Text("member") ?? ""),
-            ScheduledAt = Time(record.Text("scheduled_at")),
-            AllowSlotLoss = record.Bool(FailoverRecordWriter.AllowSlotLoss) ?? false,
+            Leader = new NodeName(record.GetText("leader") ?? ""),
+            Candidate = new NodeName(record.GetText("member") ?? ""),
+            ScheduledAt = ParseTime(record.GetText("scheduled_at")),
+            AllowSlotLoss = record.GetBool(FailoverRecordWriter.AllowSlotLoss) ?? false,
         };
     }
 
@@ -55,9 +56,9 @@ internal static class FailoverRecord
 
     private static bool LooksLikeJson(string value) => value.TrimStart() is ['{' or '[' or '"', ..];
 
-    private static DateTimeOffset? Time(string? text) =>
-        DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var at)
-        && ScheduleRange.Contains(at)
-            ? at
+    private static DateTimeOffset? ParseTime(string? text) =>
+        DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time)
+        && ScheduleRange.Contains(time)
+            ? time
             : null;
 }

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Formats;
 
 namespace HaAgent.Dcs.Records;
 
@@ -18,16 +18,16 @@ internal static class FailsafeRecord
         var urls = ImmutableSortedDictionary.CreateBuilder<string, string>(StringComparer.Ordinal);
         foreach (var member in record.EnumerateObject())
         {
-            urls[member.Name] = TolerantJson.Text(member.Value) ?? "";
+            urls[member.Name] = TolerantJson.GetText(member.Value) ?? "";
         }
 
         return urls.ToImmutable();
     }
 
     private static string? Check(JsonElement record) =>
-        record.EnumerateObject().All(IsEntry) ? null : "an entry is not a member name with a URL";
+        record.EnumerateObject().All(IsValidEntry) ? null : "an entry is not a member name with a URL";
 
-    private static bool IsEntry(JsonProperty entry) =>
+    private static bool IsValidEntry(JsonProperty entry) =>
         PrintableText.IsName(entry.Name)
         && entry.Value.ValueKind is JsonValueKind.String or JsonValueKind.Null
         && MemberUrl.IsSafeApiUrl(entry.Value.GetString() ?? "");

@@ -1,6 +1,6 @@
 using System.Text.Json;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
-using HaAgent.Core.Settings;
 
 namespace HaAgent.Dcs.Records;
 
@@ -16,16 +16,16 @@ internal sealed record FieldRule(string Name, string Expected, Func<JsonElement,
     public static FieldRule Text(string name, string expected, Func<string, bool> accepts) =>
         new(name, expected, field =>
             field.ValueKind is not (JsonValueKind.Object or JsonValueKind.Array)
-            && (TolerantJson.Text(field) is not { } text || accepts(text))
+            && (TolerantJson.GetText(field) is not { } text || accepts(text))
         );
 
     public static FieldRule Lsn(string name) => Integer(name, long.MaxValue);
 
-    public static FieldRule TimelineId(string name) => Integer(name, Timeline.Limit);
+    public static FieldRule TimelineId(string name) => Integer(name, Timeline.MaxId);
 
     public static FieldRule Integer(string name, long maximum) =>
         new(name, FormattableString.Invariant($"a number from 0 to {maximum}"), field =>
-            TolerantJson.Integer(field) is { } value && value >= 0 && value <= maximum
+            TolerantJson.GetInteger(field) is { } value && value >= 0 && value <= maximum
         );
 
     /// <summary>Returns the error message of the first rule that the record violates, or null if it is valid.</summary>
@@ -33,7 +33,7 @@ internal sealed record FieldRule(string Name, string Expected, Func<JsonElement,
     {
         foreach (var rule in rules)
         {
-            if (record.Field(rule.Name) is { } field && !rule.Accepts(field))
+            if (record.GetField(rule.Name) is { } field && !rule.Accepts(field))
             {
                 return $"{rule.Name} is not {rule.Expected}";
             }

@@ -20,23 +20,23 @@ internal static class HistoryRecord
         StoredKey key,
         ImmutableArray<HistoryLine>? lastGood,
         RecordProblems problems
-    ) => problems.ReadArray(key, Check) is { } lines ? [.. lines.EnumerateArray().Select(Line)] : lastGood;
+    ) => problems.ReadArray(key, Check) is { } lines ? [.. lines.EnumerateArray().Select(ReadLine)] : lastGood;
 
     private static string? Check(JsonElement lines) =>
-        lines.EnumerateArray().All(IsLine) ? null : "a line does not begin with a timeline, an LSN and a reason";
+        lines.EnumerateArray().All(IsValidLine) ? null : "a line does not begin with a timeline, an LSN and a reason";
 
-    private static bool IsLine(JsonElement line) =>
+    private static bool IsValidLine(JsonElement line) =>
         line.ValueKind == JsonValueKind.Array
         && line.GetArrayLength() >= 3
-        && TolerantJson.Timeline(line[0]) is { IsKnown: true, Value: < Timeline.Limit }
-        && TolerantJson.Lsn(line[1]).IsKnown;
+        && TolerantJson.GetTimeline(line[0]) is { IsKnown: true, Value: < Timeline.MaxId }
+        && TolerantJson.GetLsn(line[1]).IsKnown;
 
-    private static HistoryLine Line(JsonElement line) =>
+    private static HistoryLine ReadLine(JsonElement line) =>
         new(
-            TolerantJson.Timeline(line[0]),
-            TolerantJson.Lsn(line[1]),
-            TolerantJson.Text(line[2]) ?? "",
-            line.GetArrayLength() > 3 ? TolerantJson.Text(line[3]) : null,
-            line.GetArrayLength() > 4 ? TolerantJson.Text(line[4]) : null
+            TolerantJson.GetTimeline(line[0]),
+            TolerantJson.GetLsn(line[1]),
+            TolerantJson.GetText(line[2]) ?? "",
+            line.GetArrayLength() > 3 ? TolerantJson.GetText(line[3]) : null,
+            line.GetArrayLength() > 4 ? TolerantJson.GetText(line[4]) : null
         );
 }

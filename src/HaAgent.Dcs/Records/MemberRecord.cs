@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Housekeeping;
 using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
-using HaAgent.Core.Upkeep;
 
 namespace HaAgent.Dcs.Records;
 
@@ -75,41 +76,47 @@ internal static class MemberRecord
     private static Member Read(Member member, JsonElement record) =>
         member with
         {
-            ConnUrl = MemberUrl.WithBrackets(record.Text("conn_url")),
-            ApiUrl = MemberUrl.WithBrackets(record.Text("api_url")),
-            State = record.Text("state") ?? "unknown",
-            Role = record.Text("role") is var role && role == "master" ? "primary" : role ?? "",
-            Version = record.Text("version"),
-            Tags = record.Field("tags") is { } tags ? TagsReader.ReadPublished(tags) : Tags.None,
-            Position = record.Lsn("xlog_location"),
-            ReceiveLsn = record.Lsn("receive_lsn"),
-            ReplayLsn = record.Lsn("replay_lsn"),
-            Timeline = TolerantJson.Timeline(record.Field("timeline")),
-            ReplicationState = record.Text("replication_state"),
-            CheckpointAfterPromote = record.Bool("checkpoint_after_promote"),
-            Pause = record.Bool("pause") ?? false,
-            PendingRestart = record.Bool("pending_restart") ?? false,
-            UsableLogicalSlots = Own(record) is { } fields ? UsableLogicalSlots(fields) : null,
-            CanKeepShortTimes = Own(record) is { } own && CanKeepShortTimes(own),
-            ReportsDcsRollback = Own(record)?.Bool("dcs_rollback") ?? false,
-            ClusterTimeline = TolerantJson.Timeline(Own(record)?.Field("cluster_timeline")),
-            IsDataUnverified = Own(record)?.Bool("data_unverified") ?? false,
-            ShortTtl = TolerantJson.Integer(Own(record)?.Field("ttl")) is { } seconds and > 0 and < int.MaxValue
+            ConnUrl = MemberUrl.WithBrackets(record.GetText("conn_url")),
+            ApiUrl = MemberUrl.WithBrackets(record.GetText("api_url")),
+            State = record.GetText("state") ?? "unknown",
+            Role = record.GetText("role") is var role && role == "master" ? "primary" : role ?? "",
+            Version = record.GetText("version"),
+            Tags = record.GetField("tags") is { } tags ? TagsReader.ReadPublished(tags) : Tags.None,
+            Position = record.GetLsn("xlog_location"),
+            ReceiveLsn = record.GetLsn("receive_lsn"),
+            ReplayLsn = record.GetLsn("replay_lsn"),
+            Timeline = TolerantJson.GetTimeline(record.GetField("timeline")),
+            ReplicationState = record.GetText("replication_state"),
+            CheckpointAfterPromote = record.GetBool("checkpoint_after_promote"),
+            Pause = record.GetBool("pause") ?? false,
+            PendingRestart = record.GetBool("pending_restart") ?? false,
+            UsableLogicalSlots = GetExtensionFields(record) is { } fields ? ReadUsableLogicalSlots(fields) : null,
+            SupportsShortTiming = GetExtensionFields(record) is { } extension && HasShortTtlFeature(extension),
+            ReportsDcsRollback = GetExtensionFields(record)?.GetBool("dcs_rollback") ?? false,
+            ClusterTimeline = TolerantJson.GetTimeline(GetExtensionFields(record)?.GetField("cluster_timeline")),
+            IsDataUnverified = GetExtensionFields(record)?.GetBool("data_unverified") ?? false,
+            ShortTtl = TolerantJson.GetInteger(GetExtensionFields(record)?.GetField("ttl"))
+                is { } seconds
+                    and > 0
+                    and < int.MaxValue
                 ? TimeSpan.FromSeconds(seconds)
                 : null,
         };
 
     /// <summary>Returns the <c>haagent</c> object, which contains the fields that only HaAgent writes.</summary>
-    private static JsonElement? Own(JsonElement record) => record.Structure("haagent", JsonValueKind.Object);
+    private static JsonElement? GetExtensionFields(JsonElement record) =>
+        record.GetStructure("haagent", JsonValueKind.Object);
 
-    private static ImmutableArray<string> UsableLogicalSlots(JsonElement own) =>
-        own.Structure("logical_slots", JsonValueKind.Array) is { } names
-            ? [.. names.EnumerateArray().Select(name => TolerantJson.Text(name)).OfType<string>()]
+    private static ImmutableArray<string> ReadUsableLogicalSlots(JsonElement extension) =>
+        extension.GetStructure("logical_slots", JsonValueKind.Array) is { } names
+            ? [.. names.EnumerateArray().Select(name => TolerantJson.GetText(name)).OfType<string>()]
             : [];
 
-    private static bool CanKeepShortTimes(JsonElement own) =>
-        own.Structure("features", JsonValueKind.Array) is { } features
-        && features.EnumerateArray().Any(feature => TolerantJson.Text(feature) == MemberRecordWriter.ShortTimesFeature);
+    private static bool HasShortTtlFeature(JsonElement extension) =>
+        extension.GetStructure("features", JsonValueKind.Array) is { } features
+        && features
+            .EnumerateArray()
+            .Any(feature => TolerantJson.GetText(feature) == MemberRecordWriter.ShortTimingFeature);
 
     /// <summary>
     /// Parses the format of early Patroni versions:
@@ -117,19 +124,19 @@ internal static class MemberRecord
     /// </summary>
     private static Member ReadLegacy(Member member, string url)
     {
-        var question = url.IndexOf('?', StringComparison.Ordinal);
-        if (question < 0)
+        var queryStart = url.IndexOf('?', StringComparison.Ordinal);
+        if (queryStart < 0)
         {
             return member with { ConnUrl = url };
         }
 
         const string ApiUrl = "application_name=";
-        var parameter = url[(question + 1)..]
+        var parameter = url[(queryStart + 1)..]
             .Split('&')
             .FirstOrDefault(p => p.StartsWith(ApiUrl, StringComparison.Ordinal));
         return member with
         {
-            ConnUrl = url[..question],
+            ConnUrl = url[..queryStart],
             ApiUrl = parameter is null ? null : Uri.UnescapeDataString(parameter[ApiUrl.Length..]),
         };
     }

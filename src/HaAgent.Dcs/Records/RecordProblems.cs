@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json;
 using HaAgent.Core.Cluster;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Formats;
 
 namespace HaAgent.Dcs.Records;
 
@@ -30,7 +30,7 @@ internal sealed class RecordProblems
                 PrintableText.Excerpt(key.Name),
                 problem,
                 key.Value.GetHashCode(StringComparison.Ordinal),
-                DcsKeys.RecordOf(key.Name)
+                DcsKeys.FindRecord(key.Name)
             )
         );
 

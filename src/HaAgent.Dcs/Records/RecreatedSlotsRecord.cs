@@ -1,7 +1,7 @@
 using System.Text.Json;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
-using HaAgent.Core.Settings;
 
 namespace HaAgent.Dcs.Records;
 
@@ -31,8 +31,8 @@ internal static class RecreatedSlotsRecord
             .Where(entry => entry.Value.ValueKind == JsonValueKind.Object)
             .Select(entry => new RecreatedSlot(
                 entry.Name,
-                new NodeName(entry.Value.Text("member") ?? ""),
-                entry.Value.Text("at") ?? ""
+                new NodeName(entry.Value.GetText("member") ?? ""),
+                entry.Value.GetText("at") ?? ""
             ));
         return new([.. slots.DistinctBy(slot => slot.Name)], version);
     }

@@ -20,11 +20,11 @@ public static class SlotPositionsRecord
     public static ImmutableDictionary<string, Lsn> Read(JsonElement record)
     {
         var positions = ImmutableDictionary.CreateBuilder<string, Lsn>(StringComparer.Ordinal);
-        if (record.Structure("slots", JsonValueKind.Object) is { } slots)
+        if (record.GetStructure("slots", JsonValueKind.Object) is { } slots)
         {
             foreach (var slot in slots.EnumerateObject())
             {
-                positions[slot.Name] = TolerantJson.Lsn(slot.Value);
+                positions[slot.Name] = TolerantJson.GetLsn(slot.Value);
             }
         }
 

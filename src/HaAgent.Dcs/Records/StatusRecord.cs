@@ -31,9 +31,9 @@ internal static class StatusRecord
         }
 
         var raw = status?.Value;
-        if (long.TryParse(key.Value, NumberStyles.None, CultureInfo.InvariantCulture, out var bare))
+        if (long.TryParse(key.Value, NumberStyles.None, CultureInfo.InvariantCulture, out var bareLsn))
         {
-            return ClusterStatus.Empty with { Optime = new Lsn((ulong)bare), Raw = raw };
+            return ClusterStatus.Empty with { Optime = new Lsn((ulong)bareLsn), Raw = raw };
         }
 
         if (problems.ReadObject(key, Check) is not { } record)
@@ -41,33 +41,33 @@ internal static class StatusRecord
             return lastGood with { Raw = raw };
         }
 
-        var own = record.Structure("haagent", JsonValueKind.Object);
-        return new(record.Lsn("optime"), SlotPositionsRecord.Read(record), RetainSlots(record))
+        var extension = record.GetStructure("haagent", JsonValueKind.Object);
+        return new(record.GetLsn("optime"), SlotPositionsRecord.Read(record), ReadRetainSlots(record))
         {
-            Timeline = TolerantJson.Timeline(own?.Field("timeline")),
-            Flushed = Flushed(own),
+            Timeline = TolerantJson.GetTimeline(extension?.GetField("timeline")),
+            Flushed = ReadFlushedLsns(extension),
             Raw = raw,
         };
     }
 
     private static string? Check(JsonElement record) =>
-        RetainSlots(record).All(IsSlotName)
+        ReadRetainSlots(record).All(IsSlotName)
             ? FieldRule.Check(record, Optime)
             : "retain_slots is not a list of slot names";
 
     private static bool IsSlotName(string name) => name.Length == 0 || PermanentSlot.IsValidName(name);
 
-    private static ImmutableDictionary<string, Lsn> Flushed(JsonElement? own)
+    private static ImmutableDictionary<string, Lsn> ReadFlushedLsns(JsonElement? extension)
     {
         var flushed = ImmutableDictionary<string, Lsn>.Empty;
-        if (own?.Structure("flushed", JsonValueKind.Object) is not { } members)
+        if (extension?.GetStructure("flushed", JsonValueKind.Object) is not { } members)
         {
             return flushed;
         }
 
         foreach (var member in members.EnumerateObject())
         {
-            if (TolerantJson.Lsn(member.Value) is { IsKnown: true } lsn)
+            if (TolerantJson.GetLsn(member.Value) is { IsKnown: true } lsn)
             {
                 flushed = flushed.SetItem(member.Name, lsn);
             }
@@ -76,8 +76,8 @@ internal static class StatusRecord
         return flushed;
     }
 
-    private static ImmutableArray<string> RetainSlots(JsonElement record) =>
-        record.Structure("retain_slots", JsonValueKind.Array) is { } names
-            ? [.. names.EnumerateArray().Select(name => TolerantJson.Text(name)).OfType<string>()]
+    private static ImmutableArray<string> ReadRetainSlots(JsonElement record) =>
+        record.GetStructure("retain_slots", JsonValueKind.Array) is { } names
+            ? [.. names.EnumerateArray().Select(name => TolerantJson.GetText(name)).OfType<string>()]
             : [];
 }

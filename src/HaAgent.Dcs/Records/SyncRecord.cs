@@ -1,7 +1,7 @@
 using System.Text.Json;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
-using HaAgent.Core.Settings;
 
 namespace HaAgent.Dcs.Records;
 
@@ -29,11 +29,11 @@ internal static class SyncRecord
             return new(NodeName.Unreadable, Quorum: 0, Voters: [], version);
         }
 
-        return record.Text("leader") is { } leader
+        return record.GetText("leader") is { } leader
             ? new SyncState(
                 new NodeName(leader),
-                record.Integer("quorum", otherwise: 0),
-                [.. Split(record.Text("sync_standby"))],
+                record.GetInteger("quorum", defaultValue: 0),
+                [.. Split(record.GetText("sync_standby"))],
                 version
             )
             : SyncState.Off with
@@ -50,8 +50,8 @@ internal static class SyncRecord
         }
 
         // Patroni reads an invalid quorum as 0, which would claim that every listed standby has every commit.
-        var quorum = FieldRule.Integer("quorum", Split(record.Text("sync_standby")).Length);
-        return record.Text("leader") is null ? null : FieldRule.Check(record, quorum);
+        var quorum = FieldRule.Integer("quorum", Split(record.GetText("sync_standby")).Length);
+        return record.GetText("leader") is null ? null : FieldRule.Check(record, quorum);
     }
 
     private static string[] Split(string? names) =>

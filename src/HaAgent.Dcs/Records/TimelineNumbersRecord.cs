@@ -23,10 +23,10 @@ internal static class TimelineNumbersRecord
         var version = new DcsVersion(key.ModRevision);
         return problems.ReadObject(key, fields => FieldRule.Check(fields, Rules)) is { } record
             ? new TimelineNumbers(
-                TolerantJson.Timeline(record.Field("highest")),
-                TolerantJson.Timeline(record.Field("current")),
-                new NodeName(record.Text("leader") ?? ""),
-                new(TolerantJson.Timeline(record.Field("parent")), record.Lsn("from")),
+                TolerantJson.GetTimeline(record.GetField("highest")),
+                TolerantJson.GetTimeline(record.GetField("current")),
+                new NodeName(record.GetText("leader") ?? ""),
+                new(TolerantJson.GetTimeline(record.GetField("parent")), record.GetLsn("from")),
                 version
             )
             : lastGood with

@@ -5,7 +5,7 @@ internal static class BackendTitle
 {
     private const string Prefix = "postgres: ";
 
-    private static readonly string[] Exact =
+    private static readonly string[] AuxiliaryTitles =
     [
         "background writer",
         "walwriter",
@@ -22,7 +22,7 @@ internal static class BackendTitle
     /// These titles are followed by the current activity, unless the process is idle or <c>update_process_title</c> is
     /// off.
     /// </summary>
-    private static readonly string[] Openings =
+    private static readonly string[] AuxiliaryPrefixes =
     [
         "startup ",
         "archiver ",
@@ -72,24 +72,24 @@ internal static class BackendTitle
             return false; // This is the postmaster, a new child that has no client yet, or an archive command.
         }
 
-        var what = title[Prefix.Length..].TrimEnd();
-        if (IsAuxiliary(what))
+        var description = title[Prefix.Length..].TrimEnd();
+        if (IsAuxiliary(description))
         {
             return false;
         }
 
-        var named = clusterName + ": ";
+        var clusterPrefix = clusterName + ": ";
         return !(
             clusterName.Length > 0
-            && what.StartsWith(named, StringComparison.Ordinal)
-            && IsAuxiliary(what[named.Length..])
+            && description.StartsWith(clusterPrefix, StringComparison.Ordinal)
+            && IsAuxiliary(description[clusterPrefix.Length..])
         );
     }
 
-    private static bool IsAuxiliary(string what)
+    private static bool IsAuxiliary(string description)
     {
-        var opened = what + ' ';
-        return Array.Exists(Exact, name => what == name)
-            || Array.Exists(Openings, opening => opened.StartsWith(opening, StringComparison.Ordinal));
+        var padded = description + ' ';
+        return Array.Exists(AuxiliaryTitles, name => description == name)
+            || Array.Exists(AuxiliaryPrefixes, prefix => padded.StartsWith(prefix, StringComparison.Ordinal));
     }
 }

@@ -1,13 +1,17 @@
 using HaAgent.Core.Server;
-using HaAgent.Postgres.Config;
-using HaAgent.Postgres.Rejoin;
+using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Settings;
 
 namespace HaAgent.Postgres.Control;
 
 /// <summary>
 /// Determines the state of the data directory. Performs blocking I/O, so the event loop must not call it.
 /// </summary>
-internal sealed class DataDirectoryReader(PostgresOptions options, CreationMarker marker, RewindMarker rewinding)
+internal sealed class DataDirectoryReader(
+    PostgresOptions options,
+    CreationMarker creationMarker,
+    RewindMarker rewindMarker
+)
 {
     public const string StandbySignal = "standby.signal";
 
@@ -18,15 +22,15 @@ internal sealed class DataDirectoryReader(PostgresOptions options, CreationMarke
         {
             if (!Directory.Exists(path))
             {
-                return UnixFile.Stat(path) is null
+                return UnixFileSystem.Stat(path) is null
                     ? new DataDirectory.Empty()
                     : new DataDirectory.Foreign($"{path} is not a directory");
             }
 
-            if (UnixFile.Stat(path) is var (owner, _) && owner != UnixFile.CurrentUser)
+            if (UnixFileSystem.Stat(path) is var (owner, _) && owner != UnixFileSystem.CurrentUser)
             {
                 return new DataDirectory.Unreadable(
-                    $"{path} belongs to user id {owner}, not to the agent's ({UnixFile.CurrentUser})"
+                    $"{path} belongs to user id {owner}, not to the agent's ({UnixFileSystem.CurrentUser})"
                 );
             }
 
@@ -55,12 +59,12 @@ internal sealed class DataDirectoryReader(PostgresOptions options, CreationMarke
                 control.Checkpoint,
                 HasStandbySignal: File.Exists(Path.Combine(path, StandbySignal)),
                 HasBackupLabel: File.Exists(Path.Combine(path, "backup_label")),
-                Unfinished: marker.Exists,
-                UnixFile.Identity(path)
+                IsUnfinished: creationMarker.Exists,
+                UnixFileSystem.GetIdentity(path)
             )
             {
-                Damaged = rewinding.Exists,
-                CopyId = UnixFile.PersistentId(Path.Combine(path, PgControlFile.RelativePath)),
+                IsDamaged = rewindMarker.Exists,
+                CopyId = UnixFileSystem.GetPersistentId(Path.Combine(path, PgControlFile.RelativePath)),
             };
         }
         catch (ControlFileException e)
@@ -73,7 +77,7 @@ internal sealed class DataDirectoryReader(PostgresOptions options, CreationMarke
     {
         // The agent's own creation was interrupted before it wrote the control file, which comes last. The directory
         // contains no usable data, and the next attempt clears it.
-        if (marker.Exists)
+        if (creationMarker.Exists)
         {
             return new DataDirectory.Empty();
         }

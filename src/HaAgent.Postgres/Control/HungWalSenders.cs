@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Model;
+using HaAgent.Postgres.Processes;
 
 namespace HaAgent.Postgres.Control;
 
@@ -21,7 +22,7 @@ internal static class HungWalSenders
     /// <returns>
     /// An empty array while a client backend exists, because the shutdown is then waiting for the client.
     /// </returns>
-    public static ImmutableArray<ProcEntry> Among(IReadOnlyList<ProcEntry> children, string clusterName)
+    public static ImmutableArray<ProcEntry> FindCandidates(IReadOnlyList<ProcEntry> children, string clusterName)
     {
         if (children.Any(child => BackendTitle.IsClient(child.Title, clusterName)))
         {
@@ -29,13 +30,15 @@ internal static class HungWalSenders
         }
 
         var senders = children.Where(child => child.Title.Contains("walsender ", StringComparison.Ordinal)).ToList();
-        var furthest = senders.Select(Position).DefaultIfEmpty().Max();
-        return furthest.IsKnown ? [.. senders.Where(sender => senders.Count == 1 || Position(sender) < furthest)] : [];
+        var highestLsn = senders.Select(ParseLsn).DefaultIfEmpty().Max();
+        return highestLsn.IsKnown
+            ? [.. senders.Where(sender => senders.Count == 1 || ParseLsn(sender) < highestLsn)]
+            : [];
     }
 
-    private static Lsn Position(ProcEntry sender) =>
-        sender.Title.IndexOf(Streaming, StringComparison.Ordinal) is >= 0 and var at
-        && Lsn.TryParse(sender.Title[(at + Streaming.Length)..].Trim(), out var position)
+    private static Lsn ParseLsn(ProcEntry sender) =>
+        sender.Title.IndexOf(Streaming, StringComparison.Ordinal) is >= 0 and var index
+        && Lsn.TryParse(sender.Title[(index + Streaming.Length)..].Trim(), out var position)
             ? position
             : Lsn.Unknown;
 }

@@ -1,7 +1,9 @@
 using System.Globalization;
 using HaAgent.Core.Model;
 using HaAgent.Core.Server;
-using HaAgent.Postgres.Config;
+using HaAgent.Postgres.Parameters;
+using HaAgent.Postgres.Processes;
+using HaAgent.Postgres.Settings;
 
 namespace HaAgent.Postgres.Control;
 
@@ -18,19 +20,19 @@ internal sealed class PgControlData(
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Returns the output of <c>pg_controldata</c> by label. The result is empty if the tool fails.</summary>
-    public async Task<IReadOnlyDictionary<string, string>> ReadAsync(CancellationToken stop)
+    public async Task<IReadOnlyDictionary<string, string>> ReadAsync(CancellationToken cancellationToken)
     {
-        var command = new Command(configuration().Tool("pg_controldata"), ["--pgdata", dataDirectory]);
-        var result = await runner.RunAsync(command, Timeout, stop);
+        var command = new Command(configuration().GetToolPath("pg_controldata"), ["--pgdata", dataDirectory]);
+        var result = await runner.RunAsync(command, Timeout, cancellationToken);
         return result.Succeeded ? Parse(result.Output) : new Dictionary<string, string>();
     }
 
     /// <summary>
     /// Returns the primary's limits, which a standby's settings must not be lower than. Unknown limits are omitted.
     /// </summary>
-    public async Task<IReadOnlyDictionary<string, long>> LimitsOfPrimaryAsync(CancellationToken stop)
+    public async Task<IReadOnlyDictionary<string, long>> ReadPrimaryLimitsAsync(CancellationToken cancellationToken)
     {
-        var values = await ReadAsync(stop);
+        var values = await ReadAsync(cancellationToken);
         var limits = new Dictionary<string, long>(StringComparer.OrdinalIgnoreCase);
         foreach (var name in ControlledParameters.HotStandbySensitive)
         {
@@ -57,7 +59,7 @@ internal sealed class PgControlData(
     }
 
     /// <summary>Returns null if the control file cannot be read.</summary>
-    public async Task<ControlFacts?> FactsAsync(CancellationToken stop)
+    public async Task<ControlFacts?> ReadFactsAsync(CancellationToken cancellationToken)
     {
         PgControlFile file;
         try
@@ -73,7 +75,7 @@ internal sealed class PgControlData(
             return null;
         }
 
-        var values = await ReadAsync(stop);
+        var values = await ReadAsync(cancellationToken);
         if (values.Count == 0)
         {
             return null;
@@ -81,7 +83,7 @@ internal sealed class PgControlData(
 
         var (finalPosition, end) =
             file.State == ControlState.ShutDown
-                ? await AroundShutdownAsync(file.Checkpoint, stop)
+                ? await ReadShutdownPositionsAsync(file.Checkpoint, cancellationToken)
                 : (Lsn.Unknown, Lsn.Unknown);
         return new ControlFacts(
             file.SystemIdentifier,
@@ -93,7 +95,7 @@ internal sealed class PgControlData(
                 ReadLsn(values, "Minimum recovery ending location")
             ),
             end,
-            ChecksumsOrHints: values.GetValueOrDefault("wal_log_hints setting") == "on"
+            HasChecksumsOrHints: values.GetValueOrDefault("wal_log_hints setting") == "on"
                 || values.GetValueOrDefault("Data page checksum version", "0") != "0"
         );
     }
@@ -121,20 +123,27 @@ internal sealed class PgControlData(
     /// With archiving on, PostgreSQL switches segments before the shutdown checkpoint. Standbys have no reason to
     /// request the new segment, so the switch record is the last record that they need.
     /// </remarks>
-    private async Task<(Lsn FinalPosition, Lsn End)> AroundShutdownAsync(WalPosition checkpoint, CancellationToken stop)
+    private async Task<(Lsn FinalPosition, Lsn End)> ReadShutdownPositionsAsync(
+        WalPosition checkpoint,
+        CancellationToken cancellationToken
+    )
     {
-        var here = await DumpAsync(checkpoint.Timeline, checkpoint.Lsn, limit: 2, stop);
-        var end = here.Records.Count == 1 ? here.End : Lsn.Unknown;
+        var atCheckpoint = await DumpAsync(checkpoint.Timeline, checkpoint.Lsn, limit: 2, cancellationToken);
+        var end = atCheckpoint.Records.Count == 1 ? atCheckpoint.End : Lsn.Unknown;
         var finalPosition = checkpoint.Lsn;
         if (
-            here.Records is [var record, ..]
+            atCheckpoint.Records is [var record, ..]
             && record.Position == checkpoint.Lsn
             && record.IsShutdownCheckpoint
             && record.Previous.IsKnown
         )
         {
-            var before = await DumpAsync(checkpoint.Timeline, record.Previous, limit: 1, stop);
-            if (before.Records is [var previous, ..] && previous.Position == record.Previous && previous.IsSwitch)
+            var beforeCheckpoint = await DumpAsync(checkpoint.Timeline, record.Previous, limit: 1, cancellationToken);
+            if (
+                beforeCheckpoint.Records is [var previous, ..]
+                && previous.Position == record.Previous
+                && previous.IsSwitch
+            )
             {
                 finalPosition = previous.Position;
             }
@@ -143,10 +152,10 @@ internal sealed class PgControlData(
         return (finalPosition, end);
     }
 
-    private async Task<WalDump> DumpAsync(Timeline timeline, Lsn start, int limit, CancellationToken stop)
+    private async Task<WalDump> DumpAsync(Timeline timeline, Lsn start, int limit, CancellationToken cancellationToken)
     {
         var command = new Command(
-            configuration().Tool("pg_waldump"),
+            configuration().GetToolPath("pg_waldump"),
             [
                 "--path",
                 Path.Combine(dataDirectory, "pg_wal"),
@@ -158,7 +167,7 @@ internal sealed class PgControlData(
                 limit.ToString(CultureInfo.InvariantCulture),
             ]
         );
-        var result = await runner.RunAsync(command, Timeout, stop);
+        var result = await runner.RunAsync(command, Timeout, cancellationToken);
         return WalDump.Parse(result.Output, result.Error);
     }
 
@@ -172,12 +181,12 @@ internal sealed class PgControlData(
 }
 
 /// <summary>One record in the output of <c>pg_waldump</c>.</summary>
-internal readonly record struct WalRecord(string Manager, Lsn Position, Lsn Previous, string Description)
+internal readonly record struct WalRecord(string ResourceManager, Lsn Position, Lsn Previous, string Description)
 {
     public bool IsShutdownCheckpoint =>
-        Manager == "XLOG" && Description.StartsWith("CHECKPOINT_SHUTDOWN", StringComparison.Ordinal);
+        ResourceManager == "XLOG" && Description.StartsWith("CHECKPOINT_SHUTDOWN", StringComparison.Ordinal);
 
-    public bool IsSwitch => Manager == "XLOG" && Description is "SWITCH" or "xlog switch";
+    public bool IsSwitch => ResourceManager == "XLOG" && Description is "SWITCH" or "xlog switch";
 }
 
 /// <summary>The parsed output of <c>pg_waldump</c>.</summary>
@@ -196,23 +205,25 @@ internal sealed record WalDump(IReadOnlyList<WalRecord> Records, Lsn End)
         foreach (var line in output.Split('\n', StringSplitOptions.RemoveEmptyEntries))
         {
             if (
-                Between(line, "rmgr: ", " ") is { } manager
-                && Lsn.TryParse(Between(line, " lsn: ", ","), out var position)
-                && Lsn.TryParse(Between(line, " prev ", ","), out var previous)
+                ExtractBetween(line, "rmgr: ", " ") is { } resourceManager
+                && Lsn.TryParse(ExtractBetween(line, " lsn: ", ","), out var position)
+                && Lsn.TryParse(ExtractBetween(line, " prev ", ","), out var previous)
             )
             {
-                var at = line.IndexOf(" desc: ", StringComparison.Ordinal);
-                records.Add(new WalRecord(manager, position, previous, at < 0 ? "" : line[(at + 7)..].Trim()));
+                var index = line.IndexOf(" desc: ", StringComparison.Ordinal);
+                records.Add(
+                    new WalRecord(resourceManager, position, previous, index < 0 ? "" : line[(index + 7)..].Trim())
+                );
             }
         }
 
         // "error in WAL record at 0/1500028: invalid record length at 0/15000A0: wanted 24, got 0" (13 to 15),
         // "expected at least 24" (16 on).
-        var end = Between(error + " ", "invalid record length at ", " ")?.TrimEnd(':');
+        var end = ExtractBetween(error + " ", "invalid record length at ", " ")?.TrimEnd(':');
         return new WalDump(records, Lsn.TryParse(end, out var lsn) ? lsn : Lsn.Unknown);
     }
 
-    private static string? Between(string text, string prefix, string suffix)
+    private static string? ExtractBetween(string text, string prefix, string suffix)
     {
         var start = text.IndexOf(prefix, StringComparison.Ordinal);
         if (start < 0)

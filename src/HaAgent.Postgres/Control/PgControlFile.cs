@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Numerics;
 using HaAgent.Core.Model;
 using HaAgent.Core.Server;
+using HaAgent.Postgres.Versions;
 
 namespace HaAgent.Postgres.Control;
 
@@ -19,18 +20,18 @@ internal sealed record PgControlFile(string SystemIdentifier, ControlState State
 {
     public const string RelativePath = "global/pg_control";
 
-    private const int ShortestStructure = 200;
-    private const int LongestStructure = 512; // PostgreSQL keeps the structure within one disk sector.
+    private const int MinStructureBytes = 200;
+    private const int MaxStructureBytes = 512; // PostgreSQL keeps the structure within one disk sector.
 
     /// <summary>Reads and verifies the control file.</summary>
     /// <exception cref="IOException">The file cannot be read or is corrupt.</exception>
     /// <exception cref="UnauthorizedAccessException">Permission to read the file was denied.</exception>
     public static PgControlFile Read(string dataDirectory)
     {
-        const int Tries = 5;
+        const int MaxAttempts = 5;
         var path = Path.Combine(dataDirectory, RelativePath);
         var problem = "";
-        for (var i = 0; i < Tries; i++)
+        for (var i = 0; i < MaxAttempts; i++)
         {
             // PostgreSQL updates the file in place, so a concurrent read may be torn. Retry in that case.
             if (TryParse(File.ReadAllBytes(path), out problem) is { } file)
@@ -44,14 +45,14 @@ internal sealed record PgControlFile(string SystemIdentifier, ControlState State
 
     internal static PgControlFile? TryParse(ReadOnlySpan<byte> bytes, out string problem)
     {
-        if (bytes.Length < LongestStructure)
+        if (bytes.Length < MaxStructureBytes)
         {
             problem = $"too short ({bytes.Length} bytes)";
             return null;
         }
 
         var version = BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]);
-        if (!CapabilityTable.KnowsControlFile(version))
+        if (!CapabilityTable.IsSupportedControlFileVersion(version))
         {
             problem =
                 $"control file version {version} is not one of PostgreSQL {PostgresVersion.OldestMajor} to {PostgresVersion.NewestMajor}";
@@ -77,15 +78,15 @@ internal sealed record PgControlFile(string SystemIdentifier, ControlState State
     private static bool HasValidChecksum(ReadOnlySpan<byte> bytes)
     {
         var crc = uint.MaxValue;
-        for (var at = 0; at < LongestStructure; at += 4)
+        for (var offset = 0; offset < MaxStructureBytes; offset += 4)
         {
-            var word = BinaryPrimitives.ReadUInt32LittleEndian(bytes[at..]);
-            if (at >= ShortestStructure && word == ~crc)
+            var value = BinaryPrimitives.ReadUInt32LittleEndian(bytes[offset..]);
+            if (offset >= MinStructureBytes && value == ~crc)
             {
                 return true;
             }
 
-            crc = BitOperations.Crc32C(crc, word);
+            crc = BitOperations.Crc32C(crc, value);
         }
 
         return false;

@@ -1,6 +1,8 @@
 using HaAgent.Core.Model;
 using HaAgent.Core.Server;
-using HaAgent.Guard;
+using HaAgent.Guard.Linux;
+using HaAgent.Guard.Processes;
+using HaAgent.Postgres.Processes;
 
 namespace HaAgent.Postgres.Control;
 
@@ -8,19 +10,19 @@ namespace HaAgent.Postgres.Control;
 /// <remarks>This class never reads the data directory. All members are thread-safe and do not block.</remarks>
 internal sealed class Postmaster : IDisposable
 {
-    private static readonly TimeSpan BetweenOrphans = TimeSpan.FromMilliseconds(2);
-    private static readonly TimeSpan LeftoversEndWithin = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan OrphanPollInterval = TimeSpan.FromMilliseconds(2);
+    private static readonly TimeSpan OrphanKillTimeout = TimeSpan.FromSeconds(2);
 
     private readonly KernelEvents _events;
     private readonly TimeProvider _clock;
     private readonly Lock _gate = new();
     private volatile State _state;
     private volatile IReadOnlyCollection<string> _directories;
-    private int _kills;
+    private int _killCount;
 
     /// <summary>Creates an instance that tracks no process yet.</summary>
     /// <param name="dataDirectory">
-    /// The configured path. Its canonical form is added later through <see cref="AlsoKnownAs"/>.
+    /// The configured path. Its canonical form is added later through <see cref="AddDirectoryAlias"/>.
     /// </param>
     public Postmaster(string dataDirectory, KernelEvents events, TimeProvider clock)
     {
@@ -31,7 +33,7 @@ internal sealed class Postmaster : IDisposable
         };
         _events = events;
         _clock = clock;
-        _state = new State(new ServerProcess.None(Instant.Now(clock)), Held: null, Task.CompletedTask);
+        _state = new State(new ServerProcess.None(Instant.Now(clock)), Tracked: null, Task.CompletedTask);
     }
 
     /// <summary>Raised on an arbitrary thread when a server process is found or has exited.</summary>
@@ -43,16 +45,16 @@ internal sealed class Postmaster : IDisposable
     /// Completes after the tracked process has exited and <see cref="Changed"/> has been raised. Already completed if
     /// no process is tracked.
     /// </summary>
-    public Task Exited => _state.Ended;
+    public Task Exited => _state.ExitTask;
 
     /// <summary>
     /// The number of calls to <see cref="Kill"/>. Starts and promotions compare it before and after their work to
     /// detect concurrent fencing.
     /// </summary>
-    public int Kills => Volatile.Read(ref _kills);
+    public int KillCount => Volatile.Read(ref _killCount);
 
     /// <summary>Adds another path of the data directory, with symbolic links resolved.</summary>
-    public void AlsoKnownAs(string canonical)
+    public void AddDirectoryAlias(string canonical)
     {
         lock (_gate)
         {
@@ -69,9 +71,9 @@ internal sealed class Postmaster : IDisposable
     /// </summary>
     public void AdoptByScan()
     {
-        if (ProcScan.PostmasterOf(Members()) is { } found)
+        if (ProcScan.FindPostmaster(FindServerProcesses()) is { } found)
         {
-            TryHold(found.Pid, singleUser: false, startedAt: null);
+            TryTrack(found.Pid, singleUser: false, startedAt: null);
             IdentifyDirectory();
         }
     }
@@ -84,36 +86,36 @@ internal sealed class Postmaster : IDisposable
     /// The number of processes found. Processes stuck in the kernel are not waited for, because they can no longer
     /// acknowledge anything.
     /// </returns>
-    public async Task<int> EndLeftoversAsync()
+    public async Task<int> KillOrphanedBackendsAsync()
     {
-        var (most, until) = (0, Instant.Now(_clock) + LeftoversEndWithin);
-        while (_state.Held is null && Instant.Now(_clock) < until && EndOrphans() is > 0 and var left)
+        var (maxCount, deadline) = (0, Instant.Now(_clock) + OrphanKillTimeout);
+        while (_state.Tracked is null && Instant.Now(_clock) < deadline && KillOrphans() is > 0 and var count)
         {
-            most = Math.Max(most, left);
-            await Task.Delay(BetweenOrphans, _clock);
+            maxCount = Math.Max(maxCount, count);
+            await Task.Delay(OrphanPollInterval, _clock);
         }
 
-        return most;
+        return maxCount;
     }
 
     /// <summary>Tracks the process named in the PID file, if it really is the postmaster.</summary>
     /// <param name="file">The freshly read PID file, or null if there is none.</param>
     public void Adopt(PostmasterPidFile? file)
     {
-        if (file is not null && _state.Held is null)
+        if (file is not null && _state.Tracked is null)
         {
-            TryHold(file.Pid, file.IsSingleUser, file.StartedAt);
+            TryTrack(file.Pid, file.IsSingleUser, file.StartedAt);
         }
 
         IdentifyDirectory();
     }
 
     /// <summary>Tracks a process that was just started. Returns false if another server is already tracked.</summary>
-    public bool AdoptStarted(HeldProcess held)
+    public bool AdoptStarted(TrackedProcess tracked)
     {
         // The observer may have found it through its pid file already.
-        return Hold(held, new ServerProcess.Running(held.Pid, Instant.Now(_clock)))
-            || (_state.Process is ServerProcess.Running running && running.Pid == held.Pid);
+        return Track(tracked, new ServerProcess.Running(tracked.Pid, Instant.Now(_clock)))
+            || (_state.Process is ServerProcess.Running running && running.Pid == tracked.Pid);
     }
 
     /// <summary>The PID of the last postmaster that exited, or 0 if none has.</summary>
@@ -123,22 +125,22 @@ internal sealed class Postmaster : IDisposable
     /// Whether the PID belongs to a process that is not a server of this directory: either an unrelated process, or the
     /// dead postmaster that init has not reaped yet.
     /// </summary>
-    public bool IsTakenByAnother(int pid)
+    public bool IsPidUsedByOtherProcess(int pid)
     {
         using var handle = PidFd.TryOpen(pid);
-        return handle is not null && !IsMember(pid);
+        return handle is not null && !IsServerProcess(pid);
     }
 
     /// <summary>
     /// Signals the postmaster. Returns false if there is none. A single-user backend is never signaled.
     /// </summary>
     public bool Signal(int signal) =>
-        _state is { Process: ServerProcess.Running, Held: { } held } && held.Signal(signal);
+        _state is { Process: ServerProcess.Running, Tracked: { } tracked } && tracked.Signal(signal);
 
     /// <summary>Freezes the postmaster and kills all of the data directory's processes.</summary>
     public void Kill()
     {
-        Interlocked.Increment(ref _kills);
+        Interlocked.Increment(ref _killCount);
         using var processes = new ServerProcesses(_directories) { Identity = _state.Directory };
         processes.Kill();
     }
@@ -149,27 +151,27 @@ internal sealed class Postmaster : IDisposable
     /// </summary>
     public bool HasClientBackends(string clusterName)
     {
-        if (ChildTitles().Exists(title => BackendTitle.IsClient(title, clusterName)))
+        if (GetChildTitles().Exists(title => BackendTitle.IsClient(title, clusterName)))
         {
             return true;
         }
 
         // Backends of a killed postmaster may still be running. Find them by their working directory.
-        return Members().Exists(member => BackendTitle.IsClient(member.Title, clusterName));
+        return FindServerProcesses().Exists(serverProcess => BackendTitle.IsClient(serverProcess.Title, clusterName));
     }
 
     /// <summary>Returns the titles of the postmaster's children, or an empty list if there is no postmaster.</summary>
-    public List<string> ChildTitles() =>
-        _state.Process is ServerProcess.Running running ? ProcScan.ChildTitles(running.Pid) : [];
+    public List<string> GetChildTitles() =>
+        _state.Process is ServerProcess.Running running ? ProcScan.GetChildTitles(running.Pid) : [];
 
     /// <summary>Returns the postmaster's children, or an empty list if there is no postmaster.</summary>
-    public List<ProcEntry> Children() =>
+    public List<ProcEntry> GetChildren() =>
         _state.Process is ServerProcess.Running running
             ?
             [
                 .. ProcScan
-                    .ChildrenOf(running.Pid)
-                    .Select(pid => new ProcEntry(pid, running.Pid, ProcScan.TitleOf(pid))),
+                    .FindChildren(running.Pid)
+                    .Select(pid => new ProcEntry(pid, running.Pid, ProcScan.GetTitle(pid))),
             ]
             : [];
 
@@ -177,13 +179,13 @@ internal sealed class Postmaster : IDisposable
     {
         lock (_gate)
         {
-            _state.Held?.Dispose();
+            _state.Tracked?.Dispose();
         }
     }
 
-    private List<ProcEntry> Members() => ProcScan.MembersOf(_directories, _state.Directory);
+    private List<ProcEntry> FindServerProcesses() => ProcScan.FindServerProcesses(_directories, _state.Directory);
 
-    private bool IsMember(int pid) => ProcScan.IsMember(pid, _directories, _state.Directory);
+    private bool IsServerProcess(int pid) => ProcScan.IsServerProcess(pid, _directories, _state.Directory);
 
     /// <summary>
     /// Records the device and inode of the postmaster's working directory, so that its processes are still found after
@@ -193,12 +195,12 @@ internal sealed class Postmaster : IDisposable
     private void IdentifyDirectory()
     {
         var state = _state;
-        if (state.Held is not { } held || state.Directory != default || !IsMember(held.Pid))
+        if (state.Tracked is not { } tracked || state.Directory != default || !IsServerProcess(tracked.Pid))
         {
             return;
         }
 
-        var directory = DirectoryMatch.WorkingDirectory(held.Pid);
+        var directory = DirectoryMatch.GetWorkingDirectoryIdentity(tracked.Pid);
         lock (_gate)
         {
             if (ReferenceEquals(_state, state))
@@ -211,21 +213,21 @@ internal sealed class Postmaster : IDisposable
     /// <remarks>
     /// The pidfd is opened before the checks, so that PID reuse cannot make them apply to another process.
     /// </remarks>
-    private bool TryHold(int pid, bool singleUser, long? startedAt)
+    private bool TryTrack(int pid, bool singleUser, long? startedAt)
     {
-        if (pid == Environment.ProcessId || HeldProcess.TryOpen(pid, _events) is not { } held)
+        if (pid == Environment.ProcessId || TrackedProcess.TryOpen(pid, _events) is not { } tracked)
         {
             return false;
         }
 
-        if (!IsServer(pid, singleUser, startedAt) || !held.IsAlive)
+        if (!IsServer(pid, singleUser, startedAt) || !tracked.IsAlive)
         {
-            held.Dispose();
+            tracked.Dispose();
             return false;
         }
 
         var since = Instant.Now(_clock);
-        return Hold(held, singleUser ? new ServerProcess.SingleUser(pid) : new ServerProcess.Running(pid, since));
+        return Track(tracked, singleUser ? new ServerProcess.SingleUser(pid) : new ServerProcess.Running(pid, since));
     }
 
     /// <remarks>
@@ -236,40 +238,40 @@ internal sealed class Postmaster : IDisposable
     /// </remarks>
     private bool IsServer(int pid, bool singleUser, long? startedAt)
     {
-        const double Tolerance = 3;
-        if (!IsMember(pid) || new ProcEntry(pid, 0, ProcScan.TitleOf(pid)).IsChild)
+        const double ToleranceSeconds = 3;
+        if (!IsServerProcess(pid) || new ProcEntry(pid, 0, ProcScan.GetTitle(pid)).IsChild)
         {
             return false;
         }
 
         return singleUser
             || (
-                startedAt is { } written
-                && ProcScan.StartTime(pid) is { } started
-                && Math.Abs(started - written) <= Tolerance
+                startedAt is { } recordedStart
+                && ProcScan.GetStartTime(pid) is { } actualStart
+                && Math.Abs(actualStart - recordedStart) <= ToleranceSeconds
             )
-            || ProcScan.PostmasterOf(Members())?.Pid == pid;
+            || ProcScan.FindPostmaster(FindServerProcesses())?.Pid == pid;
     }
 
-    private bool Hold(HeldProcess held, ServerProcess process)
+    private bool Track(TrackedProcess tracked, ServerProcess process)
     {
-        var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var exitCompletion = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         lock (_gate)
         {
-            if (_state.Held is not null)
+            if (_state.Tracked is not null)
             {
-                held.Dispose();
+                tracked.Dispose();
                 return false;
             }
 
-            _state = new State(process, held, ended.Task);
+            _state = new State(process, tracked, exitCompletion.Task);
         }
 
         Changed?.Invoke();
 
         // Register the continuation last: it runs immediately if the process has already exited.
-        held.Exited.ContinueWith(
-            _ => EndAsync(held, ended),
+        tracked.Exited.ContinueWith(
+            _ => HandleExitAsync(tracked, exitCompletion),
             CancellationToken.None,
             TaskContinuationOptions.ExecuteSynchronously,
             TaskScheduler.Default
@@ -282,18 +284,18 @@ internal sealed class Postmaster : IDisposable
     /// acknowledge it. The server therefore counts as stopped only when none of its processes remain. Before that, no
     /// server is started here and the leader lock is not released (S1 in docs/invariants.md).
     /// </remarks>
-    private async Task EndAsync(HeldProcess held, TaskCompletionSource ended)
+    private async Task HandleExitAsync(TrackedProcess tracked, TaskCompletionSource exitCompletion)
     {
-        while (_state.Process is ServerProcess.Running && EndOrphans() > 0)
+        while (_state.Process is ServerProcess.Running && KillOrphans() > 0)
         {
-            await Task.Delay(BetweenOrphans, _clock);
+            await Task.Delay(OrphanPollInterval, _clock);
         }
 
         lock (_gate)
         {
-            LastPid = held.Pid;
-            _state = new State(new ServerProcess.None(Instant.Now(_clock)), Held: null, ended.Task);
-            held.Dispose();
+            LastPid = tracked.Pid;
+            _state = new State(new ServerProcess.None(Instant.Now(_clock)), Tracked: null, exitCompletion.Task);
+            tracked.Dispose();
         }
 
         // Raise the event first, so that code waiting for the exit sees it in the next reading.
@@ -303,7 +305,7 @@ internal sealed class Postmaster : IDisposable
         }
         finally
         {
-            ended.TrySetResult();
+            exitCompletion.TrySetResult();
         }
     }
 
@@ -313,23 +315,31 @@ internal sealed class Postmaster : IDisposable
     /// never is.
     /// </summary>
     /// <returns>The number of processes found.</returns>
-    private int EndOrphans()
+    private int KillOrphans()
     {
-        var orphans = Members()
-            .FindAll(member => !IsMember(member.ParentPid) && (member.IsChild || ProcScan.IsFork(member.Pid)));
-        orphans.ForEach(End);
+        var orphans = FindServerProcesses()
+            .FindAll(serverProcess =>
+                !IsServerProcess(serverProcess.ParentPid)
+                && (serverProcess.IsChild || ProcScan.IsFork(serverProcess.Pid))
+            );
+        orphans.ForEach(KillOrphan);
         return orphans.Count;
     }
 
-    private void End(ProcEntry orphan)
+    private void KillOrphan(ProcEntry orphan)
     {
         using var handle = PidFd.TryOpen(orphan.Pid);
-        if (handle is not null && IsMember(orphan.Pid))
+        if (handle is not null && IsServerProcess(orphan.Pid))
         {
             handle.Send(PidFd.SigKill);
         }
     }
 
     /// <param name="Directory">The device and inode of the postmaster's working directory, or zeros if unknown.</param>
-    private sealed record State(ServerProcess Process, HeldProcess? Held, Task Ended, (long, long) Directory = default);
+    private sealed record State(
+        ServerProcess Process,
+        TrackedProcess? Tracked,
+        Task ExitTask,
+        (long, long) Directory = default
+    );
 }

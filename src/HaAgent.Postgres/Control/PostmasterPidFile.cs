@@ -1,4 +1,5 @@
 using System.Globalization;
+using HaAgent.Postgres.Versions;
 
 namespace HaAgent.Postgres.Control;
 
@@ -51,25 +52,33 @@ internal sealed record PostmasterPidFile(
     internal static PostmasterPidFile? TryParse(string[] lines)
     {
         if (
-            !int.TryParse(Line(0), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var pid)
+            !int.TryParse(GetLine(0), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var pid)
             || pid is 0 or int.MinValue
         )
         {
             return null;
         }
 
-        _ = long.TryParse(Line(2), NumberStyles.None, CultureInfo.InvariantCulture, out var startedAt);
-        _ = ushort.TryParse(Line(3), NumberStyles.None, CultureInfo.InvariantCulture, out var port);
-        var status = Line(7) switch
+        _ = long.TryParse(GetLine(2), NumberStyles.None, CultureInfo.InvariantCulture, out var startedAt);
+        _ = ushort.TryParse(GetLine(3), NumberStyles.None, CultureInfo.InvariantCulture, out var port);
+        var status = GetLine(7) switch
         {
             "ready" => PostmasterStatus.Ready,
             "standby" => PostmasterStatus.Standby,
             "stopping" => PostmasterStatus.Stopping,
             _ => PostmasterStatus.Starting,
         };
-        return new PostmasterPidFile(Math.Abs(pid), IsSingleUser: pid < 0, startedAt, port, Line(4), Line(5), status);
+        return new PostmasterPidFile(
+            Math.Abs(pid),
+            IsSingleUser: pid < 0,
+            startedAt,
+            port,
+            GetLine(4),
+            GetLine(5),
+            status
+        );
 
-        string Line(int index) => index < lines.Length ? lines[index].Trim() : "";
+        string GetLine(int index) => index < lines.Length ? lines[index].Trim() : "";
     }
 
     private static PostgresVersion ReadVersion(string dataDirectory)

@@ -1,4 +1,7 @@
-using HaAgent.Postgres.Config;
+using HaAgent.Postgres.Parameters;
+using HaAgent.Postgres.Processes;
+using HaAgent.Postgres.Settings;
+using HaAgent.Postgres.Versions;
 
 namespace HaAgent.Postgres.Control;
 
@@ -7,23 +10,23 @@ internal sealed class ServerBinary(ProcessRunner runner, Func<PostgresEffectiveC
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
-    private volatile Known? _known;
+    private volatile BinaryInfo? _cached;
 
     /// <summary>The version from the last query. Unknown before the first query.</summary>
-    public PostgresVersion LastVersion => _known?.Version ?? PostgresVersion.Unknown;
+    public PostgresVersion LastVersion => _cached?.Version ?? PostgresVersion.Unknown;
 
     /// <summary>Returns the version of the executable. The result is cached until the file changes.</summary>
     /// <returns>Null if the executable cannot be run.</returns>
-    public async Task<Known?> AskAsync(CancellationToken stop)
+    public async Task<BinaryInfo?> GetInfoAsync(CancellationToken cancellationToken)
     {
-        var path = configuration().Tool("postgres");
+        var path = configuration().GetToolPath("postgres");
         var modified = File.Exists(path) ? File.GetLastWriteTimeUtc(path) : default;
-        if (_known is { } known && known.Path == path && known.Modified == modified)
+        if (_cached is { } cached && cached.Path == path && cached.Modified == modified)
         {
-            return known;
+            return cached;
         }
 
-        var result = await runner.RunAsync(new Command(path, ["--version"]), Timeout, stop);
+        var result = await runner.RunAsync(new Command(path, ["--version"]), Timeout, cancellationToken);
         if (!result.Succeeded || !PostgresVersion.TryParse(result.Output, out var version))
         {
             return null;
@@ -32,21 +35,21 @@ internal sealed class ServerBinary(ProcessRunner runner, Func<PostgresEffectiveC
         var text = result.Output.Trim();
         // Remove the product name from output such as "postgres (PostgreSQL) 15.18 (Debian 15.18-0+deb12u1)".
         text = text[(text.IndexOf(')', StringComparison.Ordinal) + 1)..].Trim();
-        _known = new Known(path, modified, version, text);
-        return _known;
+        _cached = new BinaryInfo(path, modified, version, text);
+        return _cached;
     }
 
     /// <summary>Returns the catalog from <c>--describe-config</c>, or an empty catalog if the command fails.</summary>
-    public async Task<ParameterCatalog> DescribeAsync(CancellationToken stop)
+    public async Task<ParameterCatalog> DescribeAsync(CancellationToken cancellationToken)
     {
         var result = await runner.RunAsync(
-            new Command(configuration().Tool("postgres"), ["--describe-config"]),
+            new Command(configuration().GetToolPath("postgres"), ["--describe-config"]),
             Timeout,
-            stop
+            cancellationToken
         );
-        return result.Succeeded ? ParameterCatalog.FromDescription(result.Output) : ParameterCatalog.Nothing;
+        return result.Succeeded ? ParameterCatalog.FromDescription(result.Output) : ParameterCatalog.Empty;
     }
 
     /// <param name="VersionText">The version in the format of <c>server_version</c>.</param>
-    internal sealed record Known(string Path, DateTime Modified, PostgresVersion Version, string VersionText);
+    internal sealed record BinaryInfo(string Path, DateTime Modified, PostgresVersion Version, string VersionText);
 }

@@ -1,5 +1,7 @@
 using System.Globalization;
-using HaAgent.Postgres.Config;
+using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Processes;
+using HaAgent.Postgres.Settings;
 
 namespace HaAgent.Postgres.Control;
 
@@ -23,32 +25,36 @@ internal static class SocketLocks
     }
 
     /// <summary>Prepares the socket directories for a server that is about to start.</summary>
-    /// <param name="list">The value of <c>unix_socket_directories</c>, or null if it is not set.</param>
-    public static void Prepare(string? list, int port, PostgresOptions options)
+    /// <param name="socketDirectories">The value of <c>unix_socket_directories</c>, or null if it is not set.</param>
+    public static void Prepare(string? socketDirectories, int port, PostgresOptions options)
     {
-        var real = UnixFile.Canonical(options.DataDirectory) ?? options.DataDirectory;
+        var realPath = UnixFileSystem.GetRealPath(options.DataDirectory) ?? options.DataDirectory;
         if (
-            PostmasterPidFile.TryRead(real) is { } running
-            && ProcScan.IsMember(running.Pid, [options.DataDirectory, real])
+            PostmasterPidFile.TryRead(realPath) is { } running
+            && ProcScan.IsServerProcess(running.Pid, [options.DataDirectory, realPath])
         )
         {
             return; // A server was just started manually, and the files belong to it.
         }
 
-        ClearDataDirectory(real);
-        foreach (var item in list is null ? ["/var/run/postgresql", "/tmp"] : SocketDirectories.Split(list))
+        ClearDataDirectory(realPath);
+        foreach (
+            var item in socketDirectories is null
+                ? ["/var/run/postgresql", "/tmp"]
+                : SocketDirectories.Split(socketDirectories)
+        )
         {
-            var directory = Path.GetFullPath(item, real);
-            if (item == options.SocketsBeside)
+            var directory = Path.GetFullPath(item, realPath);
+            if (item == options.FallbackSocketDirectory)
             {
-                UnixFile.CreateFolders(directory);
+                UnixFileSystem.CreatePrivateDirectories(directory);
             }
 
             var path = Path.Combine(directory, string.Create(CultureInfo.InvariantCulture, $"{Prefix}{port}{Suffix}"));
             if (
                 !item.StartsWith('@')
-                && UnixFile.IsReadable(path)
-                && IsStale(File.ReadAllLines(path), [options.DataDirectory, real])
+                && UnixFileSystem.IsReadable(path)
+                && IsStale(File.ReadAllLines(path), [options.DataDirectory, realPath])
             )
             {
                 File.Delete(path);
@@ -59,20 +65,22 @@ internal static class SocketLocks
     /// <summary>
     /// Checks a lock file. Its first line is the postmaster's PID, and its second line is the data directory.
     /// </summary>
-    /// <param name="own">The paths of the local data directory, in which no server is running.</param>
-    private static bool IsStale(string[] lines, string[] own)
+    /// <param name="dataDirectoryPaths">The paths of the local data directory, in which no server is running.</param>
+    private static bool IsStale(string[] lines, string[] dataDirectoryPaths)
     {
         if (
             lines.Length < 2
-            || !int.TryParse(lines[0], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var signed)
+            || !int.TryParse(lines[0], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var signedPid)
         )
         {
             return false;
         }
 
         // A running server in another mount namespace may have the same path for its own data directory.
-        var pid = Math.Abs(signed);
-        var isForeignServer = own.Contains(ProcScan.WorkingDirectory(pid)) && !ProcScan.IsMember(pid, own);
-        return !ProcScan.IsPostgres(pid) || (own.Contains(lines[1]) && !isForeignServer);
+        var pid = Math.Abs(signedPid);
+        var isForeignServer =
+            dataDirectoryPaths.Contains(ProcScan.GetWorkingDirectory(pid))
+            && !ProcScan.IsServerProcess(pid, dataDirectoryPaths);
+        return !ProcScan.IsPostgres(pid) || (dataDirectoryPaths.Contains(lines[1]) && !isForeignServer);
     }
 }

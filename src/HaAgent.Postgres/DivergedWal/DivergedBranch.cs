@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
 using HaAgent.Core.Server;
-using HaAgent.Postgres.Control;
+using HaAgent.Postgres.Wal;
 
 namespace HaAgent.Postgres.DivergedWal;
 
@@ -28,16 +28,17 @@ internal sealed record DivergedBranch(Lsn Fork, ImmutableArray<WalRange> Timelin
     /// <summary>Finds the last common timeline as <c>pg_rewind</c> does (<c>findCommonAncestorTimeline</c>).</summary>
     public static DivergedBranch Find(Timeline timeline, ImmutableArray<HistoryLine> history, DivergenceFacts facts)
     {
-        var local = Ranges(timeline, history);
-        var leader = Ranges(facts.LeaderTimeline, facts.LeaderHistory);
+        var local = BuildRanges(timeline, history);
+        var leader = BuildRanges(facts.LeaderTimeline, facts.LeaderHistory);
         var common = local
             .Zip(leader)
             .TakeWhile(pair => pair.First.Timeline == pair.Second.Timeline && pair.First.Start == pair.Second.Start)
             .Count();
 
         // Two servers wrote to a timeline with the same number and start. The history files do not show the fork point.
-        var isTwin = common == local.Length && facts.IsSameTimeline == false;
-        var fork = common == 0 || isTwin ? Unbounded : Lsn.Min(local[common - 1].End, leader[common - 1].End);
+        var isTimelineNumberReused = common == local.Length && facts.IsSameTimeline == false;
+        var fork =
+            common == 0 || isTimelineNumberReused ? Unbounded : Lsn.Min(local[common - 1].End, leader[common - 1].End);
         if (fork == Unbounded)
         {
             return new DivergedBranch(Lsn.Unknown, local);
@@ -54,7 +55,7 @@ internal sealed record DivergedBranch(Lsn Fork, ImmutableArray<WalRange> Timelin
 
     /// <summary>Joins adjacent segments into the ranges that one <c>pg_waldump</c> command can read.</summary>
     /// <param name="segments">Segments of this branch, ordered by timeline and LSN.</param>
-    public List<WalRange> RangesOf(IEnumerable<WalSegment> segments)
+    public List<WalRange> GetRanges(IEnumerable<WalSegment> segments)
     {
         var ranges = new List<WalRange>();
         foreach (var segment in segments)
@@ -75,7 +76,7 @@ internal sealed record DivergedBranch(Lsn Fork, ImmutableArray<WalRange> Timelin
     }
 
     /// <summary>The parts of the branch before <paramref name="localEnd"/> that no segment covers.</summary>
-    public IEnumerable<(Lsn Start, Lsn End)> Gaps(IEnumerable<WalSegment> segments, Lsn localEnd)
+    public IEnumerable<(Lsn Start, Lsn End)> FindGaps(IEnumerable<WalSegment> segments, Lsn localEnd)
     {
         if (!Fork.IsKnown)
         {
@@ -83,7 +84,7 @@ internal sealed record DivergedBranch(Lsn Fork, ImmutableArray<WalRange> Timelin
         }
 
         var covered = Fork;
-        foreach (var range in RangesOf(segments))
+        foreach (var range in GetRanges(segments))
         {
             if (range.Start > covered)
             {
@@ -99,7 +100,7 @@ internal sealed record DivergedBranch(Lsn Fork, ImmutableArray<WalRange> Timelin
         }
     }
 
-    private static ImmutableArray<WalRange> Ranges(Timeline newest, ImmutableArray<HistoryLine> history)
+    private static ImmutableArray<WalRange> BuildRanges(Timeline newest, ImmutableArray<HistoryLine> history)
     {
         var ranges = ImmutableArray.CreateBuilder<WalRange>();
         var start = Lsn.Unknown;

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
-using HaAgent.Core.Settings;
-using HaAgent.Postgres.Control;
+using HaAgent.Postgres.Processes;
 
 namespace HaAgent.Postgres.DivergedWal;
 
@@ -17,7 +17,7 @@ internal sealed partial class WalRangeReader(ProcessRunner runner, string waldum
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(10);
 
     /// <summary>The position after a record of <paramref name="length"/> bytes, with headers and padding.</summary>
-    public static Lsn EndOfRecord(Lsn start, ulong length, long segmentSize)
+    public static Lsn GetEndOfRecord(Lsn start, ulong length, long segmentSize)
     {
         var (position, remaining) = (start.Value, length);
         while (remaining > PageSize - (position % PageSize))
@@ -31,36 +31,41 @@ internal sealed partial class WalRangeReader(ProcessRunner runner, string waldum
         return new Lsn((position + remaining + 7) & ~7UL);
     }
 
-    public string CommandLine(string directory, WalRange range) =>
-        string.Join(' ', Arguments(directory, range).Prepend(waldump).Select(ShellWords.Quote));
+    public string BuildCommandLine(string directory, WalRange range) =>
+        string.Join(' ', BuildArguments(directory, range).Prepend(waldump).Select(ShellArguments.Quote));
 
     /// <summary>Cuts a range off after its last valid record, so that <c>pg_waldump</c> reports no error.</summary>
     /// <returns>Null if it has no record. The range as given if the tool fails for another reason.</returns>
-    public async Task<WalRange?> TrimAsync(string directory, WalRange range, long segmentSize, CancellationToken stop)
+    public async Task<WalRange?> TrimAsync(
+        string directory,
+        WalRange range,
+        long segmentSize,
+        CancellationToken cancellationToken
+    )
     {
-        var all = await RunAsync(directory, range, "--quiet", stop);
+        var all = await RunAsync(directory, range, "--quiet", cancellationToken);
         if (all.Error.Contains("could not find a valid record after", StringComparison.Ordinal))
         {
             return null;
         }
 
         // The error names the last record that could be read.
-        if (!Lsn.TryParse(LastRecord().Match(all.Error).Groups["lsn"].Value, out var last) || last < range.Start)
+        if (!Lsn.TryParse(LastRecordPattern().Match(all.Error).Groups["lsn"].Value, out var last) || last < range.Start)
         {
             return range;
         }
 
-        var record = await RunAsync(directory, range with { Start = last }, "--limit=1", stop);
-        var total = TotalLength().Match(record.Output).Groups["bytes"].Value;
+        var record = await RunAsync(directory, range with { Start = last }, "--limit=1", cancellationToken);
+        var total = TotalLengthPattern().Match(record.Output).Groups["bytes"].Value;
         return ulong.TryParse(total, CultureInfo.InvariantCulture, out var length)
             ? range with
             {
-                End = EndOfRecord(last, length, segmentSize),
+                End = GetEndOfRecord(last, length, segmentSize),
             }
             : range;
     }
 
-    private static string[] Arguments(string directory, WalRange range) =>
+    private static string[] BuildArguments(string directory, WalRange range) =>
         [
             "--path",
             directory,
@@ -72,12 +77,21 @@ internal sealed partial class WalRangeReader(ProcessRunner runner, string waldum
             range.End.ToString(),
         ];
 
-    private Task<ProcessResult> RunAsync(string directory, WalRange range, string option, CancellationToken stop) =>
-        runner.RunAsync(new Command(waldump, [.. Arguments(directory, range), option]), Timeout, stop);
+    private Task<ProcessResult> RunAsync(
+        string directory,
+        WalRange range,
+        string option,
+        CancellationToken cancellationToken
+    ) =>
+        runner.RunAsync(
+            new Command(waldump, [.. BuildArguments(directory, range), option]),
+            Timeout,
+            cancellationToken
+        );
 
     [GeneratedRegex("error in WAL record at (?<lsn>[0-9A-F]+/[0-9A-F]+)")]
-    private static partial Regex LastRecord();
+    private static partial Regex LastRecordPattern();
 
     [GeneratedRegex(@"len \(rec/tot\): *\d+/ *(?<bytes>\d+)")]
-    private static partial Regex TotalLength();
+    private static partial Regex TotalLengthPattern();
 }

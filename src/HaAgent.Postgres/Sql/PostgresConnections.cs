@@ -1,6 +1,8 @@
 using System.Globalization;
-using HaAgent.Postgres.Config;
+using HaAgent.Postgres.Libpq;
+using HaAgent.Postgres.Settings;
 using HaAgent.Postgres.Tls;
+using HaAgent.Postgres.Versions;
 using Npgsql;
 
 namespace HaAgent.Postgres.Sql;
@@ -15,30 +17,35 @@ internal sealed record LocalEndpoint(string Host, int Port);
 /// </summary>
 internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> configuration)
 {
-    private const int ConnectSeconds = 3;
+    private const int ConnectTimeoutSeconds = 3;
 
     /// <summary>Creates a data source that connects to the local server as the superuser.</summary>
-    /// <param name="running">
+    /// <param name="pidFile">
     /// The PID file. Its address is correct even if the configuration has changed since the start.
     /// </param>
     /// <param name="statementTimeoutMs">The statement timeout, or 0 for none.</param>
     /// <param name="database">The database, or null for the configured one.</param>
-    public NpgsqlDataSource Local(
-        Control.PostmasterPidFile? running,
+    public NpgsqlDataSource CreateLocalSource(
+        Control.PostmasterPidFile? pidFile,
         string applicationName,
         int statementTimeoutMs,
         string? database = null
     )
     {
-        var endpoint = LocalAddress(running, configuration().UseUnixSocket);
+        var endpoint = GetLocalEndpoint(pidFile, configuration().UseUnixSocket);
         var current = configuration();
-        var builder = Base(endpoint.Host, endpoint.Port, current.Local.Superuser, database ?? current.Database);
+        var builder = CreateBuilder(
+            endpoint.Host,
+            endpoint.Port,
+            current.Local.Superuser,
+            database ?? current.Database
+        );
         builder.ApplicationName = applicationName;
         builder.Options = string.Create(
             CultureInfo.InvariantCulture,
             $"-c search_path=pg_catalog -c statement_timeout={statementTimeoutMs}"
         );
-        if (running?.Version.Has(PostgresCapability.IdleSessionTimeout) == true)
+        if (pidFile?.Version.Has(PostgresCapability.IdleSessionTimeout) == true)
         {
             // The probe's connection is idle between polls. If it timed out, the agent could not even apply a corrected
             // value.
@@ -53,36 +60,41 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
     /// Npgsql accepts no data source for replication connections, so certificate revocation cannot be checked. The
     /// connection only reads the timeline ID from the local host.
     /// </remarks>
-    public string LocalReplication(Control.PostmasterPidFile? running)
+    public string BuildLocalReplicationString(Control.PostmasterPidFile? pidFile)
     {
-        var endpoint = LocalAddress(running, configuration().UseUnixSocketForReplication);
+        var endpoint = GetLocalEndpoint(pidFile, configuration().UseUnixSocketForReplication);
         var current = configuration();
-        var builder = Base(endpoint.Host, endpoint.Port, current.Local.Replication, current.Database);
+        var builder = CreateBuilder(endpoint.Host, endpoint.Port, current.Local.Replication, current.Database);
         if (
             builder.SslMode == SslMode.Require
-            && ServerVerification.For(current.Local.Replication.Connection) is { } verification
+            && ServerVerification.FromOptions(current.Local.Replication.Connection) is { } verification
         )
         {
-            builder.SslMode = verification.ChecksName ? SslMode.VerifyFull : SslMode.VerifyCA;
-            builder.RootCertificate = verification.AuthoritiesFile;
+            builder.SslMode = verification.VerifiesHostName ? SslMode.VerifyFull : SslMode.VerifyCA;
+            builder.RootCertificate = verification.CaFile;
         }
 
         return builder.ConnectionString;
     }
 
     /// <summary>Creates a data source for a server that has no agent configuration yet.</summary>
-    public static NpgsqlDataSource To(string host, int port, UserCredentials user, string database)
+    public static NpgsqlDataSource CreateSource(string host, int port, UserCredentials user, string database)
     {
-        var builder = Base(host, port, user, database);
+        var builder = CreateBuilder(host, port, user, database);
         builder.Options = "-c search_path=pg_catalog -c statement_timeout=10000";
         return Build(builder, user);
     }
 
     /// <summary>Creates a data source for another server, with the credentials of the rewind user.</summary>
-    public NpgsqlDataSource ForRewind(UpstreamAddress leader)
+    public NpgsqlDataSource CreateRewindSource(UpstreamAddress leader)
     {
         var current = configuration();
-        var builder = Base(leader.Host, leader.Port, current.Local.Rewind, leader.Database ?? current.Database);
+        var builder = CreateBuilder(
+            leader.Host,
+            leader.Port,
+            current.Local.Rewind,
+            leader.Database ?? current.Database
+        );
         builder.Options = "-c search_path=pg_catalog -c statement_timeout=10000";
         return Build(builder, current.Local.Rewind);
     }
@@ -91,11 +103,11 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
     /// Returns a Unix socket if one is requested and available, otherwise a TCP address. Prefers <c>localhost</c> if
     /// the server listens on the loopback address.
     /// </summary>
-    internal LocalEndpoint LocalAddress(Control.PostmasterPidFile? running, bool useSocket)
+    internal LocalEndpoint GetLocalEndpoint(Control.PostmasterPidFile? pidFile, bool useSocket)
     {
-        var port = running is { Port: > 0 } ? running.Port : configuration().Local.Port;
-        var parameters = configuration().Parameters(isPrimary: true);
-        if (useSocket && FindSocketDirectory(running, parameters) is { } socket)
+        var port = pidFile is { Port: > 0 } ? pidFile.Port : configuration().Local.Port;
+        var parameters = configuration().GetParameters(isPrimary: true);
+        if (useSocket && FindSocketDirectory(pidFile, parameters) is { } socket)
         {
             return new LocalEndpoint(socket, port);
         }
@@ -110,27 +122,27 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
     }
 
     /// <summary>The first absolute path of the list in <c>unix_socket_directories</c>.</summary>
-    internal static string? FirstDirectory(string directories) =>
+    internal static string? FindFirstSocketDirectory(string directories) =>
         SocketDirectories.Split(directories).Find(item => item.StartsWith('/'));
 
     private static string? FindSocketDirectory(
-        Control.PostmasterPidFile? running,
+        Control.PostmasterPidFile? pidFile,
         IReadOnlyDictionary<string, string> parameters
     )
     {
-        if (running is { SocketDirectory: ['/', ..] })
+        if (pidFile is { SocketDirectory: ['/', ..] })
         {
-            return running.SocketDirectory;
+            return pidFile.SocketDirectory;
         }
 
-        if (running is { Status: Control.PostmasterStatus.Ready or Control.PostmasterStatus.Standby })
+        if (pidFile is { Status: Control.PostmasterStatus.Ready or Control.PostmasterStatus.Standby })
         {
             return null; // The server has started without a usable socket.
         }
 
         if (parameters.TryGetValue("unix_socket_directories", out var configured))
         {
-            return FirstDirectory(configured);
+            return FindFirstSocketDirectory(configured);
         }
 
         // Debian and Red Hat build libpq with this default.
@@ -143,14 +155,14 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
         builder.EnableTransportSecurity();
         if (settings.SslMode != SslMode.Disable)
         {
-            var verification = ServerVerification.For(user.Connection);
+            var verification = ServerVerification.FromOptions(user.Connection);
             builder.UseSslClientAuthenticationOptionsCallback(options =>
             {
-                ClientChain.Show(options, settings.SslCertificate);
+                ClientChain.AddToHandshake(options, settings.SslCertificate);
                 if (verification is not null)
                 {
-                    options.RemoteCertificateValidationCallback = (_, shown, sent, _) =>
-                        verification.Accepts(settings.Host!, shown, sent);
+                    options.RemoteCertificateValidationCallback = (_, certificate, chain, _) =>
+                        verification.Verify(settings.Host!, certificate, chain);
                 }
             });
         }
@@ -160,7 +172,12 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
         return builder.Build();
     }
 
-    private static NpgsqlConnectionStringBuilder Base(string host, int port, UserCredentials user, string database)
+    private static NpgsqlConnectionStringBuilder CreateBuilder(
+        string host,
+        int port,
+        UserCredentials user,
+        string database
+    )
     {
         var builder = new NpgsqlConnectionStringBuilder
         {
@@ -171,11 +188,11 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
             Pooling = false,
             Multiplexing = false,
             Enlist = false,
-            Timeout = ConnectSeconds,
+            Timeout = ConnectTimeoutSeconds,
             CommandTimeout = 0, // every command has a deadline of its own
             CancellationTimeout = -1, // a hung server would not answer a cancel request either
             // Like libpq, never use TLS on a Unix socket.
-            SslMode = host.StartsWith('/') ? SslMode.Disable : Mode(user),
+            SslMode = host.StartsWith('/') ? SslMode.Disable : GetSslMode(user),
         };
         if (user.Password is { } password)
         {
@@ -215,7 +232,7 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
     /// Maps <c>sslmode</c> to Npgsql. The verifying modes map to <c>Require</c>, because
     /// <see cref="ServerVerification"/> checks the certificate.
     /// </summary>
-    private static SslMode Mode(UserCredentials user) =>
+    private static SslMode GetSslMode(UserCredentials user) =>
         user.Connection.GetValueOrDefault("sslmode") switch
         {
             "disable" => SslMode.Disable,

@@ -14,59 +14,59 @@ namespace HaAgent.Postgres.Sql;
 /// </remarks>
 internal sealed class PostgresProbe(
     PostgresConnections connections,
-    LoginComplaint logins,
-    ReplicaTimeline timelines,
+    LoginFailureReporter loginFailures,
+    ReplicaTimelineTracker timelines,
     TimeProvider clock
 ) : IAsyncDisposable
 {
     // Existing tools and pg_stat_activity filters recognize the connection by Patroni's name.
     private const string ApplicationName = "Patroni heartbeat";
     private const int StatementTimeoutMs = 2000;
-    private const string CannotConnectNow = "57P03";
-    private const string QueryCanceled = "57014";
+    private const string CannotConnectNowState = "57P03";
+    private const string QueryCanceledState = "57014";
 
     private Session? _session;
 
     /// <summary>Probes the server.</summary>
-    /// <param name="running">The PID file, which contains the server's address.</param>
+    /// <param name="pidFile">The PID file, which contains the server's address.</param>
     /// <param name="process">Identifies the server process. A different process gets a new connection.</param>
     /// <returns>The reading, and <c>server_version_num</c> or 0 if the server did not respond.</returns>
-    public async Task<(SqlReading Reading, int Version)> AskAsync(
-        PostmasterPidFile? running,
+    public async Task<(SqlReading Reading, int Version)> ProbeAsync(
+        PostmasterPidFile? pidFile,
         object process,
         Instant deadline
     )
     {
         var askedAt = Instant.Now(clock);
-        var left = deadline - askedAt;
-        if (left <= TimeSpan.Zero)
+        var remaining = deadline - askedAt;
+        if (remaining <= TimeSpan.Zero)
         {
             return (new SqlReading.Unknown("the deadline passed before the probe could start"), 0);
         }
 
         // A session that was opened before the pid file was read lacks the options that depend on the version.
         var session = _session is { } open && open.Process.Equals(process) ? open : null;
-        if (session is null || (running is not null && !session.KnewPidFile))
+        if (session is null || (pidFile is not null && !session.WasOpenedWithPidFile))
         {
             Abandon();
-            session = new Session(process, connections.Local(running, ApplicationName, StatementTimeoutMs))
+            session = new Session(process, connections.CreateLocalSource(pidFile, ApplicationName, StatementTimeoutMs))
             {
-                KnewPidFile = running is not null,
+                WasOpenedWithPidFile = pidFile is not null,
             };
             _session = session;
         }
 
-        using var timeout = new CancellationTokenSource(left, clock);
-        var answer = AskAsync(session, running, askedAt, left, timeout.Token);
+        using var timeout = new CancellationTokenSource(remaining, clock);
+        var probeTask = ProbeAsync(session, pidFile, askedAt, remaining, timeout.Token);
         try
         {
             // The token alone is not enough, because a canceled call may itself wait for a hung server.
-            return await answer.WaitAsync(left, clock);
+            return await probeTask.WaitAsync(remaining, clock);
         }
         catch (TimeoutException)
         {
-            Abandon(session, answer);
-            return (new SqlReading.Unknown($"the probe timed out after {left.TotalSeconds:0.0} s"), 0);
+            Abandon(session, probeTask);
+            return (new SqlReading.Unknown($"the probe timed out after {remaining.TotalSeconds:0.0} s"), 0);
         }
     }
 
@@ -76,41 +76,41 @@ internal sealed class PostgresProbe(
         return ValueTask.CompletedTask;
     }
 
-    private async Task<(SqlReading Reading, int Version)> AskAsync(
+    private async Task<(SqlReading Reading, int Version)> ProbeAsync(
         Session session,
-        PostmasterPidFile? running,
+        PostmasterPidFile? pidFile,
         Instant askedAt,
-        TimeSpan left,
+        TimeSpan remaining,
         CancellationToken timeout
     )
     {
         try
         {
             var command = session.Command ??= await session.OpenAsync(timeout);
-            logins.LetIn();
+            loginFailures.ReportSuccess();
             var (reading, version, hasReceiver) = await ReadAsync(command, askedAt, timeout);
-            var remembered = timelines.Remember(reading);
+            var tracked = timelines.Track(reading);
             if (!hasReceiver)
             {
-                remembered = await timelines.CompleteAsync(remembered, running, askedAt + left, timeout);
+                tracked = await timelines.AddReplayTimelineAsync(tracked, pidFile, askedAt + remaining, timeout);
             }
 
-            return (remembered, version);
+            return (tracked, version);
         }
-        catch (PostgresException e) when (e.SqlState == CannotConnectNow)
+        catch (PostgresException e) when (e.SqlState == CannotConnectNowState)
         {
             Abandon(session);
             return (new SqlReading.Rejecting(askedAt), 0);
         }
-        catch (PostgresException e) when (e.SqlState == QueryCanceled)
+        catch (PostgresException e) when (e.SqlState == QueryCanceledState)
         {
             // The statement timed out, but the connection is still usable.
             return (new SqlReading.Unknown(e.MessageText), 0);
         }
-        catch (PostgresException e) when (LoginComplaint.IsRefusal(e))
+        catch (PostgresException e) when (LoginFailureReporter.IsLoginFailure(e))
         {
             Abandon(session);
-            logins.Refused(e);
+            loginFailures.ReportFailure(e);
             return (new SqlReading.Unknown(SqlErrors.Describe(e)), 0);
         }
         catch (NpgsqlException e)
@@ -165,7 +165,7 @@ internal sealed class PostgresProbe(
 
         public object Process { get; } = process;
 
-        public bool KnewPidFile { get; init; }
+        public bool WasOpenedWithPidFile { get; init; }
 
         public NpgsqlCommand? Command { get; set; }
 

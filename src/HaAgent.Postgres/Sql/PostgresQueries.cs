@@ -1,3 +1,5 @@
+using HaAgent.Postgres.Settings;
+
 namespace HaAgent.Postgres.Sql;
 
 /// <summary>
@@ -77,12 +79,12 @@ internal static class PostgresQueries
 
     public const string Checkpoint = "CHECKPOINT";
 
-    public const string WaitForNoStandby = "SET synchronous_commit = off";
+    public const string DisableSynchronousCommit = "SET synchronous_commit = off";
 
     /// <summary>
     /// Assigns a transaction ID, so that the transaction writes a commit record to the WAL and nothing else.
     /// </summary>
-    public const string WriteLittle = "SELECT txid_current()";
+    public const string WriteCommitRecord = "SELECT txid_current()";
 
     public const string Setting = "SELECT current_setting($1::text)";
 
@@ -95,7 +97,7 @@ internal static class PostgresQueries
         "SELECT pg_create_logical_replication_slot(($1::text)::name, ($2::text)::name)::text";
 
     /// <summary>The slots named in the comma-separated list $1. Returns no rows on a standby.</summary>
-    public const string SlotsOfLeader = """
+    public const string LeaderSlotsByName = """
         SELECT slot_name::text, database::text, plugin::text, catalog_xmin::text, restart_lsn::text
           FROM pg_replication_slots WHERE NOT pg_is_in_recovery() AND slot_name = ANY (string_to_array($1, ','))
         """;
@@ -103,7 +105,7 @@ internal static class PostgresQueries
     /// <summary>
     /// The logical slots named in the comma-separated list $1, each with the content of its state file.
     /// </summary>
-    public const string SlotFilesOfLeader = """
+    public const string LeaderSlotFilesByName = """
         SELECT slot_name::text, database::text, plugin::text,
                pg_read_binary_file('pg_replslot/' || slot_name || '/state')
         FROM pg_replication_slots
@@ -111,7 +113,7 @@ internal static class PostgresQueries
         """;
 
     /// <summary>Whether a slot of this name exists, how many more could be added, and the replay LSN.</summary>
-    public const string RoomForSlot = """
+    public const string SlotCapacity = """
         SELECT EXISTS (SELECT 1 FROM pg_replication_slots WHERE slot_name = $1),
                current_setting('max_replication_slots')::int4 - (SELECT count(*) FROM pg_replication_slots)::int4,
                pg_last_wal_replay_lsn()::text
@@ -129,7 +131,7 @@ internal static class PostgresQueries
         """;
 
     /// <summary>The entries of directory $1, relative to the data directory.</summary>
-    public const string ListFolder = "SELECT pg_ls_dir($1::text, false, false)";
+    public const string ListDirectory = "SELECT pg_ls_dir($1::text, false, false)";
 
     /// <summary>At most $3 bytes of the file $1, from the offset $2. Fails if the file does not exist.</summary>
     public const string ReadFileChunk =
@@ -274,7 +276,7 @@ internal static class PostgresQueries
     /// Settings for sessions whose statements contain passwords. No statement is logged, and no commit waits for a
     /// standby.
     /// </summary>
-    public static readonly string[] Discreetly =
+    public static readonly string[] DisableStatementLogging =
     [
         "SET synchronous_commit = local",
         "SET log_statement = none",
@@ -298,29 +300,30 @@ internal static class PostgresQueries
     /// <summary>
     /// Creates or alters a role. Utility statements take no parameters, so names and passwords are quoted here.
     /// </summary>
-    public static string Role(bool exists, UserCredentials user, string attributes)
+    public static string CreateOrAlterRole(bool exists, UserCredentials user, string attributes)
     {
-        var password = user.Password is { } secret ? $" PASSWORD {Literal(secret)}" : "";
-        return $"{(exists ? "ALTER" : "CREATE")} ROLE {Identifier(user.Username!)} WITH {attributes}{password}";
+        var password = user.Password is { } secret ? $" PASSWORD {QuoteLiteral(secret)}" : "";
+        return $"{(exists ? "ALTER" : "CREATE")} ROLE {QuoteIdentifier(user.Username!)} WITH {attributes}{password}";
     }
 
     /// <summary>
     /// Creates or alters a role in one statement, for a single-user backend whose results the agent cannot read.
     /// </summary>
     public static string EnsureRole(UserCredentials user, string attributes) =>
-        $"DO $haagent$BEGIN IF EXISTS (SELECT FROM pg_catalog.pg_roles WHERE rolname = {Literal(user.Username!)}) "
-        + $"THEN {Role(exists: true, user, attributes)}; ELSE {Role(exists: false, user, attributes)}; END IF; END$haagent$";
+        $"DO $haagent$BEGIN IF EXISTS (SELECT FROM pg_catalog.pg_roles WHERE rolname = {QuoteLiteral(user.Username!)}) "
+        + $"THEN {CreateOrAlterRole(exists: true, user, attributes)}; ELSE {CreateOrAlterRole(exists: false, user, attributes)}; END IF; END$haagent$";
 
     public static string GrantExecute(string function, string role) =>
-        $"GRANT EXECUTE ON FUNCTION {function} TO {Identifier(role)}";
+        $"GRANT EXECUTE ON FUNCTION {function} TO {QuoteIdentifier(role)}";
 
-    public static string Identifier(string name) => "\"" + name.Replace("\"", "\"\"", StringComparison.Ordinal) + "\"";
+    public static string QuoteIdentifier(string name) =>
+        "\"" + name.Replace("\"", "\"\"", StringComparison.Ordinal) + "\"";
 
     /// <summary>Fails if the library is not installed on the server.</summary>
-    public static string Load(string library) => "LOAD " + Literal(library);
+    public static string LoadLibrary(string library) => "LOAD " + QuoteLiteral(library);
 
     /// <summary>
     /// Quotes a string literal. With <c>standard_conforming_strings</c> on, only single quotes need escaping.
     /// </summary>
-    private static string Literal(string text) => "'" + text.Replace("'", "''", StringComparison.Ordinal) + "'";
+    private static string QuoteLiteral(string text) => "'" + text.Replace("'", "''", StringComparison.Ordinal) + "'";
 }

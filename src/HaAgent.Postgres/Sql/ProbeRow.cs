@@ -14,10 +14,10 @@ internal static class ProbeRow
     public static (SqlReading.Answered Reading, int Version, bool HasReceiver) Read(DbDataReader row, Instant askedAt)
     {
         var inRecovery = row.GetBoolean(ProbeColumn.InRecovery);
-        var ofControlFile = Tli(row, ProbeColumn.CheckpointTimeline);
-        var receivedTimeline = Tli(row, ProbeColumn.ReceivedTimeline);
+        var checkpointTimeline = ReadTimeline(row, ProbeColumn.CheckpointTimeline);
+        var receivedTimeline = ReadTimeline(row, ProbeColumn.ReceivedTimeline);
         var timeline = inRecovery
-            ? GetStandbyTimeline(row, receivedTimeline, ofControlFile)
+            ? GetStandbyTimeline(row, receivedTimeline, checkpointTimeline)
             : new Timeline(
                 uint.Parse(
                     row.GetString(ProbeColumn.PrimaryTimeline),
@@ -28,32 +28,32 @@ internal static class ProbeRow
         var restoreCommand = row.GetString(ProbeColumn.RestoreCommand);
         var reading = new SqlReading.Answered
         {
-            AskedAt = askedAt,
+            QueriedAt = askedAt,
             InRecovery = inRecovery,
             Timeline = timeline,
-            Flushed = Position(row, ProbeColumn.FlushLsn),
-            Received = Position(row, ProbeColumn.ReceiveLsn),
-            Replayed = Position(row, ProbeColumn.ReplayLsn),
-            LatestEnd = Position(row, ProbeColumn.LatestEndLsn),
-            ReplayedAt = Moment(row, ProbeColumn.ReplayTimestamp),
+            Flushed = ReadLsn(row, ProbeColumn.FlushLsn),
+            Received = ReadLsn(row, ProbeColumn.ReceiveLsn),
+            Replayed = ReadLsn(row, ProbeColumn.ReplayLsn),
+            LatestEnd = ReadLsn(row, ProbeColumn.LatestEndLsn),
+            ReplayedAt = ReadTimestamp(row, ProbeColumn.ReplayTimestamp),
             ReplayPaused = row.GetBoolean(ProbeColumn.IsReplayPaused),
-            ReplaysOwnWal = row.GetBoolean(ProbeColumn.IsReplayingLocalWal),
+            IsReplayingLocalWal = row.GetBoolean(ProbeColumn.IsReplayingLocalWal),
             ReplicationState = inRecovery ? GetReplicationState(row, restoreCommand) : null,
             RestoreCommand = restoreCommand.Length > 0 ? restoreCommand : null,
-            PostmasterStartTime = Moment(row, ProbeColumn.PostmasterStartTime),
-            CheckpointOnCurrentTimeline = !inRecovery && ofControlFile == timeline,
+            PostmasterStartTime = ReadTimestamp(row, ProbeColumn.PostmasterStartTime),
+            CheckpointOnCurrentTimeline = !inRecovery && checkpointTimeline == timeline,
             SynchronousCommit = row.GetString(ProbeColumn.SynchronousCommit),
             SynchronousStandbyNames = row.GetString(ProbeColumn.SynchronousStandbyNames),
-            CheckpointerWaits =
+            IsCheckpointerIdle =
                 !row.IsDBNull(ProbeColumn.IsCheckpointerIdle) && row.GetBoolean(ProbeColumn.IsCheckpointerIdle),
-            WalSenders = Senders(row, ProbeColumn.WalSendersJson),
-            Slots = Slots(row, ProbeColumn.SlotsJson),
+            WalSenders = ReadWalSenders(row, ProbeColumn.WalSendersJson),
+            Slots = ReadSlots(row, ProbeColumn.SlotsJson),
         };
         return (reading, row.GetInt32(ProbeColumn.ServerVersion), receivedTimeline.IsKnown);
     }
 
     private static Timeline GetStandbyTimeline(DbDataReader row, Timeline received, Timeline checkpoint) =>
-        received.IsKnown ? received : Timeline.Max(checkpoint, Tli(row, ProbeColumn.MinRecoveryTimeline));
+        received.IsKnown ? received : Timeline.Max(checkpoint, ReadTimeline(row, ProbeColumn.MinRecoveryTimeline));
 
     private static string? GetReplicationState(DbDataReader row, string restoreCommand)
     {
@@ -65,43 +65,43 @@ internal static class ProbeRow
         return restoreCommand.Length > 0 ? "in archive recovery" : null;
     }
 
-    private static ImmutableArray<WalSender> Senders(DbDataReader row, int column) =>
-        Rows(row, column, entry => new WalSender(
+    private static ImmutableArray<WalSender> ReadWalSenders(DbDataReader row, int column) =>
+        ReadJsonRows(row, column, entry => new WalSender(
             entry[0].GetInt32(),
-            Text(entry[1]) ?? "",
-            Text(entry[2]) ?? "",
-            Text(entry[3]),
-            Text(entry[4]) ?? "",
-            Text(entry[5]) ?? "",
+            ReadString(entry[1]) ?? "",
+            ReadString(entry[2]) ?? "",
+            ReadString(entry[3]),
+            ReadString(entry[4]) ?? "",
+            ReadString(entry[5]) ?? "",
             entry[6].ValueKind == JsonValueKind.Number ? entry[6].GetInt32() : 0,
-            Position(entry[7])
+            ReadLsn(entry[7])
         )
         {
-            Written = Position(entry[8]),
-            Replayed = Position(entry[9]),
-            Slot = Text(entry[10]),
+            Written = ReadLsn(entry[8]),
+            Replayed = ReadLsn(entry[9]),
+            Slot = ReadString(entry[10]),
         });
 
-    private static ImmutableArray<SlotReading> Slots(DbDataReader row, int column) =>
-        Rows(row, column, entry => new SlotReading(
-            Text(entry[0]) ?? "",
-            IsPhysical: Text(entry[1]) == "physical",
+    private static ImmutableArray<SlotReading> ReadSlots(DbDataReader row, int column) =>
+        ReadJsonRows(row, column, entry => new SlotReading(
+            ReadString(entry[0]) ?? "",
+            IsPhysical: ReadString(entry[1]) == "physical",
             Active: entry[2].GetBoolean(),
-            Restart: Position(entry[3]),
-            ConfirmedFlush: Position(entry[4]),
+            Restart: ReadLsn(entry[3]),
+            ConfirmedFlush: ReadLsn(entry[4]),
             HasXmin: entry[5].GetBoolean(),
-            Database: Text(entry[6]),
-            Plugin: Text(entry[7]),
-            IsLost: Text(entry[8]) == "lost"
+            Database: ReadString(entry[6]),
+            Plugin: ReadString(entry[7]),
+            IsLost: ReadString(entry[8]) == "lost"
         )
         {
-            CatalogXmin = Text(entry[9]) is { } xid ? uint.Parse(xid, CultureInfo.InvariantCulture) : null,
+            CatalogXmin = ReadString(entry[9]) is { } xid ? uint.Parse(xid, CultureInfo.InvariantCulture) : null,
             IsFailover = entry[10].ValueKind == JsonValueKind.True,
             BlocksSynchronization =
                 entry[10].ValueKind == JsonValueKind.True && entry[11].ValueKind == JsonValueKind.True,
         });
 
-    private static ImmutableArray<T> Rows<T>(DbDataReader row, int column, Func<JsonElement, T> read)
+    private static ImmutableArray<T> ReadJsonRows<T>(DbDataReader row, int column, Func<JsonElement, T> read)
     {
         if (row.IsDBNull(column))
         {
@@ -112,24 +112,25 @@ internal static class ProbeRow
         return [.. document.RootElement.EnumerateArray().Select(read)];
     }
 
-    private static string? Text(JsonElement element) =>
+    private static string? ReadString(JsonElement element) =>
         element.ValueKind == JsonValueKind.String ? element.GetString() : null;
 
-    private static Lsn Position(JsonElement element) => Lsn.TryParse(Text(element), out var lsn) ? lsn : Lsn.Unknown;
+    private static Lsn ReadLsn(JsonElement element) =>
+        Lsn.TryParse(ReadString(element), out var lsn) ? lsn : Lsn.Unknown;
 
-    private static Lsn Position(DbDataReader row, int column) =>
+    private static Lsn ReadLsn(DbDataReader row, int column) =>
         !row.IsDBNull(column) && Lsn.TryParse(row.GetString(column), out var lsn) ? lsn : Lsn.Unknown;
 
-    private static Timeline Tli(DbDataReader row, int column) =>
+    private static Timeline ReadTimeline(DbDataReader row, int column) =>
         row.IsDBNull(column) ? Timeline.Unknown : new Timeline((uint)row.GetInt32(column));
 
-    private static DateTimeOffset? Moment(DbDataReader row, int column) =>
-        row.IsDBNull(column) ? null : Moment(row.GetDouble(column));
+    private static DateTimeOffset? ReadTimestamp(DbDataReader row, int column) =>
+        row.IsDBNull(column) ? null : ReadTimestamp(row.GetDouble(column));
 
     /// <summary>
     /// Returns null outside the years 1970 to 9999. PostgreSQL's timestamps have a wider range, including infinity.
     /// </summary>
-    internal static DateTimeOffset? Moment(double epochSeconds) =>
+    internal static DateTimeOffset? ReadTimestamp(double epochSeconds) =>
         epochSeconds >= 0 && epochSeconds < DateTimeOffset.MaxValue.ToUnixTimeSeconds()
             ? DateTimeOffset.UnixEpoch.AddTicks((long)(epochSeconds * TimeSpan.TicksPerSecond))
             : null;

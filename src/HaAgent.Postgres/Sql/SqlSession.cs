@@ -9,22 +9,22 @@ internal sealed class SqlSession : IAsyncDisposable
     private readonly NpgsqlDataSource _source;
     private readonly NpgsqlConnection _connection;
     private readonly CancellationTokenSource _deadline;
-    private readonly CancellationTokenSource _either;
-    private readonly CancellationToken _stop;
+    private readonly CancellationTokenSource _linked;
+    private readonly CancellationToken _callerToken;
 
     private SqlSession(
         NpgsqlDataSource source,
         NpgsqlConnection connection,
         CancellationTokenSource deadline,
-        CancellationTokenSource either,
-        CancellationToken stop
+        CancellationTokenSource linked,
+        CancellationToken cancellationToken
     )
     {
         _source = source;
         _connection = connection;
         _deadline = deadline;
-        _either = either;
-        _stop = stop;
+        _linked = linked;
+        _callerToken = cancellationToken;
     }
 
     /// <summary>Opens the connection.</summary>
@@ -35,15 +35,15 @@ internal sealed class SqlSession : IAsyncDisposable
         NpgsqlDataSource source,
         TimeProvider clock,
         TimeSpan timeout,
-        CancellationToken stop
+        CancellationToken cancellationToken
     )
     {
         var deadline = new CancellationTokenSource(timeout, clock);
-        var either = CancellationTokenSource.CreateLinkedTokenSource(stop, deadline.Token);
-        var session = new SqlSession(source, source.CreateConnection(), deadline, either, stop);
+        var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
+        var session = new SqlSession(source, source.CreateConnection(), deadline, linked, cancellationToken);
         try
         {
-            await session.BoundedAsync(async token =>
+            await session.RunWithDeadlineAsync(async token =>
             {
                 await session._connection.OpenAsync(token);
                 return true;
@@ -58,18 +58,18 @@ internal sealed class SqlSession : IAsyncDisposable
     }
 
     public Task<int> ExecuteAsync(string sql, params string[] parameters) =>
-        BoundedAsync(async token =>
+        RunWithDeadlineAsync(async token =>
         {
-            await using var command = Command(sql, parameters);
+            await using var command = CreateCommand(sql, parameters);
             return await command.ExecuteNonQueryAsync(token);
         });
 
     /// <summary>Returns all rows, with SQL NULL as null.</summary>
     public Task<List<object?[]>> QueryAsync(string sql, params string[] parameters) =>
-        BoundedAsync(async token =>
+        RunWithDeadlineAsync(async token =>
         {
             var rows = new List<object?[]>();
-            var command = Command(sql, parameters);
+            var command = CreateCommand(sql, parameters);
             await using (command)
             {
                 await using var reader = await command.ExecuteReaderAsync(token);
@@ -88,8 +88,8 @@ internal sealed class SqlSession : IAsyncDisposable
     /// Reopens the connection if necessary. Npgsql closes it after any system error (SQLSTATE class 58), such as a
     /// missing file, although most of them affect only one statement.
     /// </summary>
-    public Task GoOnAfterErrorAsync() =>
-        BoundedAsync(async token =>
+    public Task ReopenIfBrokenAsync() =>
+        RunWithDeadlineAsync(async token =>
         {
             if (_connection.State != ConnectionState.Open)
             {
@@ -104,11 +104,11 @@ internal sealed class SqlSession : IAsyncDisposable
     {
         await _connection.DisposeAsync();
         await _source.DisposeAsync();
-        _either.Dispose();
+        _linked.Dispose();
         _deadline.Dispose();
     }
 
-    private NpgsqlCommand Command(string sql, string[] parameters)
+    private NpgsqlCommand CreateCommand(string sql, string[] parameters)
     {
         var command = new NpgsqlCommand(sql, _connection);
         foreach (var parameter in parameters)
@@ -119,13 +119,13 @@ internal sealed class SqlSession : IAsyncDisposable
         return command;
     }
 
-    private async Task<T> BoundedAsync<T>(Func<CancellationToken, Task<T>> work)
+    private async Task<T> RunWithDeadlineAsync<T>(Func<CancellationToken, Task<T>> work)
     {
         try
         {
-            return await work(_either.Token);
+            return await work(_linked.Token);
         }
-        catch (OperationCanceledException) when (!_stop.IsCancellationRequested)
+        catch (OperationCanceledException) when (!_callerToken.IsCancellationRequested)
         {
             throw new TimeoutException("PostgreSQL did not respond in time");
         }

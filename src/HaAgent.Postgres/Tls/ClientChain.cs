@@ -12,26 +12,26 @@ internal static class ClientChain
 {
     /// <param name="options">The TLS options, which already contain the client certificate and its key.</param>
     /// <param name="file">The path of the PEM file, or null if no client certificate is configured.</param>
-    public static void Show(SslClientAuthenticationOptions options, string? file)
+    public static void AddToHandshake(SslClientAuthenticationOptions options, string? file)
     {
-        if (file is null || options.ClientCertificates is not [X509Certificate2 { HasPrivateKey: true } own, ..])
+        if (file is null || options.ClientCertificates is not [X509Certificate2 { HasPrivateKey: true } leaf, ..])
         {
             return;
         }
 
-        var all = new X509Certificate2Collection();
+        var certificates = new X509Certificate2Collection();
         try
         {
-            all.ImportFromPemFile(file);
+            certificates.ImportFromPemFile(file);
         }
         catch (CryptographicException)
         {
             return; // The file has another format (PFX), from which only one certificate is used.
         }
 
-        if (all.Count > 1)
+        if (certificates.Count > 1)
         {
-            options.ClientCertificateContext = SslStreamCertificateContext.Create(own, all, offline: true);
+            options.ClientCertificateContext = SslStreamCertificateContext.Create(leaf, certificates, offline: true);
         }
     }
 }

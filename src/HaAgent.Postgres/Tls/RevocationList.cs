@@ -7,22 +7,22 @@ namespace HaAgent.Postgres.Tls;
 /// <summary>A certificate revocation list (CRL). See RFC 5280, section 5.1.</summary>
 internal sealed class RevocationList
 {
-    private readonly byte[] _signed;
+    private readonly byte[] _signedData;
     private readonly byte[] _issuer;
     private readonly string _algorithm;
     private readonly byte[] _signature;
     private readonly HashSet<string> _serials;
 
     private RevocationList(
-        byte[] signed,
+        byte[] signedData,
         byte[] issuer,
         string algorithm,
         byte[] signature,
         HashSet<string> serials,
         DateTimeOffset nextUpdate
     ) =>
-        (_signed, _issuer, _algorithm, _signature, _serials, NextUpdate) = (
-            signed,
+        (_signedData, _issuer, _algorithm, _signature, _serials, NextUpdate) = (
+            signedData,
             issuer,
             algorithm,
             signature,
@@ -41,7 +41,7 @@ internal sealed class RevocationList
         try
         {
             var outer = new AsnReader(der, AsnEncodingRules.DER).ReadSequence();
-            var signed = outer.PeekEncodedValue().ToArray();
+            var signedData = outer.PeekEncodedValue().ToArray();
             var list = outer.ReadSequence();
             var algorithm = outer.ReadSequence().ReadObjectIdentifier();
             var signature = outer.ReadBitString(out _);
@@ -62,7 +62,7 @@ internal sealed class RevocationList
                 serials.Add(Convert.ToHexString(revoked.ReadSequence().ReadIntegerBytes().Span));
             }
 
-            return new RevocationList(signed, issuer, algorithm, signature, serials, nextUpdate);
+            return new RevocationList(signedData, issuer, algorithm, signature, serials, nextUpdate);
         }
         catch (AsnContentException)
         {
@@ -75,10 +75,10 @@ internal sealed class RevocationList
     /// Signature algorithms that .NET cannot verify (EdDSA, RSA-PSS with arbitrary salt length) are accepted unchecked.
     /// The operator installed the file, and rejecting it would keep the agent from a server that replication can reach.
     /// </remarks>
-    public bool IsFrom(X509Certificate2 issuer) =>
+    public bool IsIssuedBy(X509Certificate2 issuer) =>
         _issuer.AsSpan().SequenceEqual(issuer.SubjectName.RawData) && IsSignedBy(issuer);
 
-    public bool Names(X509Certificate2 certificate) =>
+    public bool Revokes(X509Certificate2 certificate) =>
         _serials.Contains(Convert.ToHexString(certificate.SerialNumberBytes.Span));
 
     private static bool IsTime(Asn1Tag tag) =>
@@ -104,8 +104,8 @@ internal sealed class RevocationList
 
         using var rsa = issuer.GetRSAPublicKey();
         using var ecdsa = issuer.GetECDsaPublicKey();
-        return rsa?.VerifyData(_signed, _signature, algorithm, RSASignaturePadding.Pkcs1)
-            ?? ecdsa?.VerifyData(_signed, _signature, algorithm, DSASignatureFormat.Rfc3279DerSequence)
+        return rsa?.VerifyData(_signedData, _signature, algorithm, RSASignaturePadding.Pkcs1)
+            ?? ecdsa?.VerifyData(_signedData, _signature, algorithm, DSASignatureFormat.Rfc3279DerSequence)
             ?? false;
     }
 }

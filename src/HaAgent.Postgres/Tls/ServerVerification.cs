@@ -13,37 +13,37 @@ namespace HaAgent.Postgres.Tls;
 /// <param name="RootFile">
 /// The value of <c>sslrootcert</c>. <c>system</c> selects the operating system's trust store.
 /// </param>
-/// <param name="ChecksName">Whether the host name is verified, as with <c>verify-full</c>.</param>
+/// <param name="VerifiesHostName">Whether the host name is verified, as with <c>verify-full</c>.</param>
 internal sealed record ServerVerification(
     string RootFile,
-    bool ChecksName,
+    bool VerifiesHostName,
     string? RevocationFile,
     string? RevocationDirectory
 )
 {
-    private const string WhomTheSystemTrusts = "system";
-    private const string ServerAuthentication = "1.3.6.1.5.5.7.3.1";
+    private const string SystemTrustStore = "system";
+    private const string ServerAuthenticationOid = "1.3.6.1.5.5.7.3.1";
 
-    private static readonly string Home = Path.Combine(
+    private static readonly string DefaultDirectory = Path.Combine(
         Environment.GetFolderPath(Environment.SpecialFolder.UserProfile),
         ".postgresql"
     );
 
     /// <summary>The file with the trusted CA certificates, or null to use the operating system's trust store.</summary>
-    public string? AuthoritiesFile => RootFile == WhomTheSystemTrusts ? null : RootFile;
+    public string? CaFile => RootFile == SystemTrustStore ? null : RootFile;
 
     /// <summary>
     /// Returns null if any certificate is accepted. As in libpq, <c>require</c> verifies the certificate if root
     /// certificates exist.
     /// </summary>
     /// <param name="options">The connection options, by libpq keyword.</param>
-    public static ServerVerification? For(IReadOnlyDictionary<string, string> options)
+    public static ServerVerification? FromOptions(IReadOnlyDictionary<string, string> options)
     {
         var mode = options.GetValueOrDefault("sslmode");
-        var root = options.GetValueOrDefault("sslrootcert") ?? Path.Combine(Home, "root.crt");
+        var root = options.GetValueOrDefault("sslrootcert") ?? Path.Combine(DefaultDirectory, "root.crt");
         var isVerifying =
             mode is "verify-ca" or "verify-full"
-            || (mode == "require" && (root == WhomTheSystemTrusts || File.Exists(root)));
+            || (mode == "require" && (root == SystemTrustStore || File.Exists(root)));
         if (!isVerifying)
         {
             return null;
@@ -52,8 +52,8 @@ internal sealed record ServerVerification(
         var (file, directory) = (options.GetValueOrDefault("sslcrl"), options.GetValueOrDefault("sslcrldir"));
         return new ServerVerification(
             root,
-            mode == "verify-full" || root == WhomTheSystemTrusts,
-            file is null && directory is null ? Path.Combine(Home, "root.crl") : file,
+            mode == "verify-full" || root == SystemTrustStore,
+            file is null && directory is null ? Path.Combine(DefaultDirectory, "root.crl") : file,
             directory
         );
     }
@@ -62,9 +62,9 @@ internal sealed record ServerVerification(
     /// <exception cref="AuthenticationException">
     /// The certificate is not trusted. The message gives the reason.
     /// </exception>
-    public bool Accepts(string host, X509Certificate? shown, X509Chain? sent)
+    public bool Verify(string host, X509Certificate? presented, X509Chain? presentedChain)
     {
-        if (shown is not X509Certificate2 certificate)
+        if (presented is not X509Certificate2 certificate)
         {
             throw new AuthenticationException("the server presented no certificate");
         }
@@ -73,16 +73,16 @@ internal sealed record ServerVerification(
         // Revocation is checked below, against local CRLs only.
         chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
         chain.ChainPolicy.DisableCertificateDownloads = true;
-        chain.ChainPolicy.ApplicationPolicy.Add(new Oid(ServerAuthentication));
-        if (sent is not null)
+        chain.ChainPolicy.ApplicationPolicy.Add(new Oid(ServerAuthenticationOid));
+        if (presentedChain is not null)
         {
-            chain.ChainPolicy.ExtraStore.AddRange(sent.ChainPolicy.ExtraStore);
+            chain.ChainPolicy.ExtraStore.AddRange(presentedChain.ChainPolicy.ExtraStore);
         }
 
-        if (AuthoritiesFile is { } file)
+        if (CaFile is { } file)
         {
             chain.ChainPolicy.TrustMode = X509ChainTrustMode.CustomRootTrust;
-            chain.ChainPolicy.CustomTrustStore.AddRange(Authorities(file));
+            chain.ChainPolicy.CustomTrustStore.AddRange(LoadCaCertificates(file));
         }
 
         if (!chain.Build(certificate))
@@ -93,7 +93,7 @@ internal sealed record ServerVerification(
             );
         }
 
-        if (ChecksName && !certificate.MatchesHostname(host))
+        if (VerifiesHostName && !certificate.MatchesHostname(host))
         {
             throw new AuthenticationException(
                 $"the server's certificate ({certificate.Subject}) is not for the host {host}, as sslmode verify-full requires"
@@ -101,17 +101,17 @@ internal sealed record ServerVerification(
         }
 
         if (
-            RevocationLists.Load(RevocationFile, RevocationDirectory) is { } lists
-            && lists.Objection([.. chain.ChainElements.Select(element => element.Certificate)]) is { } objection
+            RevocationChecker.Load(RevocationFile, RevocationDirectory) is { } lists
+            && lists.Validate([.. chain.ChainElements.Select(element => element.Certificate)]) is { } problem
         )
         {
-            throw new AuthenticationException(objection);
+            throw new AuthenticationException(problem);
         }
 
         return true;
     }
 
-    private static X509Certificate2Collection Authorities(string file)
+    private static X509Certificate2Collection LoadCaCertificates(string file)
     {
         var authorities = new X509Certificate2Collection();
         try

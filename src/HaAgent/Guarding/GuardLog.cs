@@ -22,59 +22,59 @@ internal static partial class GuardLog
         Level = LogLevel.Error,
         Message = "Lease guard exited (pid {Pid}): starting another one"
     )]
-    public static partial void Ended(ILogger logger, int pid);
+    public static partial void Exited(ILogger logger, int pid);
 
     [LoggerMessage(
         EventId = 6104,
         Level = LogLevel.Error,
         Message = "Lease guard has not polled its deadline for {Limit} (pid {Pid}): replacing it"
     )]
-    public static partial void Hangs(ILogger logger, int pid, TimeSpan limit);
+    public static partial void Hung(ILogger logger, int pid, TimeSpan limit);
 
     [LoggerMessage(
         EventId = 6105,
         Level = LogLevel.Error,
         Message = "Lease guard was not ready within {Took}: retrying. This node cannot be the leader without a lease guard"
     )]
-    public static partial void StartFailed(ILogger logger, TimeSpan took);
+    public static partial void StartTimedOut(ILogger logger, TimeSpan took);
 
     [LoggerMessage(
         EventId = 6108,
         Level = LogLevel.Warning,
         Message = "Terminated another lease guard of this data directory (pid {Pid}): it monitored an obsolete deadline record"
     )]
-    public static partial void OtherEnded(ILogger logger, int pid);
+    public static partial void OtherGuardTerminated(ILogger logger, int pid);
 
     [LoggerMessage(
         EventId = 6107,
         Level = LogLevel.Warning,
         Message = "haagent.guard = off: if this agent is killed or frozen, its primary stays writable after its lease has expired"
     )]
-    public static partial void SwitchedOff(ILogger logger);
+    public static partial void Disabled(ILogger logger);
 
     [LoggerMessage(
         EventId = 6106,
         Level = LogLevel.Error,
         Message = "Lease guard could not be started: {Problem}. This node cannot be the leader without a lease guard"
     )]
-    public static partial void NotStarted(ILogger logger, string problem);
+    public static partial void StartFailed(ILogger logger, string problem);
 
     [LoggerMessage(
         EventId = 6109,
         Level = LogLevel.Information,
         Message = "Watchdog {Device} is active: it resets this host before the lease expires, unless this agent sends keepalives"
     )]
-    public static partial void HostIsWatched(ILogger logger, string device);
+    public static partial void WatchdogActivated(ILogger logger, string device);
 
     [LoggerMessage(EventId = 6110, Level = LogLevel.Information, Message = "Watchdog {Device} is stopped")]
-    public static partial void HostIsReleased(ILogger logger, string device);
+    public static partial void WatchdogStopped(ILogger logger, string device);
 
     [LoggerMessage(
         EventId = 6111,
         Level = LogLevel.Error,
         Message = "Watchdog {Device} cannot be stopped, and will reset this host: {Problem}"
     )]
-    public static partial void HostWillBeReset(ILogger logger, string device, string problem);
+    public static partial void WatchdogStopFailed(ILogger logger, string device, string problem);
 
     [LoggerMessage(
         EventId = 6112,

@@ -1,7 +1,10 @@
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
-using HaAgent.Guard;
+using HaAgent.Guard.Deadlines;
+using HaAgent.Guard.Linux;
+using HaAgent.Guard.Processes;
+using HaAgent.ProcessOptions;
 
 namespace HaAgent.Guarding;
 
@@ -16,22 +19,27 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
     /// <summary>
     /// The minimum time that the guard gets to stop PostgreSQL. Applies when the lease expiry is unknown.
     /// </summary>
-    internal static readonly TimeSpan SmallestMargin = TimeSpan.FromMilliseconds(500);
+    internal static readonly TimeSpan MinMargin = TimeSpan.FromMilliseconds(500);
 
-    private readonly DeadlineWord _word;
-    private readonly ServerProcesses _server;
-    private readonly GuardKeeper? _keeper;
+    private readonly DeadlineRecord _deadlineRecord;
+    private readonly ServerProcesses _serverProcesses;
+    private readonly GuardSupervisor? _supervisor;
     private readonly bool _hadFired;
 
-    private LeaseGuard(DeadlineWord word, string dataDirectory, GuardKeeper? keeper, Watchdog watchdog)
+    private LeaseGuard(
+        DeadlineRecord deadlineRecord,
+        string dataDirectory,
+        GuardSupervisor? supervisor,
+        Watchdog watchdog
+    )
     {
-        _word = word;
-        _keeper = keeper;
+        _deadlineRecord = deadlineRecord;
+        _supervisor = supervisor;
         Watchdog = watchdog;
-        _hadFired = word.State == WordState.Fired;
-        _server = new ServerProcesses(DataDirectoryKey.Resolve(dataDirectory));
-        Predecessor = word.Predecessor is { } nanoseconds ? ToInstant(nanoseconds) : null;
-        PredecessorLeases = [word.Leases.Leader, word.Leases.Member];
+        _hadFired = deadlineRecord.State == DeadlineState.Fired;
+        _serverProcesses = new ServerProcesses(DataDirectoryKey.Resolve(dataDirectory));
+        InheritedDeadline = deadlineRecord.InheritedDeadline is { } nanoseconds ? ToInstant(nanoseconds) : null;
+        PredecessorLeases = [deadlineRecord.Leases.Leader, deadlineRecord.Leases.Member];
     }
 
     public event Action? Changed
@@ -39,22 +47,22 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
         add
         {
             Watchdog.Changed += value;
-            if (_keeper is not null)
+            if (_supervisor is not null)
             {
-                _keeper.Changed += value;
+                _supervisor.Changed += value;
             }
         }
         remove
         {
             Watchdog.Changed -= value;
-            if (_keeper is not null)
+            if (_supervisor is not null)
             {
-                _keeper.Changed -= value;
+                _supervisor.Changed -= value;
             }
         }
     }
 
-    public Instant? Predecessor { get; }
+    public Instant? InheritedDeadline { get; }
 
     /// <summary>
     /// The last lease ids that previous agents of this data directory used since the host booted; 0 means none.
@@ -68,12 +76,16 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
     {
         get
         {
-            var fired = _word.State == WordState.Fired;
-            return new GuardReading(fired, NothingRuns: fired && _server.IsEmpty(), _keeper?.MissingSince)
+            var hasFired = _deadlineRecord.State == DeadlineState.Fired;
+            return new GuardReading(
+                hasFired,
+                IsServerGone: hasFired && _serverProcesses.IsEmpty(),
+                _supervisor?.MissingSince
+            )
             {
-                IsOff = _keeper is null,
-                HadFired = _hadFired,
-                IsHostWatched = Watchdog.IsActive,
+                IsOff = _supervisor is null,
+                FiredBeforeStartup = _hadFired,
+                IsWatchdogActive = Watchdog.IsActive,
                 WatchdogProblem = Watchdog.Problem,
             };
         }
@@ -87,22 +99,28 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
     /// <exception cref="ConfigurationException">The run directory is not writable.</exception>
     public static LeaseGuard Open(AgentOptions options, Func<TimeSpan> ttl, TimeProvider clock, ILogger log)
     {
-        var word = OpenWord(options.RunDirectory, options.Postgres.DataDirectory);
-        var watchdog = new Watchdog(options.Watchdog, isLeftRunning: word.State != WordState.Disarmed, ttl, clock, log);
+        var deadlineRecord = OpenDeadlineRecord(options.RunDirectory, options.Postgres.DataDirectory);
+        var watchdog = new Watchdog(
+            options.Watchdog,
+            isLeftRunning: deadlineRecord.State != DeadlineState.Disarmed,
+            ttl,
+            clock,
+            log
+        );
         watchdog.Start();
-        if (!options.Guard)
+        if (!options.IsGuardEnabled)
         {
-            GuardLog.SwitchedOff(log);
-            return new LeaseGuard(word, options.Postgres.DataDirectory, keeper: null, watchdog);
+            GuardLog.Disabled(log);
+            return new LeaseGuard(deadlineRecord, options.Postgres.DataDirectory, supervisor: null, watchdog);
         }
 
-        var keeper = new GuardKeeper(word, new GuardStart(log), clock, log);
-        var guard = new LeaseGuard(word, options.Postgres.DataDirectory, keeper, watchdog);
+        var supervisor = new GuardSupervisor(deadlineRecord, new GuardLauncher(log), clock, log);
+        var guard = new LeaseGuard(deadlineRecord, options.Postgres.DataDirectory, supervisor, watchdog);
 
         // The previous agent has exited. If its server has stopped too, its deadline no longer needs to be enforced.
         guard.Reset();
         guard.TryDisarm(onlyIfNothingRuns: true);
-        keeper.Start();
+        supervisor.Start();
         return guard;
     }
 
@@ -111,55 +129,55 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
     public bool TryArm(Instant deadline, Instant leaseEnd, long leaseId)
     {
         var margin = leaseEnd - deadline;
-        var armed = _word.TryArm(
+        var isArmed = _deadlineRecord.TryArm(
             Math.Max(1, deadline.Ticks * NanosecondsPerTick),
-            (margin > SmallestMargin ? margin : SmallestMargin).Ticks * NanosecondsPerTick,
+            (margin > MinMargin ? margin : MinMargin).Ticks * NanosecondsPerTick,
             leaseId
         );
-        if (armed && leaseId != 0)
+        if (isArmed && leaseId != 0)
         {
-            _keeper?.SpeaksForTheNode();
+            _supervisor?.MarkRecordAuthoritative();
         }
 
-        return armed && Watchdog.Watch(leaseEnd);
+        return isArmed && Watchdog.TryArm(leaseEnd);
     }
 
     public bool TryDisarm(bool onlyIfNothingRuns)
     {
-        if (_word.State != WordState.Disarmed && onlyIfNothingRuns && !_server.IsEmpty())
+        if (_deadlineRecord.State != DeadlineState.Disarmed && onlyIfNothingRuns && !_serverProcesses.IsEmpty())
         {
             return false;
         }
 
         Watchdog.Release(); // No local server can accept writes, so this is safe even if the guard has fired.
-        var done = _word.State == WordState.Disarmed || _word.TryDisarm();
-        if (done && !onlyIfNothingRuns)
+        var isDisarmed = _deadlineRecord.State == DeadlineState.Disarmed || _deadlineRecord.TryDisarm();
+        if (isDisarmed && !onlyIfNothingRuns)
         {
-            _keeper?.SpeaksForTheNode();
+            _supervisor?.MarkRecordAuthoritative();
         }
 
-        return done;
+        return isDisarmed;
     }
 
-    /// <inheritdoc cref="DeadlineWord.RecordMemberLease"/>
-    public void RecordMemberLease(long leaseId) => _word.RecordMemberLease(leaseId);
+    /// <inheritdoc cref="DeadlineRecord.RecordMemberLease"/>
+    public void RecordMemberLease(long leaseId) => _deadlineRecord.RecordMemberLease(leaseId);
 
     public void Reset()
     {
-        if (_server.IsEmpty())
+        if (_serverProcesses.IsEmpty())
         {
-            _word.Reset();
+            _deadlineRecord.Reset();
             Watchdog.Release();
         }
     }
 
     /// <summary>Opens or creates the deadline record of a data directory.</summary>
     /// <exception cref="ConfigurationException">The run directory is not writable.</exception>
-    internal static DeadlineWord OpenWord(string runDirectory, string dataDirectory)
+    internal static DeadlineRecord OpenDeadlineRecord(string runDirectory, string dataDirectory)
     {
         try
         {
-            return DeadlineWord.Open(runDirectory, dataDirectory);
+            return DeadlineRecord.Open(runDirectory, dataDirectory);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -173,9 +191,9 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
 
     public void Dispose()
     {
-        _keeper?.Dispose();
+        _supervisor?.Dispose();
         Watchdog.Dispose();
-        _server.Dispose();
-        _word.Dispose();
+        _serverProcesses.Dispose();
+        _deadlineRecord.Dispose();
     }
 }

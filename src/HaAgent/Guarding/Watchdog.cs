@@ -15,50 +15,50 @@ namespace HaAgent.Guarding;
 internal sealed class Watchdog : IDisposable
 {
     // Special values of the lease expiry, which is otherwise in ticks.
-    private const long NotToldYet = -1;
-    private const long Nothing = 0;
+    private const long LeaseEndNotSet = -1;
+    private const long Released = 0;
 
     /// <summary>Limits the wait for the keepalive thread, so that a hung device cannot block the shutdown.</summary>
-    private static readonly TimeSpan LastWord = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(1);
 
     private readonly Func<TimeSpan> _ttl;
     private readonly TimeProvider _clock;
     private readonly ILogger _log;
-    private readonly Func<WatchdogOptions, WatchdogDevice> _open;
-    private readonly Lock _gate = new();
-    private readonly AutoResetEvent _told = new(false);
+    private readonly Func<WatchdogOptions, WatchdogDevice> _openDevice;
+    private readonly Lock _lock = new();
+    private readonly AutoResetEvent _wakeUp = new(false);
     private readonly Thread _thread;
     private volatile WatchdogOptions _options;
     private volatile WatchdogDevice? _device;
     private volatile string? _failure;
-    private volatile bool _isEnding;
-    private long _leaseEnd = NotToldYet;
-    private bool _mayRunUnfed;
+    private volatile bool _isDisposing;
+    private long _leaseEnd = LeaseEndNotSet;
+    private bool _mayBeLeftRunning;
 
     /// <param name="isLeftRunning">A previous agent was killed and may have left the device running.</param>
-    /// <param name="open">Opens the device; null opens the device named in the options.</param>
+    /// <param name="openDevice">Opens the device; null opens the device named in the options.</param>
     public Watchdog(
         WatchdogOptions options,
         bool isLeftRunning,
         Func<TimeSpan> ttl,
         TimeProvider clock,
         ILogger log,
-        Func<WatchdogOptions, WatchdogDevice>? open = null
+        Func<WatchdogOptions, WatchdogDevice>? openDevice = null
     )
     {
         _options = options;
-        _mayRunUnfed = isLeftRunning;
+        _mayBeLeftRunning = isLeftRunning;
         _ttl = ttl;
         _clock = clock;
         _log = log;
-        _open = open ?? (asked => WatchdogDevice.Open(asked.Device, asked.IsPipe));
-        _thread = new Thread(KeepFeeding)
+        _openDevice = openDevice ?? (settings => WatchdogDevice.Open(settings.Device, settings.IsPipe));
+        _thread = new Thread(RunKeepaliveLoop)
         {
             IsBackground = true,
             Name = "haagent-watchdog",
             Priority = ThreadPriority.AboveNormal,
         };
-        TellWhetherUsable();
+        LogIfUnusable();
     }
 
     /// <summary>Raised on any thread when <see cref="Problem"/> may have changed.</summary>
@@ -72,7 +72,7 @@ internal sealed class Watchdog : IDisposable
     /// </summary>
     public string? Problem =>
         _options is { Mode: WatchdogMode.Required } options && _device is null
-            ? _failure ?? WatchdogDevice.WhyClosed(options.Device)
+            ? _failure ?? WatchdogDevice.FindAccessError(options.Device)
             : null;
 
     public void Start() => _thread.Start();
@@ -86,15 +86,15 @@ internal sealed class Watchdog : IDisposable
     /// The first call, and a call that shortens the lease, update the device synchronously. Otherwise the keepalive
     /// thread updates it.
     /// </remarks>
-    public bool Watch(Instant leaseEnd)
+    public bool TryArm(Instant leaseEnd)
     {
-        var before = Interlocked.Exchange(ref _leaseEnd, leaseEnd.Ticks);
-        if (_device is null || leaseEnd.Ticks < before)
+        var previousLeaseEnd = Interlocked.Exchange(ref _leaseEnd, leaseEnd.Ticks);
+        if (_device is null || leaseEnd.Ticks < previousLeaseEnd)
         {
-            Feed();
+            Update();
         }
 
-        _told.Set();
+        _wakeUp.Set();
         return Problem is null;
     }
 
@@ -103,54 +103,54 @@ internal sealed class Watchdog : IDisposable
     /// </summary>
     public void Release()
     {
-        Interlocked.Exchange(ref _leaseEnd, Nothing);
-        _told.Set();
+        Interlocked.Exchange(ref _leaseEnd, Released);
+        _wakeUp.Set();
     }
 
     /// <summary>Applies reloaded options. A device that has failed is tried again.</summary>
-    public void Use(WatchdogOptions options)
+    public void ApplyOptions(WatchdogOptions options)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_device is not null && options != _options)
             {
-                Stop();
+                StopDevice();
             }
 
             _options = options;
             _failure = null;
         }
 
-        TellWhetherUsable();
-        _told.Set();
+        LogIfUnusable();
+        _wakeUp.Set();
         Changed?.Invoke();
     }
 
     /// <summary>Sends a keepalive, or stops the device if it was released. Internal for tests.</summary>
-    internal void Feed()
+    internal void Update()
     {
-        lock (_gate)
+        lock (_lock)
         {
             try
             {
                 var leaseEnd = Interlocked.Read(ref _leaseEnd);
-                if (_options.Mode == WatchdogMode.Off || leaseEnd == NotToldYet)
+                if (_options.Mode == WatchdogMode.Off || leaseEnd == LeaseEndNotSet)
                 {
                     return;
                 }
 
-                if (leaseEnd == Nothing)
+                if (leaseEnd == Released)
                 {
-                    StopWhatRuns();
+                    StopIfRunning();
                 }
                 else if (_failure is null)
                 {
-                    FeedUntil(new Instant(leaseEnd));
+                    SendKeepalive(new Instant(leaseEnd));
                 }
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                GiveUp(e.Message);
+                HandleFailure(e.Message);
             }
         }
     }
@@ -160,91 +160,91 @@ internal sealed class Watchdog : IDisposable
     /// </summary>
     public void Dispose()
     {
-        _isEnding = true;
-        _told.Set();
+        _isDisposing = true;
+        _wakeUp.Set();
         if (_thread.IsAlive)
         {
-            _thread.Join(LastWord);
+            _thread.Join(ShutdownTimeout);
         }
 
         _device?.Dispose();
-        _told.Dispose();
+        _wakeUp.Dispose();
     }
 
-    private void KeepFeeding()
+    private void RunKeepaliveLoop()
     {
-        while (!_isEnding)
+        while (!_isDisposing)
         {
-            _told.WaitOne(_device is null ? Timeout.InfiniteTimeSpan : WatchdogTimes.BetweenFeeds);
-            Feed();
+            _wakeUp.WaitOne(_device is null ? Timeout.InfiniteTimeSpan : WatchdogTimes.KeepaliveInterval);
+            Update();
         }
     }
 
-    private void FeedUntil(Instant leaseEnd)
+    private void SendKeepalive(Instant leaseEnd)
     {
-        var left = leaseEnd - Instant.Now(_clock);
-        var seconds = WatchdogTimes.Seconds(left, _options.SafetyMargin ?? _ttl() / 2);
+        var remaining = leaseEnd - Instant.Now(_clock);
+        var seconds = WatchdogTimes.GetTimeoutSeconds(remaining, _options.SafetyMargin ?? _ttl() / 2);
         if (seconds < 1)
         {
             return;
         }
 
         var isNew = _device is null;
-        var device = _device ??= _open(_options);
-        _mayRunUnfed = false;
-        device.Set(seconds);
-        if (isNew && !(device.Timeout > 0 && WatchdogTimes.IsInTime(device.Timeout, left)))
+        var device = _device ??= _openDevice(_options);
+        _mayBeLeftRunning = false;
+        device.RequestTimeout(seconds);
+        if (isNew && !(device.TimeoutSeconds > 0 && WatchdogTimes.IsSafeTimeout(device.TimeoutSeconds, remaining)))
         {
-            if (device.Timeout > 0 && WatchdogTimes.IsInTime(device.Timeout, _ttl()))
+            if (device.TimeoutSeconds > 0 && WatchdogTimes.IsSafeTimeout(device.TimeoutSeconds, _ttl()))
             {
                 // The minimum timeout of the device exceeds the rest of this lease. Try again after the next renewal.
-                Stop();
+                StopDevice();
                 return;
             }
 
             throw new IOException($"{_options.Device} cannot be set to reset this host after {seconds} s");
         }
 
-        if (WatchdogTimes.IsInTime(device.Timeout, left))
+        if (WatchdogTimes.IsSafeTimeout(device.TimeoutSeconds, remaining))
         {
-            device.Feed();
+            device.SendKeepalive();
         }
 
         if (isNew)
         {
-            GuardLog.HostIsWatched(_log, _options.Device);
+            GuardLog.WatchdogActivated(_log, _options.Device);
         }
     }
 
-    private void StopWhatRuns()
+    private void StopIfRunning()
     {
-        if (_device is null && _mayRunUnfed)
+        if (_device is null && _mayBeLeftRunning)
         {
-            _device = _open(_options);
+            _device = _openDevice(_options);
         }
 
-        _mayRunUnfed = false;
+        _mayBeLeftRunning = false;
         if (_device is not null)
         {
-            Stop();
-            GuardLog.HostIsReleased(_log, _options.Device);
+            StopDevice();
+            GuardLog.WatchdogStopped(_log, _options.Device);
         }
     }
 
-    private void GiveUp(string failure)
+    private void HandleFailure(string failure)
     {
-        _mayRunUnfed = false;
+        _mayBeLeftRunning = false;
         _failure = failure;
-        Tell(failure);
+        LogProblem(failure);
         if (_device is not null)
         {
-            Stop();
+            StopDevice();
         }
 
         Changed?.Invoke();
     }
 
-    private void Stop()
+    private void StopDevice()
     {
         try
         {
@@ -252,21 +252,21 @@ internal sealed class Watchdog : IDisposable
         }
         catch (IOException e)
         {
-            GuardLog.HostWillBeReset(_log, _options.Device, e.Message);
+            GuardLog.WatchdogStopFailed(_log, _options.Device, e.Message);
         }
 
         _device = null;
     }
 
-    private void TellWhetherUsable()
+    private void LogIfUnusable()
     {
         if (Problem is { } problem)
         {
-            Tell(problem);
+            LogProblem(problem);
         }
     }
 
-    private void Tell(string problem)
+    private void LogProblem(string problem)
     {
         if (_options.Mode == WatchdogMode.Required)
         {

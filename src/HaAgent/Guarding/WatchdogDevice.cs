@@ -15,16 +15,16 @@ namespace HaAgent.Guarding;
 internal partial class WatchdogDevice : IDisposable
 {
     // WDIOC_* requests and WDIOF_* flags from linux/watchdog.h, and W_OK from unistd.h.
-    private const nuint GetSupport = 0x80285700;
-    private const nuint SetTimeout = 0xC0045706;
-    private const nuint GetTimeout = 0x80045707;
-    private const uint CanSetTimeout = 0x80;
-    private const uint StopsOnlyWhenTold = 0x100;
-    private const int ForWriting = 2;
+    private const nuint IoctlGetSupport = 0x80285700;
+    private const nuint IoctlSetTimeout = 0xC0045706;
+    private const nuint IoctlGetTimeout = 0x80045707;
+    private const uint SupportsSetTimeout = 0x80;
+    private const uint SupportsMagicClose = 0x100;
+    private const int WriteAccess = 2;
 
     private readonly SafeFileHandle _file;
 
-    private int? _asked;
+    private int? _requestedSeconds;
 
     /// <exception cref="IOException">The device cannot be opened.</exception>
     /// <exception cref="UnauthorizedAccessException">The user may not open the device.</exception>
@@ -33,7 +33,7 @@ internal partial class WatchdogDevice : IDisposable
         _file = File.OpenHandle(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
 
     /// <summary>The seconds from the last keepalive until the reset; 0 if unknown.</summary>
-    public int Timeout { get; private set; }
+    public int TimeoutSeconds { get; private set; }
 
     /// <summary>Opens the device, which starts its timer.</summary>
     /// <exception cref="IOException">The device cannot be opened or lacks a required feature.</exception>
@@ -46,11 +46,11 @@ internal partial class WatchdogDevice : IDisposable
         }
 
         var device = new WatchdogDevice(path);
-        var support = default(Support);
+        var info = default(WatchdogInfo);
         if (
-            Control(device._file, GetSupport, ref support) == 0
-            && (support.Options & CanSetTimeout) != 0
-            && (support.Options & StopsOnlyWhenTold) != 0
+            Ioctl(device._file, IoctlGetSupport, ref info) == 0
+            && (info.Options & SupportsSetTimeout) != 0
+            && (info.Options & SupportsMagicClose) != 0
         )
         {
             return device;
@@ -64,26 +64,26 @@ internal partial class WatchdogDevice : IDisposable
 
     /// <summary>Checks the write permission without opening the device, which would start its timer.</summary>
     /// <returns>The error message; null if the check passes.</returns>
-    public static string? WhyClosed(string path) =>
-        Access(path, ForWriting) == 0 ? null : $"{path}: {Marshal.GetLastPInvokeErrorMessage()}";
+    public static string? FindAccessError(string path) =>
+        Access(path, WriteAccess) == 0 ? null : $"{path}: {Marshal.GetLastPInvokeErrorMessage()}";
 
     /// <summary>
     /// Requests a timeout. A device that does not support the value keeps its timeout or rounds up, so check
-    /// <see cref="Timeout"/> afterwards.
+    /// <see cref="TimeoutSeconds"/> afterwards.
     /// </summary>
     /// <param name="seconds">At least 1.</param>
-    public void Set(int seconds)
+    public void RequestTimeout(int seconds)
     {
-        if (_asked != seconds)
+        if (_requestedSeconds != seconds)
         {
-            _asked = seconds;
-            Timeout = Take(seconds) ?? Timeout;
+            _requestedSeconds = seconds;
+            TimeoutSeconds = WriteTimeout(seconds) ?? TimeoutSeconds;
         }
     }
 
     /// <summary>Restarts the timer of the device.</summary>
     /// <exception cref="IOException">The write failed.</exception>
-    public void Feed() => Write("1"u8);
+    public void SendKeepalive() => Write("1"u8);
 
     /// <summary>Stops the timer with the "magic close" character, and closes the device.</summary>
     /// <exception cref="IOException">The write failed, so the host will be reset.</exception>
@@ -105,15 +105,15 @@ internal partial class WatchdogDevice : IDisposable
     }
 
     /// <returns>The timeout in seconds that the device now uses; null if the device rejected the value.</returns>
-    protected virtual int? Take(int seconds)
+    protected virtual int? WriteTimeout(int seconds)
     {
-        if (Control(_file, SetTimeout, ref seconds) != 0)
+        if (Ioctl(_file, IoctlSetTimeout, ref seconds) != 0)
         {
             return null;
         }
 
-        var taken = seconds;
-        return Control(_file, GetTimeout, ref taken) == 0 ? taken : seconds;
+        var effective = seconds;
+        return Ioctl(_file, IoctlGetTimeout, ref effective) == 0 ? effective : seconds;
     }
 
     protected void Write(ReadOnlySpan<byte> text)
@@ -128,17 +128,17 @@ internal partial class WatchdogDevice : IDisposable
     private static partial nint Write(SafeFileHandle file, ReadOnlySpan<byte> text, nint count);
 
     [LibraryImport("libc", EntryPoint = "ioctl", SetLastError = true)]
-    private static partial int Control(SafeFileHandle file, nuint request, ref int value);
+    private static partial int Ioctl(SafeFileHandle file, nuint request, ref int value);
 
     [LibraryImport("libc", EntryPoint = "ioctl", SetLastError = true)]
-    private static partial int Control(SafeFileHandle file, nuint request, ref Support support);
+    private static partial int Ioctl(SafeFileHandle file, nuint request, ref WatchdogInfo info);
 
     [LibraryImport("libc", EntryPoint = "access", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial int Access(string path, int mode);
 
     /// <summary><c>struct watchdog_info</c>: options, firmware version, and 32 bytes of name.</summary>
     [StructLayout(LayoutKind.Sequential, Size = 40)]
-    private struct Support
+    private struct WatchdogInfo
     {
         public uint Options;
     }

@@ -7,7 +7,7 @@ namespace HaAgent.Guarding;
 /// </summary>
 internal class WatchdogPipe(string path) : WatchdogDevice(path)
 {
-    protected override int? Take(int seconds)
+    protected override int? WriteTimeout(int seconds)
     {
         Write(Encoding.ASCII.GetBytes(FormattableString.Invariant($"Ctimeout={seconds}\n")));
         return seconds;

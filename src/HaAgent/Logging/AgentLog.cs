@@ -16,27 +16,27 @@ namespace HaAgent.Logging;
 internal sealed class AgentLog : ILoggerFactory, ILoggerProvider
 {
     private readonly ConcurrentDictionary<string, CategoryLogger> _loggers = new();
-    private readonly LostRecords _lost = new();
+    private readonly LostRecordCounter _lost = new();
     private readonly TimeProvider _clock;
-    private readonly Func<LogOptions, ITextFormatter, ILogEventSink> _placeFor;
-    private readonly Lock _change = new();
-    private readonly List<LogPipeline> _ended = [];
+    private readonly Func<LogOptions, ITextFormatter, ILogEventSink> _createSink;
+    private readonly Lock _lock = new();
+    private readonly List<LogPipeline> _retiredPipelines = [];
     private volatile LogPipeline _pipeline;
     private bool _isClosed;
 
-    /// <param name="placeFor">
+    /// <param name="createSink">
     /// Creates the sink. The default is a file in <c>log.dir</c> if that is set, and otherwise standard error.
     /// </param>
     public AgentLog(
         LogOptions options,
         TimeProvider clock,
-        Func<LogOptions, ITextFormatter, ILogEventSink>? placeFor = null
+        Func<LogOptions, ITextFormatter, ILogEventSink>? createSink = null
     )
     {
         _clock = clock;
-        _placeFor = placeFor ?? CreateDefaultSink;
-        _pipeline = Build(options, after: null, out var warning);
-        Tell(warning);
+        _createSink = createSink ?? CreateDefaultSink;
+        _pipeline = BuildPipeline(options, predecessor: null, out var warning);
+        LogNotice(warning);
     }
 
     /// <summary>The number of records waiting to be written.</summary>
@@ -59,41 +59,45 @@ internal sealed class AgentLog : ILoggerFactory, ILoggerProvider
     public void Apply(LogOptions options)
     {
         string? warning;
-        LogOptions before;
-        lock (_change)
+        LogOptions previousOptions;
+        lock (_lock)
         {
-            var last = _pipeline;
-            before = last.Options;
+            var previous = _pipeline;
+            previousOptions = previous.Options;
             // If this throws, the previous pipeline stays in use.
-            _pipeline = Build(options, options.Directory == before.Directory ? last : null, out warning);
-            last.End();
-            _ended.RemoveAll(pipeline => pipeline.WaitForEnd(TimeSpan.Zero));
-            _ended.Add(last);
+            _pipeline = BuildPipeline(
+                options,
+                options.Directory == previousOptions.Directory ? previous : null,
+                out warning
+            );
+            previous.BeginClose();
+            _retiredPipelines.RemoveAll(pipeline => pipeline.CloseAndWait(TimeSpan.Zero));
+            _retiredPipelines.Add(previous);
         }
 
-        Tell(warning);
-        foreach (var notice in options.Notices.Except(before.Notices))
+        LogNotice(warning);
+        foreach (var notice in options.Notices.Except(previousOptions.Notices))
         {
-            Tell(notice);
+            LogNotice(notice);
         }
     }
 
     /// <summary>Stops accepting records, and waits until the queued records are written.</summary>
     /// <returns>False if some records were not written within the timeout.</returns>
-    public bool Close(TimeSpan patience)
+    public bool Close(TimeSpan timeout)
     {
         _isClosed = true;
         List<LogPipeline> all;
-        lock (_change)
+        lock (_lock)
         {
-            all = [_pipeline, .. _ended];
+            all = [_pipeline, .. _retiredPipelines];
         }
 
-        var began = _clock.GetTimestamp();
+        var startedAt = _clock.GetTimestamp();
         return all.TrueForAll(pipeline =>
         {
-            var left = patience - _clock.GetElapsedTime(began);
-            return pipeline.WaitForEnd(left > TimeSpan.Zero ? left : TimeSpan.Zero);
+            var remaining = timeout - _clock.GetElapsedTime(startedAt);
+            return pipeline.CloseAndWait(remaining > TimeSpan.Zero ? remaining : TimeSpan.Zero);
         });
     }
 
@@ -110,15 +114,17 @@ internal sealed class AgentLog : ILoggerFactory, ILoggerProvider
     }
 
     private ILogEventSink CreateDefaultSink(LogOptions options, ITextFormatter format) =>
-        options.Directory is null ? new StandardErrorSink(format, isSpare: false) : new LogFile(options, format, Tell);
+        options.Directory is null
+            ? new StandardErrorSink(format, isFallback: false)
+            : new LogFile(options, format, LogNotice);
 
-    private LogPipeline Build(LogOptions options, LogPipeline? after, out string? warning)
+    private LogPipeline BuildPipeline(LogOptions options, LogPipeline? predecessor, out string? warning)
     {
         var format = RecordFormat.Compile(options, out warning);
-        return new LogPipeline(options, format, _placeFor(options, format), _lost, _clock, after);
+        return new LogPipeline(options, format, _createSink(options, format), _lost, _clock, predecessor);
     }
 
-    private void Tell(string? notice)
+    private void LogNotice(string? notice)
     {
         if (notice is not null)
         {

@@ -4,34 +4,40 @@ using Serilog.Events;
 namespace HaAgent.Logging;
 
 /// <summary>Passes the records of one category to the current pipeline.</summary>
-internal sealed class CategoryLogger(string category, TimeProvider clock, Func<LogPipeline> pipeline)
+internal sealed class CategoryLogger(string category, TimeProvider clock, Func<LogPipeline> getPipeline)
     : RecordLogger(category, clock)
 {
-    private volatile Known? _known;
+    private volatile Binding? _binding;
 
     public override bool IsEnabled(LogLevel logLevel) =>
-        logLevel != LogLevel.None && InForce().Logger.IsEnabled(LogRecord.Level(logLevel));
+        logLevel != LogLevel.None && GetBinding().Logger.IsEnabled(LogRecord.ToSerilogLevel(logLevel));
 
-    protected override void Write(Func<bool, LogEvent> record)
+    protected override void Write(Func<bool, LogEvent> createRecord)
     {
         // Retry if a reload has replaced the pipeline in the meantime.
-        Known inForce;
+        Binding current;
         do
         {
-            inForce = InForce();
-        } while (!inForce.Of.TryWrite(inForce.Logger, record(inForce.Of.WritesFields)) && inForce.Of != pipeline());
+            current = GetBinding();
+        } while (
+            !current.Pipeline.TryWrite(current.Logger, createRecord(current.Pipeline.WritesFields))
+            && current.Pipeline != getPipeline()
+        );
     }
 
-    private Known InForce()
+    private Binding GetBinding()
     {
-        var inForce = pipeline();
-        if (_known is { } known && ReferenceEquals(known.Of, inForce))
+        var current = getPipeline();
+        if (_binding is { } binding && ReferenceEquals(binding.Pipeline, current))
         {
-            return known;
+            return binding;
         }
 
-        return _known = new Known(inForce, inForce.Logger.ForContext(Constants.SourceContextPropertyName, Category));
+        return _binding = new Binding(
+            current,
+            current.Logger.ForContext(Constants.SourceContextPropertyName, Category)
+        );
     }
 
-    private sealed record Known(LogPipeline Of, Serilog.ILogger Logger);
+    private sealed record Binding(LogPipeline Pipeline, Serilog.ILogger Logger);
 }

@@ -13,27 +13,27 @@ namespace HaAgent.Logging;
 /// </remarks>
 internal sealed class HeartbeatFilter(LogOptions options, LogDelivery delivery) : ILogEventSink, IDisposable
 {
-    private LogEvent? _held;
+    private LogEvent? _pendingLockOwnerLine;
     private string? _lastHeartbeat;
 
     public void Emit(LogEvent logEvent)
     {
-        if (_held is { } held && held.ThreadId == logEvent.ThreadId)
+        if (_pendingLockOwnerLine is { } pending && pending.ThreadId == logEvent.ThreadId)
         {
-            _held = null;
-            if (!SaysNothingWasDone(logEvent.Sentence))
+            _pendingLockOwnerLine = null;
+            if (!IsNoActionMessage(logEvent.MessageText))
             {
-                delivery.Emit(held);
+                delivery.Emit(pending);
             }
         }
 
         if (
             options.Level >= LogLevel.Information
             && logEvent.Level == LogEventLevel.Information
-            && logEvent.Sentence.StartsWith("Lock owner: ", StringComparison.Ordinal)
+            && logEvent.MessageText.StartsWith("Lock owner: ", StringComparison.Ordinal)
         )
         {
-            _held = logEvent;
+            _pendingLockOwnerLine = logEvent;
         }
         else if (!IsRepeated(logEvent))
         {
@@ -50,12 +50,12 @@ internal sealed class HeartbeatFilter(LogOptions options, LogDelivery delivery) 
             return false;
         }
 
-        var isRepeated = options.DeduplicateHeartbeats && logEvent.Sentence == _lastHeartbeat;
-        _lastHeartbeat = logEvent.Sentence;
+        var isRepeated = options.DeduplicateHeartbeats && logEvent.MessageText == _lastHeartbeat;
+        _lastHeartbeat = logEvent.MessageText;
         return isRepeated;
     }
 
-    private static bool SaysNothingWasDone(string message) =>
+    private static bool IsNoActionMessage(string message) =>
         message.StartsWith("no action. ", StringComparison.Ordinal)
         || message.StartsWith("PAUSE: no action", StringComparison.Ordinal);
 }

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Options;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Formats;
 using Serilog.Events;
 
 namespace HaAgent.Logging;
@@ -25,12 +25,12 @@ internal sealed class JsonFormat : RecordFormat
     /// </param>
     public JsonFormat(LogOptions options, IEnumerable<string> names, RecordAttributes attributes)
     {
-        var wanted = options.Attributes.IsEmpty
+        var configured = options.Attributes.IsEmpty
             ? names.Select(name => new LogAttribute(name, name))
             : options.Attributes;
         _attributes =
         [
-            .. wanted.Select(attribute => (attribute.Name, attribute.OutputKey, attributes.Find(attribute.Name))),
+            .. configured.Select(attribute => (attribute.Name, attribute.OutputKey, attributes.Find(attribute.Name))),
         ];
         _staticFields = options.StaticFields;
         _showsTraces = attributes.ShowsTraces;
@@ -39,14 +39,16 @@ internal sealed class JsonFormat : RecordFormat
     protected override string Render(LogEvent record)
     {
         var line = new JsonObject();
-        var own = record
-            .Fields.Select(field => (Name: SnakeCase(field.Key), field.Value))
+        var recordFields = record
+            .Fields.Select(field => (Name: ToSnakeCase(field.Key), field.Value))
             .Append((RecordAttributes.EventId, record.EventId))
             .ToList();
         foreach (var (name, key, value) in _attributes)
         {
-            line[key] = Node(value is not null ? value(record) : own.Find(field => field.Name == name).Value);
-            own.RemoveAll(field => field.Name == name);
+            line[key] = ToJsonNode(
+                value is not null ? value(record) : recordFields.Find(field => field.Name == name).Value
+            );
+            recordFields.RemoveAll(field => field.Name == name);
         }
 
         foreach (var (key, value) in _staticFields)
@@ -60,16 +62,16 @@ internal sealed class JsonFormat : RecordFormat
         }
 
         // Skip a parameter that is the whole message, because it would be a duplicate.
-        foreach (var (name, value) in own.Where(field => field.Value as string != record.Sentence))
+        foreach (var (name, value) in recordFields.Where(field => field.Value as string != record.MessageText))
         {
-            line.TryAdd(name, Node(value));
+            line.TryAdd(name, ToJsonNode(value));
         }
 
         return JsonText.Spaced(line);
     }
 
     /// <summary>Converts a parameter to JSON. Numbers stay numbers, and a time span becomes seconds.</summary>
-    private static JsonNode? Node(object? value) =>
+    private static JsonNode? ToJsonNode(object? value) =>
         value switch
         {
             null => null,
@@ -82,7 +84,7 @@ internal sealed class JsonFormat : RecordFormat
         };
 
     /// <summary><c>RuleId</c> and <c>ruleId</c> become <c>rule_id</c>.</summary>
-    private static string SnakeCase(string name)
+    private static string ToSnakeCase(string name)
     {
         var text = new StringBuilder(name.Length + 4);
         foreach (var character in name)

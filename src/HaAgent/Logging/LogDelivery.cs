@@ -6,51 +6,51 @@ namespace HaAgent.Logging;
 /// <summary>
 /// Writes records to the sink, and reports write errors and lost records. Used only by the writer thread.
 /// </summary>
-/// <param name="place">Throws if it cannot write a record.</param>
-/// <param name="spare">Receives the records that the main sink could not write; null discards them.</param>
-/// <param name="beforeFirst">Blocks until the first record may be written.</param>
+/// <param name="sink">Throws if it cannot write a record.</param>
+/// <param name="fallbackSink">Receives the records that the main sink could not write; null discards them.</param>
+/// <param name="waitBeforeFirstWrite">Blocks until the first record may be written.</param>
 internal sealed class LogDelivery(
-    ILogEventSink place,
-    ILogEventSink? spare,
-    LostRecords lost,
+    ILogEventSink sink,
+    ILogEventSink? fallbackSink,
+    LostRecordCounter lost,
     TimeProvider clock,
-    Action beforeFirst
+    Action waitBeforeFirstWrite
 ) : ILogEventSink, IDisposable
 {
     // Cleared after use, so that the previous pipeline can be garbage collected.
-    private Action? _beforeFirst = beforeFirst;
-    private string? _problem;
+    private Action? _waitBeforeFirstWrite = waitBeforeFirstWrite;
+    private string? _lastProblem;
 
     public void Emit(LogEvent logEvent)
     {
-        _beforeFirst?.Invoke();
-        _beforeFirst = null;
+        _waitBeforeFirstWrite?.Invoke();
+        _waitBeforeFirstWrite = null;
 
         if (TryWrite(logEvent) is not { } problem)
         {
-            _problem = null;
-            TellOfLoss();
+            _lastProblem = null;
+            ReportLostRecords();
             return;
         }
 
-        lost.Refused();
-        if (problem != _problem)
+        lost.CountWriteFailure();
+        if (problem != _lastProblem)
         {
-            _problem = problem;
-            LoggingLog.CannotBeWritten(new OwnLogger(clock, told => spare?.Emit(told)), problem);
+            _lastProblem = problem;
+            LoggingLog.WriteFailed(new DirectLogger(clock, report => fallbackSink?.Emit(report)), problem);
         }
 
-        spare?.Emit(logEvent);
+        fallbackSink?.Emit(logEvent);
     }
 
-    public void Dispose() => (place as IDisposable)?.Dispose();
+    public void Dispose() => (sink as IDisposable)?.Dispose();
 
     /// <returns>Null if the record was written; otherwise the error message.</returns>
     private string? TryWrite(LogEvent logEvent)
     {
         try
         {
-            place.Emit(logEvent);
+            sink.Emit(logEvent);
             return null;
         }
 #pragma warning disable CA1031 // The failure is reported. A logging error must never terminate the agent of a primary.
@@ -62,30 +62,30 @@ internal sealed class LogDelivery(
     }
 
     /// <summary>Logs the number of lost records. If that fails, it is retried after the next record.</summary>
-    private void TellOfLoss()
+    private void ReportLostRecords()
     {
-        if (lost.Untold is not (> 0 and var count))
+        if (lost.UnreportedCount is not (> 0 and var count))
         {
             return;
         }
 
-        LoggingLog.Lost(new OwnLogger(clock, WriteReport), count);
+        LoggingLog.RecordsLost(new DirectLogger(clock, WriteReport), count);
 
-        void WriteReport(LogEvent told)
+        void WriteReport(LogEvent report)
         {
-            if (TryWrite(told) is null)
+            if (TryWrite(report) is null)
             {
-                lost.Told(count);
+                lost.MarkReported(count);
             }
         }
     }
 
     /// <summary>Bypasses the queue, for messages about the log itself.</summary>
-    private sealed class OwnLogger(TimeProvider clock, Action<LogEvent> write)
+    private sealed class DirectLogger(TimeProvider clock, Action<LogEvent> write)
         : RecordLogger(LoggingLog.Category, clock)
     {
         public override bool IsEnabled(LogLevel logLevel) => true;
 
-        protected override void Write(Func<bool, LogEvent> record) => write(record(true));
+        protected override void Write(Func<bool, LogEvent> createRecord) => write(createRecord(true));
     }
 }

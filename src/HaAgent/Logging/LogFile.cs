@@ -1,6 +1,6 @@
 using System.Globalization;
 using HaAgent.Configuration.Options;
-using HaAgent.Guard;
+using HaAgent.Guard.Linux;
 using Serilog;
 using Serilog.Core;
 using Serilog.Events;
@@ -12,12 +12,12 @@ namespace HaAgent.Logging;
 /// Writes <c>patroni.log</c> through Serilog's file sink, and rotates it to <c>patroni.log.1</c> and so on.
 /// </summary>
 /// <param name="options">Must have a directory.</param>
-/// <param name="tell">Logs a warning about the file. It must not wait for this sink.</param>
+/// <param name="logWarning">Logs a warning about the file. It must not wait for this sink.</param>
 /// <remarks>
 /// Serilog's own rotation uses different file names. The file is checked before each write, and is reopened if it was
 /// moved, removed or truncated, or if the last write failed.
 /// </remarks>
-internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<string> tell)
+internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<string> logWarning)
     : ILogEventSink,
         IDisposable
 {
@@ -25,9 +25,9 @@ internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<
     private readonly RenderedLine _line = new();
     private Logger? _file;
     private long _length;
-    private long _limit = options.FileCount > 0 && options.FileSize > 0 ? options.FileSize : long.MaxValue;
-    private bool _isTorn;
-    private bool _isRotationRefused;
+    private long _rotationSize = options.FileCount > 0 && options.FileSize > 0 ? options.FileSize : long.MaxValue;
+    private bool _hasPartialLine;
+    private bool _hasRotationFailed;
 
     /// <exception cref="AggregateException">The record could not be written.</exception>
     public void Emit(LogEvent logEvent)
@@ -35,24 +35,24 @@ internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<
         _line.Render(logEvent, format);
         try
         {
-            if (_file is null || Length() != _length)
+            if (_file is null || GetFileLength() != _length)
             {
                 Open();
             }
 
-            if (_length > 0 && _length + _line.Bytes + (_isTorn ? 1 : 0) > _limit)
+            if (_length > 0 && _length + _line.ByteCount + (_hasPartialLine ? 1 : 0) > _rotationSize)
             {
                 Rotate();
             }
 
-            if (_isTorn)
+            if (_hasPartialLine)
             {
-                _line.BeginAnew();
+                _line.PrependLineBreak();
             }
 
             _file!.Write(logEvent); // Opened above.
-            _length += _line.Bytes;
-            _isTorn = false;
+            _length += _line.ByteCount;
+            _hasPartialLine = false;
         }
         catch
         {
@@ -64,7 +64,7 @@ internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<
     public void Dispose() => Close();
 
     /// <summary>Returns the length in bytes, or -1 if the file does not exist.</summary>
-    private long Length()
+    private long GetFileLength()
     {
         var file = new FileInfo(_path);
         if (file.LinkTarget is not null)
@@ -79,7 +79,7 @@ internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<
     private void Open()
     {
         Close();
-        if (OwnFile.IsUntrustedLink(_path))
+        if (OwnedFile.IsUntrustedLink(_path))
         {
             throw new IOException($"{_path} is a hard link, or a link or FIFO of another user: remove it");
         }
@@ -100,8 +100,8 @@ internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<
             }
         }
 
-        _length = Length();
-        _isTorn = EndsTorn();
+        _length = GetFileLength();
+        _hasPartialLine = EndsWithPartialLine();
     }
 
     private void Close()
@@ -121,7 +121,7 @@ internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<
     /// <summary>
     /// Whether the last line is incomplete, which happens if the disk was full or the agent was killed.
     /// </summary>
-    private bool EndsTorn()
+    private bool EndsWithPartialLine()
     {
         if (_length <= 0)
         {
@@ -151,25 +151,25 @@ internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<
         {
             for (var number = options.FileCount - 1; number >= 1; number--)
             {
-                if (File.Exists(Numbered(number)))
+                if (File.Exists(GetRotatedPath(number)))
                 {
-                    File.Move(Numbered(number), Numbered(number + 1), overwrite: true);
+                    File.Move(GetRotatedPath(number), GetRotatedPath(number + 1), overwrite: true);
                 }
             }
 
-            File.Move(_path, Numbered(1), overwrite: true);
-            _limit = options.FileSize;
-            _isRotationRefused = false;
+            File.Move(_path, GetRotatedPath(1), overwrite: true);
+            _rotationSize = options.FileSize;
+            _hasRotationFailed = false;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             // Keep writing to the oversized file. Each attempt may rename some of the old files, so retry only after
             // the file has grown by another log.file_size.
-            _limit = _length + options.FileSize;
-            if (!_isRotationRefused)
+            _rotationSize = _length + options.FileSize;
+            if (!_hasRotationFailed)
             {
-                _isRotationRefused = true;
-                tell(
+                _hasRotationFailed = true;
+                logWarning(
                     $"{_path} cannot be rotated and grows beyond log.file_size ({e.Message.TrimEnd('.')}): let the agent's user rename files in log.dir"
                 );
             }
@@ -180,5 +180,5 @@ internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<
         Open();
     }
 
-    private string Numbered(int number) => string.Create(CultureInfo.InvariantCulture, $"{_path}.{number}");
+    private string GetRotatedPath(int number) => string.Create(CultureInfo.InvariantCulture, $"{_path}.{number}");
 }

@@ -15,30 +15,32 @@ namespace HaAgent.Logging;
 internal sealed class LogPipeline : IAsyncLogEventSinkMonitor
 {
     private readonly Logger _logger;
-    private readonly LostRecords _lost;
-    private readonly Lock _gate = new();
+    private readonly LostRecordCounter _lost;
+    private readonly Lock _lock = new();
     private IAsyncLogEventSinkInspector? _queue;
-    private Thread? _ending;
-    private volatile bool _isOver;
-    private int _writing;
+    private Thread? _drainThread;
+    private volatile bool _isClosed;
+    private int _activeWriters;
 
-    /// <param name="place">Called on the writer thread, where it may block without affecting other threads.</param>
-    /// <param name="lost">Counts the records that <paramref name="place"/> could not write.</param>
-    /// <param name="after">The pipeline that must finish writing before this one starts; null if none.</param>
+    /// <param name="sink">Called on the writer thread, where it may block without affecting other threads.</param>
+    /// <param name="lost">Counts the records that <paramref name="sink"/> could not write.</param>
+    /// <param name="predecessor">The pipeline that must finish writing before this one starts; null if none.</param>
     public LogPipeline(
         LogOptions options,
         ITextFormatter format,
-        ILogEventSink place,
-        LostRecords lost,
+        ILogEventSink sink,
+        LostRecordCounter lost,
         TimeProvider clock,
-        LogPipeline? after
+        LogPipeline? predecessor
     )
     {
         Options = options;
         _lost = lost;
-        var spare = options.Directory is null ? null : new StandardErrorSink(format, isSpare: true);
-        var delivery = new LogDelivery(place, spare, lost, clock, () => after?.WaitForEnd(Timeout.InfiniteTimeSpan));
-        _logger = Levels(options)
+        var fallbackSink = options.Directory is null ? null : new StandardErrorSink(format, isFallback: true);
+        var delivery = new LogDelivery(sink, fallbackSink, lost, clock, () =>
+            predecessor?.CloseAndWait(Timeout.InfiniteTimeSpan)
+        );
+        _logger = ConfigureLevels(options)
             .WriteTo.Async(
                 queue => queue.Sink(new HeartbeatFilter(options, delivery)),
                 options.MaxQueueSize,
@@ -46,7 +48,7 @@ internal sealed class LogPipeline : IAsyncLogEventSinkMonitor
                 monitor: this
             )
             .CreateLogger();
-        lost.Watch(this);
+        lost.Register(this);
     }
 
     public LogOptions Options { get; }
@@ -60,7 +62,7 @@ internal sealed class LogPipeline : IAsyncLogEventSinkMonitor
     public int QueueLength => _queue?.Count ?? 0;
 
     /// <summary>The number of records dropped because the queue was full.</summary>
-    public long Dropped => _queue?.DroppedMessagesCount ?? 0;
+    public long DroppedCount => _queue?.DroppedMessagesCount ?? 0;
 
     void IAsyncLogEventSinkMonitor.StartMonitoring(IAsyncLogEventSinkInspector inspector) => _queue = inspector;
 
@@ -72,10 +74,10 @@ internal sealed class LogPipeline : IAsyncLogEventSinkMonitor
     /// <returns>False if the pipeline is closed.</returns>
     public bool TryWrite(Serilog.ILogger logger, LogEvent record)
     {
-        Interlocked.Increment(ref _writing);
+        Interlocked.Increment(ref _activeWriters);
         try
         {
-            if (_isOver)
+            if (_isClosed)
             {
                 return false;
             }
@@ -85,45 +87,45 @@ internal sealed class LogPipeline : IAsyncLogEventSinkMonitor
         }
         finally
         {
-            Interlocked.Decrement(ref _writing);
+            Interlocked.Decrement(ref _activeWriters);
         }
     }
 
     /// <summary>Stops accepting records, and writes the queued ones in the background.</summary>
-    public void End()
+    public void BeginClose()
     {
-        lock (_gate)
+        lock (_lock)
         {
-            if (_ending is null)
+            if (_drainThread is null)
             {
-                _isOver = true;
+                _isClosed = true;
 
                 // Disposing the logger waits for the last record, which would block the caller if writing hangs.
-                _ending = new Thread(WriteTheRest) { IsBackground = true, Name = "haagent-log-drain" };
-                _ending.Start();
+                _drainThread = new Thread(Drain) { IsBackground = true, Name = "haagent-log-drain" };
+                _drainThread.Start();
             }
         }
     }
 
     /// <returns>False if the queued records were not written within the timeout.</returns>
-    public bool WaitForEnd(TimeSpan patience)
+    public bool CloseAndWait(TimeSpan timeout)
     {
-        End();
-        return _ending!.Join(patience); // Set by the call above.
+        BeginClose();
+        return _drainThread!.Join(timeout); // Set by the call above.
     }
 
-    private void WriteTheRest()
+    private void Drain()
     {
         // Serilog discards records that arrive while its queue is closing, so wait for the active writers first.
         Interlocked.MemoryBarrier();
-        SpinWait.SpinUntil(() => Volatile.Read(ref _writing) == 0);
+        SpinWait.SpinUntil(() => Volatile.Read(ref _activeWriters) == 0);
         _logger.Dispose();
-        _lost.Ended(this);
+        _lost.Unregister(this);
     }
 
-    private static LoggerConfiguration Levels(LogOptions options)
+    private static LoggerConfiguration ConfigureLevels(LogOptions options)
     {
-        var general = LogRecord.Level(options.Level);
+        var general = LogRecord.ToSerilogLevel(options.Level);
         var configuration = new LoggerConfiguration()
             // Below Warning, the messages of .NET itself are of no use to operators.
             .MinimumLevel.Is(general > LogEventLevel.Warning ? general : LogEventLevel.Warning)
@@ -131,9 +133,9 @@ internal sealed class LogPipeline : IAsyncLogEventSinkMonitor
         foreach (var (name, level) in options.Loggers)
         {
             // Ignore the names of Patroni loggers that have no equivalent here.
-            if (LoggerNames.Category(name) is { } category)
+            if (LoggerNames.FindCategory(name) is { } category)
             {
-                configuration.MinimumLevel.Override(category, LogRecord.Level(level));
+                configuration.MinimumLevel.Override(category, LogRecord.ToSerilogLevel(level));
             }
         }
 

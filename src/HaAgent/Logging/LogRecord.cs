@@ -1,4 +1,4 @@
-using HaAgent.Core.Settings;
+using HaAgent.Core.Formats;
 using Serilog.Core;
 using Serilog.Events;
 using Serilog.Parsing;
@@ -12,15 +12,15 @@ namespace HaAgent.Logging;
 /// </remarks>
 internal static class LogRecord
 {
-    private const string Template = "{OriginalFormat}";
+    private const string OriginalFormatKey = "{OriginalFormat}";
     private const string EventIdName = "#event";
     private const string ThreadIdName = "#thread";
     private const string ThreadNameName = "#threadName";
     private const string FieldsName = "#fields";
 
     /// <param name="withFields">Whether to keep the message parameters as separate fields.</param>
-    public static LogEvent From<TState>(
-        DateTimeOffset at,
+    public static LogEvent Create<TState>(
+        DateTimeOffset timestamp,
         LogLevel level,
         string category,
         EventId id,
@@ -43,19 +43,21 @@ internal static class LogRecord
         ];
         if (withFields && state is IReadOnlyList<KeyValuePair<string, object?>> values)
         {
-            properties.Add(new(FieldsName, new ScalarValue(values.Where(value => value.Key != Template).ToArray())));
+            properties.Add(
+                new(FieldsName, new ScalarValue(values.Where(value => value.Key != OriginalFormatKey).ToArray()))
+            );
         }
 
         return new LogEvent(
-            at,
-            Level(level),
+            timestamp,
+            ToSerilogLevel(level),
             exception,
             new MessageTemplate(message, [new TextToken(message)]),
             properties
         );
     }
 
-    public static LogEventLevel Level(LogLevel level) =>
+    public static LogEventLevel ToSerilogLevel(LogLevel level) =>
         level switch
         {
             LogLevel.Critical or LogLevel.None => LogEventLevel.Fatal,
@@ -66,23 +68,23 @@ internal static class LogRecord
             _ => LogEventLevel.Verbose,
         };
 
-    extension(LogEvent happened)
+    extension(LogEvent logEvent)
     {
-        public string Sentence => happened.MessageTemplate.Text;
+        public string MessageText => logEvent.MessageTemplate.Text;
 
-        public string Category => (string)Value(happened, Constants.SourceContextPropertyName)!;
+        public string Category => (string)GetProperty(logEvent, Constants.SourceContextPropertyName)!;
 
-        public int EventId => (int)Value(happened, EventIdName)!;
+        public int EventId => (int)GetProperty(logEvent, EventIdName)!;
 
-        public int ThreadId => (int)Value(happened, ThreadIdName)!;
+        public int ThreadId => (int)GetProperty(logEvent, ThreadIdName)!;
 
-        public string ThreadName => (string)Value(happened, ThreadNameName)!;
+        public string ThreadName => (string)GetProperty(logEvent, ThreadNameName)!;
 
         /// <summary>The message parameters by name; empty if the log format does not output them.</summary>
         public KeyValuePair<string, object?>[] Fields =>
-            (KeyValuePair<string, object?>[]?)Value(happened, FieldsName) ?? [];
+            (KeyValuePair<string, object?>[]?)GetProperty(logEvent, FieldsName) ?? [];
     }
 
-    private static object? Value(LogEvent happened, string name) =>
-        happened.Properties.TryGetValue(name, out var value) ? ((ScalarValue)value).Value : null;
+    private static object? GetProperty(LogEvent logEvent, string name) =>
+        logEvent.Properties.TryGetValue(name, out var value) ? ((ScalarValue)value).Value : null;
 }

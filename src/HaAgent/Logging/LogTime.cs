@@ -7,15 +7,15 @@ namespace HaAgent.Logging;
 internal static class LogTime
 {
     /// <param name="format">A strftime format; null gives <c>2026-01-31 12:00:00,123</c>.</param>
-    public static string Render(DateTimeOffset at, string? format)
+    public static string Render(DateTimeOffset timestamp, string? format)
     {
-        var local = at.ToLocalTime();
+        var local = timestamp.ToLocalTime();
         return format is null
             ? local.ToString("yyyy-MM-dd HH:mm:ss,fff", CultureInfo.InvariantCulture)
             : Strftime(local, format);
     }
 
-    private static string Strftime(DateTimeOffset at, string format)
+    private static string Strftime(DateTimeOffset timestamp, string format)
     {
         var text = new StringBuilder();
         for (var i = 0; i < format.Length; i++)
@@ -26,13 +26,13 @@ internal static class LogTime
                 continue;
             }
 
-            text.Append(Directive(at, format[++i]));
+            text.Append(FormatDirective(timestamp, format[++i]));
         }
 
         return text.ToString();
     }
 
-    private static string Directive(DateTimeOffset at, char directive)
+    private static string FormatDirective(DateTimeOffset timestamp, char directive)
     {
         var pattern = directive switch
         {
@@ -60,11 +60,11 @@ internal static class LogTime
         return directive switch
         {
             '%' => "%",
-            'z' => at.ToString("zzz", CultureInfo.InvariantCulture).Replace(":", "", StringComparison.Ordinal),
+            'z' => timestamp.ToString("zzz", CultureInfo.InvariantCulture).Replace(":", "", StringComparison.Ordinal),
             'Z' => TimeZoneInfo.Local.StandardName,
-            'j' => at.DayOfYear.ToString("D3", CultureInfo.InvariantCulture),
-            's' => at.ToUnixTimeSeconds().ToString(CultureInfo.InvariantCulture),
-            _ when pattern is not null => at.ToString(pattern, CultureInfo.InvariantCulture),
+            'j' => timestamp.DayOfYear.ToString("D3", CultureInfo.InvariantCulture),
+            's' => timestamp.ToUnixTimeSeconds().ToString(CultureInfo.InvariantCulture),
+            _ when pattern is not null => timestamp.ToString(pattern, CultureInfo.InvariantCulture),
             _ => "%" + directive,
         };
     }

@@ -9,7 +9,7 @@ internal static class LoggerNames
     public const string Heartbeat = "HaAgent.Heartbeat";
 
     /// <returns>A category prefix; null if the logger has no equivalent.</returns>
-    public static string? Category(string logger) =>
+    public static string? FindCategory(string logger) =>
         logger switch
         {
             "patroni" => "HaAgent",

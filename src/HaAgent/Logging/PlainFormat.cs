@@ -14,7 +14,7 @@ internal sealed class PlainFormat : RecordFormat
         (_pieces, _showsTraces) = (pieces, showsTraces);
 
     /// <returns>Null if the format names an unknown attribute.</returns>
-    public static PlainFormat? From(PrintfText text, RecordAttributes attributes) =>
+    public static PlainFormat? TryCreate(PrintfTemplate text, RecordAttributes attributes) =>
         text.Bind<LogEvent>(attributes.Find) is { } pieces ? new PlainFormat(pieces, attributes.ShowsTraces) : null;
 
     protected override string Render(LogEvent record)

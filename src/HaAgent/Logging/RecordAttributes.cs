@@ -10,7 +10,7 @@ internal sealed class RecordAttributes(LogOptions options)
 {
     public const string EventId = "event_id";
 
-    private static readonly DateTimeOffset Started = TimeProvider.System.GetUtcNow();
+    private static readonly DateTimeOffset StartTime = TimeProvider.System.GetUtcNow();
 
     /// <summary>
     /// Whether stack traces are logged. If not, the exception message is appended to the log message.
@@ -25,23 +25,23 @@ internal sealed class RecordAttributes(LogOptions options)
             "created" => record => (record.Timestamp - DateTimeOffset.UnixEpoch).TotalSeconds,
             "levelname" => record => LevelName(record.Level),
             "levelno" => record => LevelNumber(record.Level),
-            "message" => Message,
+            "message" => FormatMessage,
             "msecs" => record => record.Timestamp.Millisecond,
             "name" or "module" or "filename" or "pathname" or "funcName" => record => record.Category,
             "lineno" => _ => 0,
             "process" => _ => Environment.ProcessId,
             "processName" => _ => "haagent",
-            "relativeCreated" => record => (record.Timestamp - Started).TotalMilliseconds,
+            "relativeCreated" => record => (record.Timestamp - StartTime).TotalMilliseconds,
             "thread" => record => record.ThreadId,
             "threadName" => record => record.ThreadName,
             EventId => record => record.EventId,
             _ => null,
         };
 
-    private string Message(LogEvent record) =>
+    private string FormatMessage(LogEvent record) =>
         record.Exception is null || ShowsTraces
-            ? record.Sentence
-            : $"{record.Sentence}, DETAIL: '{record.Exception.Message}'";
+            ? record.MessageText
+            : $"{record.MessageText}, DETAIL: '{record.Exception.Message}'";
 
     private static string LevelName(LogEventLevel level) =>
         level switch

@@ -14,23 +14,23 @@ internal abstract class RecordFormat : ITextFormatter
     public static RecordFormat Compile(LogOptions options, out string? warning)
     {
         var attributes = new RecordAttributes(options);
-        var format = From(options, attributes);
+        var format = TryCreate(options, attributes);
         warning = format is null ? $"log.format = '{options.Format}' cannot be read: the default format is used" : null;
 
         // The default format is always valid.
-        return format ?? From(options with { Format = LogOptions.DefaultFormat }, attributes)!;
+        return format ?? TryCreate(options with { Format = LogOptions.DefaultFormat }, attributes)!;
     }
 
     public void Format(LogEvent logEvent, TextWriter output)
     {
-        output.Write(Line(logEvent));
+        output.Write(RenderSafely(logEvent));
         output.Write('\n');
     }
 
     /// <summary>Returns the line without its final line break.</summary>
     protected abstract string Render(LogEvent record);
 
-    private string Line(LogEvent record)
+    private string RenderSafely(LogEvent record)
     {
         try
         {
@@ -40,17 +40,19 @@ internal abstract class RecordFormat : ITextFormatter
         catch (Exception e)
 #pragma warning restore CA1031
         {
-            return $"{record.Sentence} (the rest of this record cannot be written: {e.GetType().Name})";
+            return $"{record.MessageText} (the rest of this record cannot be written: {e.GetType().Name})";
         }
     }
 
-    private static RecordFormat? From(LogOptions options, RecordAttributes attributes)
+    private static RecordFormat? TryCreate(LogOptions options, RecordAttributes attributes)
     {
-        if (PrintfText.Parse(options.Format) is not { } text)
+        if (PrintfTemplate.Parse(options.Format) is not { } text)
         {
             return null;
         }
 
-        return options.IsJson ? new JsonFormat(options, text.Names, attributes) : PlainFormat.From(text, attributes);
+        return options.IsJson
+            ? new JsonFormat(options, text.Names, attributes)
+            : PlainFormat.TryCreate(text, attributes);
     }
 }

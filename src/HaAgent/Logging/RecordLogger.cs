@@ -23,13 +23,22 @@ internal abstract class RecordLogger(string category, TimeProvider clock) : ILog
         if (IsEnabled(logLevel))
         {
             Write(withFields =>
-                LogRecord.From(clock.GetUtcNow(), logLevel, Category, eventId, state, exception, formatter, withFields)
+                LogRecord.Create(
+                    clock.GetUtcNow(),
+                    logLevel,
+                    Category,
+                    eventId,
+                    state,
+                    exception,
+                    formatter,
+                    withFields
+                )
             );
         }
     }
 
-    /// <param name="record">
+    /// <param name="createRecord">
     /// Creates the event. Its argument says whether to keep the message parameters as fields.
     /// </param>
-    protected abstract void Write(Func<bool, LogEvent> record);
+    protected abstract void Write(Func<bool, LogEvent> createRecord);
 }

@@ -11,20 +11,20 @@ internal sealed class RenderedLine : ITextFormatter
     private string _text = "";
 
     /// <summary>The UTF-8 length, including the line break.</summary>
-    public int Bytes { get; private set; }
+    public int ByteCount { get; private set; }
 
     public void Render(LogEvent logEvent, ITextFormatter format)
     {
         using var text = new StringWriter(CultureInfo.InvariantCulture);
         format.Format(logEvent, text);
         _text = text.ToString();
-        Bytes = Encoding.UTF8.GetByteCount(_text);
+        ByteCount = Encoding.UTF8.GetByteCount(_text);
     }
 
-    public void BeginAnew()
+    public void PrependLineBreak()
     {
         _text = "\n" + _text;
-        Bytes++;
+        ByteCount++;
     }
 
     public void Format(LogEvent logEvent, TextWriter output) => output.Write(_text);

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using HaAgent.Guard;
+using HaAgent.Guard.Linux;
 using Serilog.Core;
 using Serilog.Events;
 using Serilog.Formatting;
@@ -8,15 +8,15 @@ using Serilog.Formatting;
 namespace HaAgent.Logging;
 
 /// <summary>Writes to standard error. Each line is a single write, because the lease guard writes there too.</summary>
-/// <param name="isSpare">
+/// <param name="isFallback">
 /// The sink stands in for a failed log file. It then drops output instead of blocking when the pipe is full.
 /// </param>
-internal sealed class StandardErrorSink(ITextFormatter format, bool isSpare) : ILogEventSink
+internal sealed class StandardErrorSink(ITextFormatter format, bool isFallback) : ILogEventSink
 {
     private const int Descriptor = 2;
 
     /// <summary>PIPE_BUF: a writable pipe accepts this many bytes without blocking.</summary>
-    private const int Piece = 4096;
+    private const int PipeBufferSize = 4096;
 
     private readonly Stream _stream = Console.OpenStandardError();
 
@@ -26,7 +26,7 @@ internal sealed class StandardErrorSink(ITextFormatter format, bool isSpare) : I
         using var text = new StringWriter(CultureInfo.InvariantCulture);
         format.Format(logEvent, text);
         var line = Encoding.UTF8.GetBytes(text.ToString());
-        if (!isSpare)
+        if (!isFallback)
         {
             _stream.Write(line);
             return;
@@ -35,10 +35,10 @@ internal sealed class StandardErrorSink(ITextFormatter format, bool isSpare) : I
         for (
             var written = 0;
             written < line.Length && Poll.Wait(Descriptor, Poll.Out, milliseconds: 0);
-            written += Piece
+            written += PipeBufferSize
         )
         {
-            _stream.Write(line.AsSpan(written, Math.Min(Piece, line.Length - written)));
+            _stream.Write(line.AsSpan(written, Math.Min(PipeBufferSize, line.Length - written)));
         }
     }
 }

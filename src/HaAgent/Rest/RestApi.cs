@@ -1,26 +1,32 @@
 using HaAgent.Configuration.Options;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
-using HaAgent.Core.Node;
+using HaAgent.Core.Requests;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
+using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Core.Status;
+using HaAgent.Rest.AccessControl;
+using HaAgent.Rest.Endpoints;
 using HaAgent.Rest.Http;
+using HaAgent.Rest.Metrics;
+using HaAgent.Rest.Status;
 using HaAgent.Rest.Tls;
 using HaAgent.Runtime;
 
 namespace HaAgent.Rest;
 
 /// <summary>The components and data sources that the REST API uses.</summary>
-internal sealed record RestInputs
+internal sealed record RestDependencies
 {
     public required NodeName Name { get; init; }
     public required string Scope { get; init; }
-    public required StatusBoard Board { get; init; }
+    public required StatusCache PublishedStatus { get; init; }
     public required IDcs Dcs { get; init; }
     public required IPostgresServer Postgres { get; init; }
-    public required Mailbox Mailbox { get; init; }
+    public required RequestQueue RequestQueue { get; init; }
     public required TimeProvider Clock { get; init; }
-    public required ILoggerFactory Logs { get; init; }
+    public required ILoggerFactory LoggerFactory { get; init; }
 
     /// <summary>Returns the number of log records waiting to be written.</summary>
     public required Func<int> LogQueueLength { get; init; }
@@ -29,7 +35,7 @@ internal sealed record RestInputs
     public required Func<long> LogRecordsLost { get; init; }
 
     /// <summary>Returns the latency of individual DCS requests since the agent started.</summary>
-    public Func<DelayHistogram> StoreRoundTrips { get; init; } = static () => DelayHistogram.Empty;
+    public Func<DelayHistogram> DcsRoundTrips { get; init; } = static () => DelayHistogram.Empty;
 
     /// <summary>Returns the local server's parameter catalog, or null.</summary>
     public Func<IParameterCatalog?> Catalog { get; init; } = static () => null;
@@ -40,10 +46,10 @@ internal sealed record RestInputs
     /// </summary>
     public TimeSpan ClientTimeout { get; init; } = HttpListener.DefaultClientTimeout;
 
-    /// <inheritdoc cref="ConnectionParts.OpenFileLimit"/>
-    public int OpenFileLimit { get; init; } = ProcessResources.OpenFileLimit();
+    /// <inheritdoc cref="ListenerContext.OpenFileLimit"/>
+    public int OpenFileLimit { get; init; } = ProcessResources.GetOpenFileLimit();
 
-    /// <inheritdoc cref="ConnectionParts.ReleaseMemory"/>
+    /// <inheritdoc cref="ListenerContext.ReleaseMemory"/>
     public Action ReleaseMemory { get; init; } = static () => { };
 }
 
@@ -52,9 +58,9 @@ internal sealed record RestInputs
 /// </summary>
 internal sealed class RestApi : IAsyncDisposable
 {
-    private readonly RestInputs _inputs;
+    private readonly RestDependencies _dependencies;
     private readonly ILogger _logger;
-    private readonly TlsDoor _tls;
+    private readonly TlsAcceptor _tls;
     private readonly ReplyWriter _writer;
     private readonly ReplyWriter _secureWriter;
     private readonly RestRouter _router;
@@ -64,42 +70,72 @@ internal sealed class RestApi : IAsyncDisposable
     private HttpListener? _listener;
     private bool _isUnprotected;
 
-    private RestApi(RestInputs inputs, RestApiOptions options)
+    private RestApi(RestDependencies dependencies, RestApiOptions options)
     {
-        _inputs = inputs;
+        _dependencies = dependencies;
         _options = options;
-        _logger = new ThrottledLogger(inputs.Logs.CreateLogger("HaAgent.Rest"), inputs.Clock);
-        _tls = new TlsDoor(inputs.Clock, _logger);
-        _writer = new ReplyWriter(inputs.Clock, ServerHeader(options), options.HttpExtraHeaders);
-        _secureWriter = new ReplyWriter(inputs.Clock, ServerHeader(options), options.HttpsExtraHeaders);
-        var stop = _stop.Token; // Read the token now, because a queued query may outlive the token source.
-        var answers = new StatusAnswers(inputs.Board, inputs.Clock, inputs.LogQueueLength, inputs.LogRecordsLost);
-        var store = new SharedQuestion<ClusterState>(ReadStoreAsync, () => answers.RetryTimeout, inputs.Clock, stop);
+        _logger = new ThrottledLogger(dependencies.LoggerFactory.CreateLogger("HaAgent.Rest"), dependencies.Clock);
+        _tls = new TlsAcceptor(dependencies.Clock, _logger);
+        _writer = new ReplyWriter(dependencies.Clock, GetServerHeader(options), options.HttpExtraHeaders);
+        _secureWriter = new ReplyWriter(dependencies.Clock, GetServerHeader(options), options.HttpsExtraHeaders);
+        var cancellationToken = _stop.Token; // Read the token now, because a queued query may outlive the token source.
+        var statusCache = new StatusResponseCache(
+            dependencies.PublishedStatus,
+            dependencies.Clock,
+            dependencies.LogQueueLength,
+            dependencies.LogRecordsLost
+        );
+        var dcsRead = new CoalescedQuery<ClusterState>(
+            ReadDcsAsync,
+            () => statusCache.RetryTimeout,
+            dependencies.Clock,
+            cancellationToken
+        );
         var status = new StatusEndpoints(
-            new ScopedMemberName(inputs.Scope, inputs.Name),
-            answers,
-            inputs.Dcs,
-            new FreshStatus(answers, inputs.Postgres, inputs.Clock, stop),
-            store,
+            new ScopedMemberName(dependencies.Scope, dependencies.Name),
+            statusCache,
+            dependencies.Dcs,
+            new FreshStatusProvider(statusCache, dependencies.Postgres, dependencies.Clock, cancellationToken),
+            dcsRead,
             () =>
-                new ProcessFigures(
-                    inputs.LogQueueLength(),
-                    inputs.LogRecordsLost(),
-                    inputs.StoreRoundTrips(),
+                new ProcessStatistics(
+                    dependencies.LogQueueLength(),
+                    dependencies.LogRecordsLost(),
+                    dependencies.DcsRoundTrips(),
                     _tls.Current?.NotAfter
                 )
         );
-        var config = new ConfigEndpoints(inputs.Dcs, inputs.Clock, status, new ConfigValidator(inputs.Catalog));
-        var desk = new RequestDesk(inputs.Mailbox, inputs.Clock);
-        var operators = new OperatorEndpoints(desk, inputs.Dcs, answers, status, inputs.Clock, _logger);
-        var failsafe = new FailsafeEndpoint(inputs.Mailbox, answers, inputs.Dcs, inputs.Clock);
-        var restarts = new RestartEndpoints(desk, answers, inputs.Clock);
+        var config = new ConfigEndpoints(
+            dependencies.Dcs,
+            dependencies.Clock,
+            status,
+            new ConfigValidator(dependencies.Catalog)
+        );
+        var dispatcher = new OperatorRequestDispatcher(dependencies.RequestQueue, dependencies.Clock);
+        var operators = new OperatorEndpoints(
+            dispatcher,
+            dependencies.Dcs,
+            statusCache,
+            status,
+            dependencies.Clock,
+            _logger
+        );
+        var failsafe = new FailsafeEndpoint(
+            dependencies.RequestQueue,
+            statusCache,
+            dependencies.Dcs,
+            dependencies.Clock
+        );
+        var restarts = new RestartEndpoints(dispatcher, statusCache, dependencies.Clock);
         _router = new RestRouter(status, config, operators, restarts, failsafe, _logger);
 
-        async Task<ClusterState?> ReadStoreAsync()
+        async Task<ClusterState?> ReadDcsAsync()
         {
-            var reading = await inputs.Dcs.ReadFreshAsync(answers.Now + answers.RetryTimeout, stop);
-            return (reading as DcsReading.Answered)?.Cluster;
+            var reading = await dependencies.Dcs.ReadFreshAsync(
+                statusCache.Now + statusCache.RetryTimeout,
+                cancellationToken
+            );
+            return (reading as DcsReading.Available)?.Cluster;
         }
     }
 
@@ -120,14 +156,20 @@ internal sealed class RestApi : IAsyncDisposable
     /// <exception cref="ConfigurationException">
     /// The API cannot listen on <c>restapi.listen</c>, or a certificate file is unusable.
     /// </exception>
-    public static async Task<RestApi> StartAsync(RestInputs inputs, RestApiOptions options, CancellationToken stop)
+    public static async Task<RestApi> StartAsync(
+        RestDependencies dependencies,
+        RestApiOptions options,
+        CancellationToken cancellationToken
+    )
     {
-        var api = new RestApi(inputs, options);
+        var api = new RestApi(dependencies, options);
         try
         {
-            api._tls.Use(options.Tls);
-            api.Use(await AccessRules.LoadAsync(options, inputs.Clock, api._logger, stop));
-            api._listener = await api.ListenAsync(options, stop);
+            api._tls.ApplyOptions(options.Tls);
+            api.ApplyAccessRules(
+                await AccessRules.LoadAsync(options, dependencies.Clock, api._logger, cancellationToken)
+            );
+            api._listener = await api.ListenAsync(options, cancellationToken);
             return api;
         }
         catch (ConfigurationException)
@@ -145,16 +187,16 @@ internal sealed class RestApi : IAsyncDisposable
     /// TLS settings and access rules are applied together or not at all. When an operator replaces the password with
     /// client certificates, the API must never be left without either.
     /// </remarks>
-    public async Task ApplyAsync(RestApiOptions options, CancellationToken stop)
+    public async Task ApplyAsync(RestApiOptions options, CancellationToken cancellationToken)
     {
         // Resolve names first, so that there is no gap between dropping client certificates and requiring a password.
-        var access = await AccessRules.LoadAsync(options, _inputs.Clock, _logger, stop);
-        var inForce = TlsInForce(options.Tls);
-        if (inForce != options.Tls)
+        var access = await AccessRules.LoadAsync(options, _dependencies.Clock, _logger, cancellationToken);
+        var effectiveTls = ApplyTls(options.Tls);
+        if (effectiveTls != options.Tls)
         {
             options = options with
             {
-                Tls = inForce,
+                Tls = effectiveTls,
                 Authentication = _options.Authentication,
                 Allowlist = _options.Allowlist,
                 AllowlistIncludeMembers = _options.AllowlistIncludeMembers,
@@ -162,14 +204,14 @@ internal sealed class RestApi : IAsyncDisposable
                 ListenPort = _options.ListenPort,
                 ConnectAddress = _options.ConnectAddress,
             };
-            access = await AccessRules.LoadAsync(options, _inputs.Clock, _logger, stop);
+            access = await AccessRules.LoadAsync(options, _dependencies.Clock, _logger, cancellationToken);
         }
 
-        Use(access);
-        _writer.Redecorate(ServerHeader(options), options.HttpExtraHeaders);
-        _secureWriter.Redecorate(ServerHeader(options), options.HttpsExtraHeaders);
-        var moves = (options.ListenHost, options.ListenPort) != (_options.ListenHost, _options.ListenPort);
-        _options = !moves
+        ApplyAccessRules(access);
+        _writer.SetHeaders(GetServerHeader(options), options.HttpExtraHeaders);
+        _secureWriter.SetHeaders(GetServerHeader(options), options.HttpsExtraHeaders);
+        var hasNewAddress = (options.ListenHost, options.ListenPort) != (_options.ListenHost, _options.ListenPort);
+        _options = !hasNewAddress
             ? options
             : options with
             {
@@ -177,12 +219,12 @@ internal sealed class RestApi : IAsyncDisposable
                 ListenPort = _options.ListenPort,
                 ConnectAddress = _options.ConnectAddress,
             };
-        _pendingMove = moves ? options : null;
-        await TryMoveAsync(stop);
+        _pendingMove = hasNewAddress ? options : null;
+        await TryMoveAsync(cancellationToken);
     }
 
     /// <summary>Moves the listener to a changed <c>restapi.listen</c>, if any. A failure is logged.</summary>
-    public async Task TryMoveAsync(CancellationToken stop)
+    public async Task TryMoveAsync(CancellationToken cancellationToken)
     {
         if (_pendingMove is not { } options || _listener is not { } old)
         {
@@ -191,14 +233,14 @@ internal sealed class RestApi : IAsyncDisposable
 
         try
         {
-            _listener = await ListenAsync(options, stop);
+            _listener = await ListenAsync(options, cancellationToken);
             _options = options;
             _pendingMove = null;
             await old.DisposeAsync();
         }
         catch (ConfigurationException e)
         {
-            RestLog.CouldNotMove(_logger, e.Message);
+            RestLog.ListenChangeFailed(_logger, e.Message);
         }
     }
 
@@ -213,35 +255,35 @@ internal sealed class RestApi : IAsyncDisposable
         _stop.Dispose();
     }
 
-    private async Task<HttpListener> ListenAsync(RestApiOptions options, CancellationToken stop)
+    private async Task<HttpListener> ListenAsync(RestApiOptions options, CancellationToken cancellationToken)
     {
-        var parts = new ConnectionParts(
-            _router.AnswerAsync,
+        var context = new ListenerContext(
+            _router.RouteAsync,
             _writer,
             _secureWriter,
             _tls,
-            _inputs.Clock,
-            _inputs.ClientTimeout
+            _dependencies.Clock,
+            _dependencies.ClientTimeout
         )
         {
             Logger = _logger,
-            OpenFileLimit = _inputs.OpenFileLimit,
-            ReleaseMemory = _inputs.ReleaseMemory,
+            OpenFileLimit = _dependencies.OpenFileLimit,
+            ReleaseMemory = _dependencies.ReleaseMemory,
         };
         var listener = await HttpListener.StartAsync(
             (options.ListenHost, options.ListenPort),
             options.RequestQueueSize,
-            parts,
-            _inputs.Logs,
-            stop
+            context,
+            _dependencies.LoggerFactory,
+            cancellationToken
         );
         RestLog.Listening(_logger, string.Join(", ", listener.Addresses.Select(url => $"{url.Host}:{url.Port}")));
         return listener;
     }
 
-    private void Use(AccessRules access)
+    private void ApplyAccessRules(AccessRules access)
     {
-        _router.Use(access);
+        _router.SetAccessRules(access);
         if (!access.IsProtected && !_isUnprotected)
         {
             RestLog.Unprotected(_logger);
@@ -250,25 +292,25 @@ internal sealed class RestApi : IAsyncDisposable
         _isUnprotected = !access.IsProtected;
     }
 
-    private RestTlsOptions? TlsInForce(RestTlsOptions? asked)
+    private RestTlsOptions? ApplyTls(RestTlsOptions? requested)
     {
         try
         {
-            _tls.Use(asked);
-            return asked;
+            _tls.ApplyOptions(requested);
+            return requested;
         }
         catch (ConfigurationException e)
         {
-            TlsLog.Kept(_logger, e.Message);
+            TlsLog.ReloadFailed(_logger, e.Message);
             return _options.Tls;
         }
     }
 
-    private static string ServerHeader(RestApiOptions options) =>
+    private static string GetServerHeader(RestApiOptions options) =>
         options.ServerTokens switch
         {
-            ServerTokens.Minimal => $"Patroni/{ProductVersion.Compatibility}",
+            ServerTokens.Minimal => $"Patroni/{ProductVersion.Patroni}",
             ServerTokens.ProductOnly => "Patroni",
-            _ => $"HaAgent/{ProductVersion.Own}",
+            _ => $"HaAgent/{ProductVersion.Current}",
         };
 }

@@ -1,5 +1,6 @@
 using HaAgent.Configuration.Options;
 using HaAgent.Core.Settings;
+using HaAgent.Logging;
 
 namespace HaAgent.Rest;
 
@@ -7,48 +8,49 @@ namespace HaAgent.Rest;
 /// Manages the lifetime of the REST API. If PostgreSQL is already running, the API may start after the HA loop, and its
 /// settings may change before it starts.
 /// </summary>
-/// <param name="publish">Called with the URL for the other members whenever that URL may have changed.</param>
-internal sealed class RestService(RestInputs inputs, RestApiOptions options, Action<string> publish) : IAsyncDisposable
+/// <param name="publishApiUrl">Called with the URL for the other members whenever that URL may have changed.</param>
+internal sealed class RestService(RestDependencies dependencies, RestApiOptions options, Action<string> publishApiUrl)
+    : IAsyncDisposable
 {
-    private static readonly TimeSpan ListenAgainAfter = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ListenRetryInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan FirstMoveBackoff = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxMoveBackoff = TimeSpan.FromMinutes(1);
 
-    private readonly ILogger _logger = inputs.Logs.CreateLogger("HaAgent.Rest");
-    private readonly SemaphoreSlim _oneAtATime = new(1, 1);
+    private readonly ILogger _logger = dependencies.LoggerFactory.CreateLogger("HaAgent.Rest");
+    private readonly SemaphoreSlim _mutex = new(1, 1);
     private readonly CancellationTokenSource _disposing = new();
     private RestApiOptions _options = options;
-    private Task? _moving;
+    private Task? _moveTask;
     private volatile RestApi? _api;
 
     public bool IsListening => _api is not null;
 
     /// <summary>Starts the API unless it is already listening.</summary>
     /// <exception cref="ConfigurationException">The API cannot listen, or a certificate file is unusable.</exception>
-    public async Task StartAsync(CancellationToken stop)
+    public async Task StartAsync(CancellationToken cancellationToken)
     {
-        await _oneAtATime.WaitAsync(stop);
+        await _mutex.WaitAsync(cancellationToken);
         try
         {
-            _api ??= await RestApi.StartAsync(inputs, _options, stop);
-            publish(_api.ApiUrl);
+            _api ??= await RestApi.StartAsync(dependencies, _options, cancellationToken);
+            publishApiUrl(_api.ApiUrl);
         }
         finally
         {
-            _oneAtATime.Release();
+            _mutex.Release();
         }
     }
 
     /// <summary>
     /// Retries until the API is listening. Used when PostgreSQL is already running, so the agent must not exit.
     /// </summary>
-    public async Task KeepStartingAsync(CancellationToken stop)
+    public async Task StartWithRetryAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
             try
             {
-                await StartAsync(stop);
+                await StartAsync(cancellationToken);
                 return;
             }
             catch (ConfigurationException e)
@@ -56,14 +58,14 @@ internal sealed class RestService(RestInputs inputs, RestApiOptions options, Act
                 HostLog.RestNotStarted(_logger, e.Message);
             }
 
-            await Task.Delay(ListenAgainAfter, inputs.Clock, stop);
+            await Task.Delay(ListenRetryInterval, dependencies.Clock, cancellationToken);
         }
     }
 
     /// <summary>Applies reloaded settings. If the API is not listening yet, it will start with them.</summary>
-    public async Task ApplyAsync(RestApiOptions options, CancellationToken stop)
+    public async Task ApplyAsync(RestApiOptions options, CancellationToken cancellationToken)
     {
-        await _oneAtATime.WaitAsync(stop);
+        await _mutex.WaitAsync(cancellationToken);
         try
         {
             foreach (var notice in options.Notices.Except(_options.Notices))
@@ -74,54 +76,54 @@ internal sealed class RestService(RestInputs inputs, RestApiOptions options, Act
             _options = options;
             if (_api is { } api)
             {
-                await api.ApplyAsync(options, stop);
-                publish(api.ApiUrl);
+                await api.ApplyAsync(options, cancellationToken);
+                publishApiUrl(api.ApiUrl);
                 if (api.HasPendingMove)
                 {
-                    _moving ??= KeepMovingAsync(api, _disposing.Token);
+                    _moveTask ??= RetryMoveAsync(api, _disposing.Token);
                 }
             }
         }
         finally
         {
-            _oneAtATime.Release();
+            _mutex.Release();
         }
     }
 
     public async ValueTask DisposeAsync()
     {
         await _disposing.CancelAsync();
-        await (_moving ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await _oneAtATime.WaitAsync();
+        await (_moveTask ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _mutex.WaitAsync();
         if (_api is { } api)
         {
             await api.DisposeAsync();
         }
 
-        _oneAtATime.Dispose();
+        _mutex.Dispose();
         _disposing.Dispose();
     }
 
     /// <summary>Retries until the API listens on the configured address, which a later reload may change.</summary>
-    private async Task KeepMovingAsync(RestApi api, CancellationToken stop)
+    private async Task RetryMoveAsync(RestApi api, CancellationToken cancellationToken)
     {
         for (var backoff = FirstMoveBackoff; ; backoff = backoff * 2 < MaxMoveBackoff ? backoff * 2 : MaxMoveBackoff)
         {
-            await Task.Delay(backoff, inputs.Clock, stop);
-            await _oneAtATime.WaitAsync(stop);
+            await Task.Delay(backoff, dependencies.Clock, cancellationToken);
+            await _mutex.WaitAsync(cancellationToken);
             try
             {
-                await api.TryMoveAsync(stop);
+                await api.TryMoveAsync(cancellationToken);
                 if (!api.HasPendingMove)
                 {
-                    _moving = null;
-                    publish(api.ApiUrl);
+                    _moveTask = null;
+                    publishApiUrl(api.ApiUrl);
                     return;
                 }
             }
             finally
             {
-                _oneAtATime.Release();
+                _mutex.Release();
             }
         }
     }

@@ -1,4 +1,4 @@
-using HaAgent.Guard;
+using HaAgent.Guard.Linux;
 
 namespace HaAgent.Runtime;
 
@@ -13,12 +13,12 @@ internal sealed class AlarmThread : TimeProvider, IDisposable
     /// <summary>
     /// The scheduling delay of this thread that the safety proof allows for on an overloaded machine.
     /// </summary>
-    internal static readonly TimeSpan Latest = TimeSpan.FromSeconds(1);
+    internal static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(1);
 
     private readonly BoottimeTimeProvider _clock = BoottimeTimeProvider.Instance;
     private readonly BoottimeTimer _timer = new();
-    private readonly object _gate = new();
-    private readonly PriorityQueue<Alarm, long> _set = new();
+    private readonly object _lock = new();
+    private readonly PriorityQueue<Alarm, long> _pending = new();
     private bool _isDisposed;
 
     public AlarmThread() =>
@@ -46,7 +46,7 @@ internal sealed class AlarmThread : TimeProvider, IDisposable
     /// <summary>Stops the thread. Pending alarms do not fire.</summary>
     public void Dispose()
     {
-        lock (_gate)
+        lock (_lock)
         {
             _isDisposed = true;
             _timer.Set(1); // A time in the past wakes the thread, which then exits.
@@ -55,7 +55,7 @@ internal sealed class AlarmThread : TimeProvider, IDisposable
 
     private void Run()
     {
-        while (Next() is { } alarm)
+        while (WaitForNextAlarm() is { } alarm)
         {
             alarm.Fire();
         }
@@ -64,44 +64,44 @@ internal sealed class AlarmThread : TimeProvider, IDisposable
     }
 
     /// <summary>Blocks until the earliest alarm is due. Returns null after disposal.</summary>
-    private Alarm? Next()
+    private Alarm? WaitForNextAlarm()
     {
         while (true)
         {
-            lock (_gate)
+            lock (_lock)
             {
                 if (_isDisposed)
                 {
                     return null;
                 }
 
-                var isAny = _set.TryPeek(out _, out var due);
-                if (isAny && due <= GetTimestamp())
+                var hasPending = _pending.TryPeek(out _, out var due);
+                if (hasPending && due <= GetTimestamp())
                 {
-                    return _set.Dequeue();
+                    return _pending.Dequeue();
                 }
 
-                _timer.Set(isAny ? due : 0);
+                _timer.Set(hasPending ? due : 0);
             }
 
             _timer.Sleep();
         }
     }
 
-    private void Set(Alarm alarm, TimeSpan dueTime)
+    private void Schedule(Alarm alarm, TimeSpan dueTime)
     {
-        lock (_gate)
+        lock (_lock)
         {
-            _set.Remove(alarm, out _, out _);
+            _pending.Remove(alarm, out _, out _);
             if (dueTime < TimeSpan.Zero || _isDisposed)
             {
                 return;
             }
 
-            _set.Enqueue(alarm, GetTimestamp() + (long)(dueTime.TotalSeconds * TimestampFrequency));
-            if (_set.Peek() == alarm)
+            _pending.Enqueue(alarm, GetTimestamp() + (long)(dueTime.TotalSeconds * TimestampFrequency));
+            if (_pending.Peek() == alarm)
             {
-                _set.TryPeek(out _, out var first);
+                _pending.TryPeek(out _, out var first);
                 _timer.Set(first);
             }
         }
@@ -118,11 +118,11 @@ internal sealed class AlarmThread : TimeProvider, IDisposable
                 throw new NotSupportedException("Periodic alarms are not supported.");
             }
 
-            thread.Set(this, dueTime);
+            thread.Schedule(this, dueTime);
             return true;
         }
 
-        public void Dispose() => thread.Set(this, Timeout.InfiniteTimeSpan);
+        public void Dispose() => thread.Schedule(this, Timeout.InfiniteTimeSpan);
 
         public ValueTask DisposeAsync()
         {

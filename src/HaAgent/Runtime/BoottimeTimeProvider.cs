@@ -1,4 +1,4 @@
-using HaAgent.Guard;
+using HaAgent.Guard.Linux;
 
 namespace HaAgent.Runtime;
 

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text;
 using HaAgent.Core.Settings;
-using HaAgent.Guard;
+using HaAgent.Guard.Linux;
 using Microsoft.Win32.SafeHandles;
 
 namespace HaAgent.Runtime;
@@ -32,10 +32,10 @@ internal sealed partial class InstanceLock : IDisposable
     /// <exception cref="ConfigurationException">
     /// Another process manages this data directory, or the run directory cannot be used.
     /// </exception>
-    public static InstanceLock Take(string runDirectory, string dataDirectory)
+    public static InstanceLock Acquire(string runDirectory, string dataDirectory)
     {
-        var path = Path.Join(runDirectory, $"agent-{DataDirectoryKey.Of(dataDirectory)}.lock");
-        CreateOwnFile(path, runDirectory);
+        var path = Path.Join(runDirectory, $"agent-{DataDirectoryKey.Compute(dataDirectory)}.lock");
+        EnsureLockFile(path, runDirectory);
         var file = new SafeFileHandle(
             OpenFile(path, OpenReadWrite | OpenCreate | OpenCloseOnExec, OwnerOnly),
             ownsHandle: true
@@ -52,7 +52,7 @@ internal sealed partial class InstanceLock : IDisposable
         if (FLock((int)file.DangerousGetHandle(), LockExclusive | LockNonBlocking) != 0)
         {
             var error = Marshal.GetLastPInvokeError();
-            var holder = Holder(file);
+            var holder = DescribeHolder(file);
             file.Dispose();
             throw new ConfigurationException(
                 error == WouldBlock
@@ -67,11 +67,11 @@ internal sealed partial class InstanceLock : IDisposable
 
     public void Dispose() => _file.Dispose();
 
-    private static void CreateOwnFile(string path, string runDirectory)
+    private static void EnsureLockFile(string path, string runDirectory)
     {
         try
         {
-            OwnFile.Ensure(path);
+            OwnedFile.EnsureExists(path);
         }
         catch (IOException e)
         {
@@ -96,7 +96,7 @@ internal sealed partial class InstanceLock : IDisposable
         }
     }
 
-    private static string Holder(SafeFileHandle file)
+    private static string DescribeHolder(SafeFileHandle file)
     {
         Span<byte> text = stackalloc byte[16];
         var length = RandomAccess.Read(file, text, 0);

@@ -8,19 +8,19 @@ internal static class LoopThread
     /// <returns>A task that completes when <paramref name="body"/> returns, or fails with its exception.</returns>
     public static Task Start(string name, Action body)
     {
-        var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var completion = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var thread = new Thread(() =>
         {
             try
             {
                 body();
-                ended.SetResult();
+                completion.SetResult();
             }
 #pragma warning disable CA1031 // The returned task rethrows the exception.
             catch (Exception e)
 #pragma warning restore CA1031
             {
-                ended.SetException(e);
+                completion.SetException(e);
             }
         })
         {
@@ -29,6 +29,6 @@ internal static class LoopThread
             Priority = ThreadPriority.AboveNormal,
         };
         thread.Start();
-        return ended.Task;
+        return completion.Task;
     }
 }

@@ -8,7 +8,7 @@ internal static partial class ProcessResources
     private const int RlimitNofile = 7;
 
     /// <summary>The soft limit on open files (<c>LimitNOFILE</c>, <c>ulimit -n</c>).</summary>
-    public static int OpenFileLimit()
+    public static int GetOpenFileLimit()
     {
         const int usualLimit = 1024;
         return GetLimit(RlimitNofile, out var limit) == 0 ? (int)Math.Min(limit.Soft, int.MaxValue) : usualLimit;

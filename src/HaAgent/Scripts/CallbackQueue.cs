@@ -2,12 +2,11 @@ using System.Collections.Immutable;
 using System.Diagnostics;
 using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
-using HaAgent.Core.Upkeep;
 
 namespace HaAgent.Scripts;
 
 /// <summary>Runs callback scripts sequentially, in the order of their events.</summary>
-/// <param name="kill">See <see cref="Script"/>.</param>
+/// <param name="kill">See <see cref="ScriptRunner"/>.</param>
 /// <remarks>
 /// <c>on_reload</c> has its own queue: it does not start while other callbacks are running or pending, and no other
 /// callback waits for it. If a script cannot be killed, the later callbacks wait until it exits, so they run late but
@@ -15,141 +14,147 @@ namespace HaAgent.Scripts;
 /// </remarks>
 internal sealed class CallbackQueue(TimeProvider clock, ILogger logger, Action<Process>? kill = null)
 {
-    private readonly Script _script = new(clock, logger, kill);
-    private readonly Script _reload = new(clock, logger, kill);
-    private readonly Lock _gate = new();
-    private readonly List<Entry> _waiting = [];
-    private Entry? _waitingReload;
-    private Task? _telling;
-    private Task? _reloading;
+    private readonly ScriptRunner _script = new(clock, logger, kill);
+    private readonly ScriptRunner _reloadScript = new(clock, logger, kill);
+    private readonly Lock _lock = new();
+    private readonly List<Entry> _pending = [];
+    private Entry? _pendingReload;
+    private Task? _worker;
+    private Task? _reloadWorker;
 
-    private sealed record Entry(Callback News, ImmutableArray<string> Command, TimeSpan Limit);
+    private sealed record Entry(Callback Callback, ImmutableArray<string> Command, TimeSpan Timeout);
 
-    public void Tell(Callback news, ImmutableArray<string> command, TimeSpan limit)
+    public void Enqueue(Callback callback, ImmutableArray<string> command, TimeSpan timeout)
     {
-        var entry = command.IsEmpty ? null : new Entry(news, command, limit);
-        lock (_gate)
+        var entry = command.IsEmpty ? null : new Entry(callback, command, timeout);
+        lock (_lock)
         {
-            if (news.Kind == CallbackKind.OnReload)
+            if (callback.Kind == CallbackKind.OnReload)
             {
-                _waitingReload = entry ?? _waitingReload; // One pending on_reload covers all earlier reloads.
-                _reloading ??= _waitingReload is null ? null : ReloadAsync();
+                _pendingReload = entry ?? _pendingReload; // One pending on_reload covers all earlier reloads.
+                _reloadWorker ??= _pendingReload is null ? null : RunPendingReloadAsync();
                 return;
             }
 
-            if (!news.TellsOfAPrimary)
+            if (!callback.ReportsRunningPrimary)
             {
-                Drop(waiting => waiting.News.TellsOfAPrimary);
+                Drop(pending => pending.Callback.ReportsRunningPrimary);
             }
 
             // The pending on_reload would run after this callback and report a role that the server no longer has.
-            if (_waitingReload is { News: var reload } && (reload.Role == PostgresRole.Primary) != news.TellsOfAPrimary)
+            if (
+                _pendingReload is { Callback: var reload }
+                && (reload.Role == PostgresRole.Primary) != callback.ReportsRunningPrimary
+            )
             {
-                ScriptLog.IsOver(logger, reload.ToString());
-                _waitingReload = null;
+                ScriptLog.CallbackObsolete(logger, reload.ToString());
+                _pendingReload = null;
             }
 
             if (entry is not null)
             {
-                _waiting.RemoveAll(waiting => waiting.News == news);
-                _waiting.Add(entry);
-                _telling ??= TellAsync();
+                _pending.RemoveAll(pending => pending.Callback == callback);
+                _pending.Add(entry);
+                _worker ??= RunPendingAsync();
             }
         }
     }
 
     /// <summary>
-    /// Waits until all callbacks except <c>on_reload</c> have run. After <paramref name="patience"/>, logs and discards
+    /// Waits until all callbacks except <c>on_reload</c> have run. After <paramref name="timeout"/>, logs and discards
     /// the pending ones.
     /// </summary>
-    public async Task EndAsync(TimeSpan patience)
+    public async Task DrainAsync(TimeSpan timeout)
     {
-        Task told;
-        lock (_gate)
+        Task worker;
+        lock (_lock)
         {
-            told = _telling ?? Task.CompletedTask;
+            worker = _worker ?? Task.CompletedTask;
         }
 
         try
         {
-            await told.WaitAsync(patience, clock);
+            await worker.WaitAsync(timeout, clock);
         }
         catch (TimeoutException)
         {
-            lock (_gate)
+            lock (_lock)
             {
-                if (_waiting.Count > 0)
+                if (_pending.Count > 0)
                 {
-                    ScriptLog.LeftUntold(logger, string.Join(", ", _waiting.Select(waiting => waiting.News)));
-                    _waiting.Clear();
+                    ScriptLog.CallbacksDiscarded(
+                        logger,
+                        string.Join(", ", _pending.Select(pending => pending.Callback))
+                    );
+                    _pending.Clear();
                 }
             }
         }
     }
 
-    private void Drop(Predicate<Entry> isOver)
+    private void Drop(Predicate<Entry> isObsolete)
     {
-        foreach (var entry in _waiting.FindAll(isOver))
+        foreach (var entry in _pending.FindAll(isObsolete))
         {
-            ScriptLog.IsOver(logger, entry.News.ToString());
-            _waiting.Remove(entry);
+            ScriptLog.CallbackObsolete(logger, entry.Callback.ToString());
+            _pending.Remove(entry);
         }
     }
 
     /// <summary>Runs callbacks until the queue is empty.</summary>
-    private async Task TellAsync()
+    private async Task RunPendingAsync()
     {
         // Leave the caller's lock and the event loop thread.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         while (true)
         {
             Entry? entry = null;
-            lock (_gate)
+            lock (_lock)
             {
-                if (_waiting is not [var next, ..])
+                if (_pending is not [var next, ..])
                 {
-                    _telling = null;
+                    _worker = null;
                     return;
                 }
 
-                if (_script.Ended.IsCompleted)
+                if (_script.Completion.IsCompleted)
                 {
-                    _waiting.RemoveAt(0);
+                    _pending.RemoveAt(0);
                     entry = next;
                 }
             }
 
-            await (entry is null ? _script.Ended : RunAsync(_script, entry));
+            await (entry is null ? _script.Completion : RunAsync(_script, entry));
         }
     }
 
-    private async Task ReloadAsync()
+    private async Task RunPendingReloadAsync()
     {
         // Leave the caller's lock and the event loop thread.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         while (true)
         {
-            Task? before;
+            Task? blocker;
             Entry? entry = null;
-            lock (_gate)
+            lock (_lock)
             {
-                before = _telling ?? (_reload.Ended.IsCompleted ? null : _reload.Ended);
-                if (before is null)
+                blocker = _worker ?? (_reloadScript.Completion.IsCompleted ? null : _reloadScript.Completion);
+                if (blocker is null)
                 {
-                    (entry, _waitingReload) = (_waitingReload, null);
+                    (entry, _pendingReload) = (_pendingReload, null);
                     if (entry is null)
                     {
-                        _reloading = null;
+                        _reloadWorker = null;
                         return;
                     }
                 }
             }
 
             // There is an entry whenever there is nothing to wait for.
-            await (before ?? RunAsync(_reload, entry!));
+            await (blocker ?? RunAsync(_reloadScript, entry!));
         }
     }
 
-    private static Task RunAsync(Script script, Entry entry) =>
-        script.RunAsync(entry.News.ToString(), entry.Command, entry.Limit, CancellationToken.None);
+    private static Task RunAsync(ScriptRunner script, Entry entry) =>
+        script.RunAsync(entry.Callback.ToString(), entry.Command, entry.Timeout, CancellationToken.None);
 }

@@ -12,18 +12,21 @@ namespace HaAgent.Scripts;
 internal sealed class OperatorScripts(TimeProvider clock, ILogger logger) : IOperatorScripts
 {
     private readonly CallbackQueue _callbacks = new(clock, logger);
-    private readonly ConcurrentDictionary<string, Script> _scripts = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, ScriptRunner> _scripts = new(StringComparer.Ordinal);
 
-    public void Tell(Callback news, ImmutableArray<string> command, TimeSpan limit) =>
-        _callbacks.Tell(news, command, limit);
+    public void EnqueueCallback(Callback callback, ImmutableArray<string> command, TimeSpan timeout) =>
+        _callbacks.Enqueue(callback, command, timeout);
 
     public Task<StepResult> RunAsync(
         string name,
         ImmutableArray<string> command,
-        TimeSpan limit,
-        CancellationToken calledOff
-    ) => _scripts.GetOrAdd(name, _ => new Script(clock, logger)).RunAsync(name, command, limit, calledOff);
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) =>
+        _scripts
+            .GetOrAdd(name, _ => new ScriptRunner(clock, logger))
+            .RunAsync(name, command, timeout, cancellationToken);
 
-    /// <summary>Completes when all pending callbacks have run, or after <paramref name="patience"/>.</summary>
-    public Task EndAsync(TimeSpan patience) => _callbacks.EndAsync(patience);
+    /// <summary>Completes when all pending callbacks have run, or after <paramref name="timeout"/>.</summary>
+    public Task DrainCallbacksAsync(TimeSpan timeout) => _callbacks.DrainAsync(timeout);
 }

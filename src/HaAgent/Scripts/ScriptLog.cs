@@ -7,10 +7,10 @@ namespace HaAgent.Scripts;
 internal static partial class ScriptLog
 {
     [LoggerMessage(EventId = 4101, Level = LogLevel.Information, Message = "{Script} started")]
-    public static partial void Begins(ILogger logger, string script);
+    public static partial void Started(ILogger logger, string script);
 
     [LoggerMessage(EventId = 4102, Level = LogLevel.Information, Message = "{Script} succeeded after {Took}")]
-    public static partial void Done(ILogger logger, string script, TimeSpan took);
+    public static partial void Succeeded(ILogger logger, string script, TimeSpan took);
 
     [LoggerMessage(EventId = 4103, Level = LogLevel.Warning, Message = "{Script} failed after {Took}: {Detail}")]
     public static partial void Failed(ILogger logger, string script, TimeSpan took, string detail);
@@ -27,17 +27,17 @@ internal static partial class ScriptLog
         Level = LogLevel.Warning,
         Message = "{Callback} was skipped: the state changed before it could run"
     )]
-    public static partial void IsOver(ILogger logger, string callback);
+    public static partial void CallbackObsolete(ILogger logger, string callback);
 
     [LoggerMessage(
         EventId = 4106,
         Level = LogLevel.Warning,
         Message = "The agent is exiting without running these callbacks: {Callbacks}. A callback that has already started keeps running"
     )]
-    public static partial void LeftUntold(ILogger logger, string callbacks);
+    public static partial void CallbacksDiscarded(ILogger logger, string callbacks);
 
     [LoggerMessage(EventId = 4108, Level = LogLevel.Information, Message = "{Script} was canceled and killed")]
-    public static partial void CalledOff(ILogger logger, string script);
+    public static partial void Canceled(ILogger logger, string script);
 
     [LoggerMessage(
         EventId = 4107,

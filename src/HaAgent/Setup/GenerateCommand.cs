@@ -3,9 +3,11 @@ using System.Text;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Generating;
 using HaAgent.Configuration.Local;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Settings;
-using HaAgent.Guard;
-using HaAgent.Postgres.Describing;
+using HaAgent.Guard.Linux;
+using HaAgent.Postgres.Introspection;
+using HaAgent.ProcessOptions;
 using HaAgent.Runtime;
 
 namespace HaAgent.Setup;
@@ -23,39 +25,43 @@ internal static class GenerateCommand
     /// <exception cref="ConfigurationException">
     /// The server cannot be queried, or the file cannot be written.
     /// </exception>
-    public static async Task<int> RunAsync(CommandLine line)
+    public static async Task<int> RunAsync(AgentArguments arguments)
     {
-        if (line.ConfigPath is { } taken && File.Exists(taken) && new FileInfo(taken).Length > 0)
+        if (
+            arguments.ConfigPath is { } existingPath
+            && File.Exists(existingPath)
+            && new FileInfo(existingPath).Length > 0
+        )
         {
             throw new ConfigurationException(
-                $"{taken} already exists and will not be overwritten. Choose another file, or remove this one first."
+                $"{existingPath} already exists and will not be overwritten. Choose another file, or remove this one first."
             );
         }
 
         var environment = ProcessEnvironment.Capture();
-        var root = ConfigurationTemplate.Create(Dns.GetHostName(), ServerSection.DefaultParameters(), environment);
-        if (line.Action == CommandLine.Mode.GenerateSample)
+        var root = ConfigurationTemplate.Create(Dns.GetHostName(), ServerSection.BuildDefaultParameters(), environment);
+        if (arguments.Command == AgentArguments.AgentCommand.GenerateSample)
         {
-            ConfigurationTemplate.AddSample(root, environment.GetValueOrDefault("PATH") ?? "");
+            ConfigurationTemplate.AddSampleSettings(root, environment.GetValueOrDefault("PATH") ?? "");
         }
         else
         {
-            await DescribeAsync(root, line.Dsn, environment);
+            await AddRunningServerAsync(root, arguments.Dsn, environment);
         }
 
-        var text = ConfigurationLayout.Render(root);
-        if (line.ConfigPath is not { } path)
+        var text = ConfigurationRenderer.Render(root);
+        if (arguments.ConfigPath is not { } path)
         {
             Console.Write(text);
             return 0;
         }
 
         Write(path, text);
-        await Console.Error.WriteLineAsync(NextSteps(path, root));
+        await Console.Error.WriteLineAsync(DescribeNextSteps(path, root));
         return 0;
     }
 
-    private static async Task DescribeAsync(
+    private static async Task AddRunningServerAsync(
         JsonObject root,
         string? dsn,
         IReadOnlyDictionary<string, string> environment
@@ -76,14 +82,18 @@ internal static class GenerateCommand
         if (!connection.ContainsKey("password"))
         {
             var resolved = SecretFiles.Resolve(authentication, ["superuser.password"], environment);
-            var configured = ValueParsers.Text(resolved["superuser"]?["password"]);
-            if ((configured == Placeholder.Text ? PasswordPrompt.Ask() : configured) is { Length: > 0 } password)
+            var configured = ValueParsers.GetText(resolved["superuser"]?["password"]);
+            if ((configured == Placeholder.Text ? PasswordPrompt.Read() : configured) is { Length: > 0 } password)
             {
                 connection["password"] = password;
             }
         }
 
-        var server = await RunningServer.AskAsync(connection, BoottimeTimeProvider.Instance, CancellationToken.None);
+        var server = await RunningServer.InspectAsync(
+            connection,
+            BoottimeTimeProvider.Instance,
+            CancellationToken.None
+        );
         ServerSection.Describe(server, postgresql, root["bootstrap"]!["dcs"]!["postgresql"]!.AsObject());
         if (server.Scope is { } scope)
         {
@@ -109,7 +119,7 @@ internal static class GenerateCommand
         var replication = authentication["replication"]!.AsObject();
         replication["username"] = server.ReplicationUser ?? replication["username"]?.DeepClone();
         var address = ValueParsers
-            .HostAndPort(ValueParsers.Text(postgresql["connect_address"]), DefaultPostgresPort)
+            .ParseHostAndPort(ValueParsers.GetText(postgresql["connect_address"]), DefaultPostgresPort)
             ?.Host
             ?? Placeholder.Text;
         postgresql["connect_address"] =
@@ -123,12 +133,12 @@ internal static class GenerateCommand
     {
         try
         {
-            if (Path.GetDirectoryName(Path.GetFullPath(path)) is { } folder)
+            if (Path.GetDirectoryName(Path.GetFullPath(path)) is { } directory)
             {
-                Directory.CreateDirectory(folder);
+                Directory.CreateDirectory(directory);
             }
 
-            OwnFile.Ensure(path);
+            OwnedFile.EnsureExists(path);
             using var file = new FileStream(
                 path,
                 new FileStreamOptions
@@ -147,16 +157,16 @@ internal static class GenerateCommand
         }
     }
 
-    private static string NextSteps(string path, JsonObject root)
+    private static string DescribeNextSteps(string path, JsonObject root)
     {
         var text = new StringBuilder($"Written to {path}, which only its owner can read.");
-        if (Placeholder.PathsIn(root) is { Length: > 0 } open)
+        if (Placeholder.FindPaths(root) is { Length: > 0 } unfilled)
         {
-            text.Append($"\nStill to be filled in, where it says {Placeholder.Text}: {string.Join(", ", open)}.");
+            text.Append($"\nStill to be filled in, where it says {Placeholder.Text}: {string.Join(", ", unfilled)}.");
         }
 
         if (
-            ValueParsers.HostAndPort(ValueParsers.Text(root["postgresql"]?["listen"]), DefaultPostgresPort)
+            ValueParsers.ParseHostAndPort(ValueParsers.GetText(root["postgresql"]?["listen"]), DefaultPostgresPort)
                 is var (hosts, _)
             && hosts.Split(',').All(host => host is "localhost" or "127.0.0.1" or "::1")
         )
@@ -166,7 +176,7 @@ internal static class GenerateCommand
             );
         }
 
-        var argument = ShellWords.Quote(path);
+        var argument = ShellArguments.Quote(path);
         if (Environment.UserName == "root")
         {
             text.Append("\nThe file belongs to root. Make the user that runs the agent its owner, for example: ")

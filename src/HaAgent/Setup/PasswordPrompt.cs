@@ -9,15 +9,15 @@ namespace HaAgent.Setup;
 internal static class PasswordPrompt
 {
     /// <returns>The password, which may be empty; null at the end of redirected input.</returns>
-    public static string? Ask()
+    public static string? Read()
     {
         Console.Error.Write("Please enter the user password:");
-        var password = Console.IsInputRedirected ? Console.In.ReadLine() : Typed();
+        var password = Console.IsInputRedirected ? Console.In.ReadLine() : ReadWithoutEcho();
         Console.Error.WriteLine();
         return password;
     }
 
-    private static string Typed()
+    private static string ReadWithoutEcho()
     {
         var typed = new StringBuilder();
         while (Console.ReadKey(intercept: true) is { Key: not ConsoleKey.Enter } key)

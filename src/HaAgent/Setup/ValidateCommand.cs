@@ -1,5 +1,6 @@
 using HaAgent.Configuration.Local;
-using HaAgent.Configuration.Rules;
+using HaAgent.Configuration.Validation;
+using HaAgent.ProcessOptions;
 using HaAgent.Runtime;
 
 namespace HaAgent.Setup;
@@ -8,30 +9,30 @@ namespace HaAgent.Setup;
 internal static class ValidateCommand
 {
     /// <returns>The exit code.</returns>
-    public static async Task<int> RunAsync(CommandLine line)
+    public static async Task<int> RunAsync(AgentArguments arguments)
     {
         var environment = ProcessEnvironment.Capture();
-        var local = LocalConfiguration.Load(line.ConfigPath, environment);
-        var lines = await ConfigurationValidator.ValidateAsync(
+        var local = LocalConfiguration.Load(arguments.ConfigPath, environment);
+        var errors = await ConfigurationValidator.ValidateAsync(
             local,
             environment.GetValueOrDefault("PATH") ?? "",
-            line.IgnoreListenPort,
+            arguments.IgnoreListenPort,
             CancellationToken.None
         );
-        var rehearsal = await StartRehearsal.RunAsync(local, lines, line.IgnoreListenPort, CancellationToken.None);
-        foreach (var text in lines.Concat(rehearsal.Problems).Concat(rehearsal.Warnings))
+        var dryRun = await StartupDryRun.RunAsync(local, errors, arguments.IgnoreListenPort, CancellationToken.None);
+        foreach (var text in errors.Concat(dryRun.Problems).Concat(dryRun.Warnings))
         {
             await Console.Error.WriteLineAsync(text);
         }
 
-        if (lines.Length + rehearsal.Problems.Length > 0)
+        if (errors.Length + dryRun.Problems.Length > 0)
         {
             return ExitCodes.ConfigurationError;
         }
 
-        if (line.Print)
+        if (arguments.PrintConfig)
         {
-            Console.Write(ConfigurationValidator.Print(local));
+            Console.Write(ConfigurationValidator.ToYaml(local));
         }
 
         return 0;

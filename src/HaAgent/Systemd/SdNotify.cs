@@ -1,8 +1,7 @@
 using System.Globalization;
 using System.Net.Sockets;
 using System.Text;
-using HaAgent.Guard;
-using HaAgent.Runtime;
+using HaAgent.Guard.Linux;
 using Microsoft.Extensions.Hosting.Systemd;
 
 namespace HaAgent.Systemd;
@@ -18,10 +17,10 @@ namespace HaAgent.Systemd;
 internal sealed class SdNotify : IDisposable
 {
     private readonly Socket? _socket;
-    private readonly UnixDomainSocketEndPoint? _manager;
-    private readonly Lock _gate = new();
+    private readonly UnixDomainSocketEndPoint? _endPoint;
+    private readonly Lock _lock = new();
     private string _status = "";
-    private bool _isReadyOwed;
+    private bool _isReadyPending;
 
     /// <param name="notifySocket">
     /// The value of <c>$NOTIFY_SOCKET</c>, where a leading <c>@</c> denotes an abstract socket. Null or empty disables
@@ -35,7 +34,7 @@ internal sealed class SdNotify : IDisposable
             return;
         }
 
-        _manager = new UnixDomainSocketEndPoint(notifySocket[0] == '@' ? "\0" + notifySocket[1..] : notifySocket);
+        _endPoint = new UnixDomainSocketEndPoint(notifySocket[0] == '@' ? "\0" + notifySocket[1..] : notifySocket);
         _socket = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified) { Blocking = false };
         if (
             long.TryParse(watchdogMicroseconds, NumberStyles.None, CultureInfo.InvariantCulture, out var microseconds)
@@ -50,7 +49,8 @@ internal sealed class SdNotify : IDisposable
         new(Environment.GetEnvironmentVariable("NOTIFY_SOCKET"), Environment.GetEnvironmentVariable("WATCHDOG_USEC"));
 
     /// <summary>
-    /// How long systemd waits for <see cref="Watchdog"/> before it kills the agent; null if the unit has no watchdog.
+    /// How long systemd waits for <see cref="SendWatchdog"/> before it kills the agent; null if the unit has no
+    /// watchdog.
     /// </summary>
     public TimeSpan? WatchdogInterval { get; }
 
@@ -60,17 +60,17 @@ internal sealed class SdNotify : IDisposable
     public void Notify(ServiceState state) => SendWithStatus(state.ToString());
 
     /// <summary>Sets the line that <c>systemctl status</c> shows.</summary>
-    /// <param name="isToldNow">
-    /// If false, the line is sent with the next <see cref="Ready"/> or <see cref="Stopping"/>.
+    /// <param name="sendNow">
+    /// If false, the line is sent with the next <see cref="SendReady"/> or <see cref="SendStopping"/>.
     /// </param>
-    public void Status(string status, bool isToldNow)
+    public void SetStatus(string status, bool sendNow)
     {
-        lock (_gate)
+        lock (_lock)
         {
             _status = status.ReplaceLineEndings(" ");
         }
 
-        if (isToldNow)
+        if (sendNow)
         {
             Send($"STATUS={_status}");
         }
@@ -78,13 +78,13 @@ internal sealed class SdNotify : IDisposable
 
     /// <summary>Sends <c>READY=1</c>. If that fails, it is repeated with the next message.</summary>
     /// <returns>False if systemd is absent or did not accept the message.</returns>
-    public bool Ready() => SendWithStatus(ServiceState.Ready.ToString());
+    public bool SendReady() => SendWithStatus(ServiceState.Ready.ToString());
 
     /// <summary>
-    /// Reports the start of a reload, which <see cref="Ready"/> completes. Includes the CLOCK_MONOTONIC timestamp that
-    /// <c>Type=notify-reload</c> requires.
+    /// Reports the start of a reload, which <see cref="SendReady"/> completes. Includes the CLOCK_MONOTONIC timestamp
+    /// that <c>Type=notify-reload</c> requires.
     /// </summary>
-    public bool Reloading() =>
+    public bool SendReloading() =>
         Send(
             string.Create(
                 CultureInfo.InvariantCulture,
@@ -92,17 +92,19 @@ internal sealed class SdNotify : IDisposable
             )
         );
 
-    /// <summary>Reports the shutdown, and asks systemd to wait for <paramref name="longer"/> from now.</summary>
-    public bool Stopping(TimeSpan longer) =>
+    /// <summary>
+    /// Reports the shutdown, and asks systemd to wait for <paramref name="timeoutExtension"/> from now.
+    /// </summary>
+    public bool SendStopping(TimeSpan timeoutExtension) =>
         SendWithStatus(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"{ServiceState.Stopping}\nEXTEND_TIMEOUT_USEC={(long)longer.TotalMicroseconds}"
+                $"{ServiceState.Stopping}\nEXTEND_TIMEOUT_USEC={(long)timeoutExtension.TotalMicroseconds}"
             )
         );
 
     /// <summary>Sends a watchdog keepalive. Called after every HA cycle, even if the DCS is unreachable.</summary>
-    public bool Watchdog() => Send("WATCHDOG=1");
+    public bool SendWatchdog() => Send("WATCHDOG=1");
 
     public void Dispose() => _socket?.Dispose();
 
@@ -110,17 +112,17 @@ internal sealed class SdNotify : IDisposable
 
     private bool Send(string message)
     {
-        if (_socket is null || _manager is null)
+        if (_socket is null || _endPoint is null)
         {
             return false;
         }
 
-        lock (_gate)
+        lock (_lock)
         {
-            var isSent = TrySend(_socket, _isReadyOwed ? $"{ServiceState.Ready}\n{message}" : message);
-            _isReadyOwed =
+            var isSent = TrySend(_socket, _isReadyPending ? $"{ServiceState.Ready}\n{message}" : message);
+            _isReadyPending =
                 !isSent
-                && (_isReadyOwed || message.StartsWith(ServiceState.Ready.ToString(), StringComparison.Ordinal));
+                && (_isReadyPending || message.StartsWith(ServiceState.Ready.ToString(), StringComparison.Ordinal));
             return isSent;
         }
     }
@@ -130,7 +132,7 @@ internal sealed class SdNotify : IDisposable
         try
         {
             // The endpoint is set whenever the socket is.
-            return socket.SendTo(Encoding.UTF8.GetBytes(message), _manager!) > 0;
+            return socket.SendTo(Encoding.UTF8.GetBytes(message), _endPoint!) > 0;
         }
         catch (SocketException)
         {

@@ -1,3 +1,4 @@
+using HaAgent.Logging;
 using Microsoft.Extensions.Hosting.Systemd;
 
 namespace HaAgent.Systemd;
@@ -7,22 +8,22 @@ namespace HaAgent.Systemd;
 /// The service is ready after the first HA cycle, and every cycle sends a watchdog keepalive. Neither depends on the
 /// DCS, because systemd must not kill the agent during a DCS outage.
 /// </remarks>
-internal sealed class ServiceStatus(SdNotify manager, TimeProvider clock, ILogger logger)
+internal sealed class ServiceStatus(SdNotify systemd, TimeProvider clock, ILogger logger)
     : ISystemdNotifier,
         IDisposable
 {
-    private readonly SignOfLife _signOfLife = new(manager, clock);
-    private readonly Lock _gate = new();
-    private readonly TaskCompletionSource _firstTurn = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly SystemdKeepalive _keepalive = new(systemd, clock);
+    private readonly Lock _lock = new();
+    private readonly TaskCompletionSource _firstCycle = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private string _status = "";
     private bool _isReloading;
     private bool _isStopping;
-    private TimeSpan _judged;
+    private TimeSpan _checkedCycleInterval;
 
-    public bool IsEnabled => manager.IsEnabled;
+    public bool IsEnabled => systemd.IsEnabled;
 
     /// <summary>Completes after the first cycle, when the service is reported as ready.</summary>
-    public Task FirstTurn => _firstTurn.Task;
+    public Task FirstCycle => _firstCycle.Task;
 
     /// <summary>
     /// Forwards the notifications of the .NET host, except Ready. The host sends Ready as soon as the process runs,
@@ -30,23 +31,23 @@ internal sealed class ServiceStatus(SdNotify manager, TimeProvider clock, ILogge
     /// </summary>
     void ISystemdNotifier.Notify(ServiceState state)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (state.ToString() != ServiceState.Ready.ToString())
             {
-                manager.Notify(state);
+                systemd.Notify(state);
             }
         }
     }
 
     /// <summary>Sends a watchdog keepalive and updates the status line.</summary>
     /// <param name="status">The line that <c>systemctl status</c> shows.</param>
-    /// <param name="nextWithin">The longest expected time until the next cycle.</param>
-    public void TurnCompleted(string status, TimeSpan nextWithin)
+    /// <param name="cycleInterval">The longest expected time until the next cycle.</param>
+    public void OnCycleCompleted(string status, TimeSpan cycleInterval)
     {
-        lock (_gate)
+        lock (_lock)
         {
-            _signOfLife.LoopHasTurned();
+            _keepalive.OnCycleCompleted();
             if (_isStopping)
             {
                 return;
@@ -54,34 +55,34 @@ internal sealed class ServiceStatus(SdNotify manager, TimeProvider clock, ILogge
 
             if (status != _status)
             {
-                manager.Status(status, isToldNow: FirstTurn.IsCompleted);
+                systemd.SetStatus(status, sendNow: FirstCycle.IsCompleted);
                 _status = status;
             }
 
-            Judge(nextWithin);
-            if (_firstTurn.TrySetResult())
+            WarnIfWatchdogTooShort(cycleInterval);
+            if (_firstCycle.TrySetResult())
             {
-                manager.Ready(); // If this fails, it is repeated with the next message.
+                systemd.SendReady(); // If this fails, it is repeated with the next message.
             }
         }
     }
 
     /// <summary>Reports a reload, unless the service is still starting or already stopping.</summary>
-    public void ReloadBegins()
+    public void OnReloadStarted()
     {
-        lock (_gate)
+        lock (_lock)
         {
-            _isReloading = FirstTurn.IsCompleted && !_isStopping && manager.Reloading();
+            _isReloading = FirstCycle.IsCompleted && !_isStopping && systemd.SendReloading();
         }
     }
 
-    public void ReloadEnds()
+    public void OnReloadFinished()
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_isReloading && !_isStopping)
             {
-                manager.Ready();
+                systemd.SendReady();
             }
 
             _isReloading = false;
@@ -89,46 +90,46 @@ internal sealed class ServiceStatus(SdNotify manager, TimeProvider clock, ILogge
     }
 
     /// <summary>Sets the status line that accompanies the Stopping notification of the .NET host.</summary>
-    public void Stopping(string status)
+    public void OnStopping(string status)
     {
-        lock (_gate)
+        lock (_lock)
         {
             _isStopping = true;
-            manager.Status(status, isToldNow: false);
+            systemd.SetStatus(status, sendNow: false);
         }
     }
 
-    /// <summary>Asks systemd to wait for <paramref name="longer"/> from now before it kills the agent.</summary>
-    public void StillStopping(string status, TimeSpan longer)
+    /// <summary>Asks systemd to wait for <paramref name="extension"/> from now before it kills the agent.</summary>
+    public void ExtendStopTimeout(string status, TimeSpan extension)
     {
-        lock (_gate)
+        lock (_lock)
         {
             _isStopping = true;
-            manager.Status(status, isToldNow: false);
-            manager.Stopping(longer);
+            systemd.SetStatus(status, sendNow: false);
+            systemd.SendStopping(extension);
         }
     }
 
-    public void Dispose() => manager.Dispose();
+    public void Dispose() => systemd.Dispose();
 
     /// <summary>
     /// Warns if one late cycle would make systemd kill a healthy agent. Checks once per change of the interval.
     /// </summary>
-    private void Judge(TimeSpan nextWithin)
+    private void WarnIfWatchdogTooShort(TimeSpan cycleInterval)
     {
-        if (nextWithin == _judged)
+        if (cycleInterval == _checkedCycleInterval)
         {
             return;
         }
 
-        _judged = nextWithin;
-        if (manager.WatchdogInterval is { } interval && interval < nextWithin * 2)
+        _checkedCycleInterval = cycleInterval;
+        if (systemd.WatchdogInterval is { } interval && interval < cycleInterval * 2)
         {
             HostLog.WatchdogTooShort(
                 logger,
                 interval.TotalSeconds,
-                nextWithin.TotalSeconds,
-                (nextWithin * 2).TotalSeconds
+                cycleInterval.TotalSeconds,
+                (cycleInterval * 2).TotalSeconds
             );
         }
     }

@@ -1,5 +1,5 @@
 using HaAgent.Architecture.Tests.Sources;
-using HaAgent.Build;
+using HaAgent.Build.Common;
 using HaAgent.Build.Mutation;
 
 namespace HaAgent.Architecture.Tests.Build;

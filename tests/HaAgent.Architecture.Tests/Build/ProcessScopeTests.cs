@@ -1,4 +1,4 @@
-using HaAgent.Build;
+using HaAgent.Build.Common;
 using HaAgent.Build.Processes;
 
 namespace HaAgent.Architecture.Tests.Build;

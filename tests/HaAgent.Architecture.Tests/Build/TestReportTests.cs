@@ -46,7 +46,7 @@ public class TestReportTests
     {
         var tests = Enumerable
             .Range(1, 12)
-            .Select(seconds => new TestOutcome($"T{seconds}", Verdict.Passed, TimeSpan.FromSeconds(seconds)));
+            .Select(seconds => new TestOutcome($"T{seconds}", TestVerdict.Passed, TimeSpan.FromSeconds(seconds)));
 
         var (exitCode, lines) = Summarize([.. tests]);
 
@@ -61,7 +61,7 @@ public class TestReportTests
     [InlineData(124, 1, "timed out")]
     public void FailsASuiteThatEndedAbnormally(int exitCode, int? passed, string cause)
     {
-        var test = new TestOutcome("T", Verdict.Passed, TimeSpan.Zero);
+        var test = new TestOutcome("T", TestVerdict.Passed, TimeSpan.Zero);
         var reported = passed is { } count ? Enumerable.Repeat(test, count).ToList() : null;
 
         Assert.Contains(cause, TestRunner.FindAbnormalEnd(new("P"), exitCode, reported), StringComparison.Ordinal);

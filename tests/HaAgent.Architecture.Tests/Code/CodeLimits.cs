@@ -5,7 +5,9 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace HaAgent.Architecture.Tests.Code;
 
-/// <summary>The limits on C# code that the formatter cannot enforce. Each method returns <c>path:line</c> items.</summary>
+/// <summary>
+/// The limits on C# code that the formatter cannot enforce. Each method returns <c>path:line</c> items.
+/// </summary>
 internal static partial class CodeLimits
 {
     public const int MaxColumns = 120;
@@ -14,7 +16,9 @@ internal static partial class CodeLimits
     public const int MaxNesting = 3;
     public const int MaxConstructorParameters = 6;
 
-    /// <summary>A line that holds only a string literal may be wider, so that a message can be found with grep.</summary>
+    /// <summary>
+    /// A line that holds only a string literal may be wider, so that a message can be found with grep.
+    /// </summary>
     public static IEnumerable<string> FindWideLines(SourceFile file) =>
         file
             .Text.Split('\n')

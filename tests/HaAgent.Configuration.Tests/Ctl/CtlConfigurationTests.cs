@@ -3,48 +3,51 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Tests.Ctl;
 
-public sealed class The_command_lines_configuration : IDisposable
+public sealed class CtlConfigurationTests : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempConfigDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Fact]
-    public void Is_looked_for_in_order()
+    public void SearchesPathsInOrderOfPrecedence()
     {
-        string Make(string directory, string name)
+        string CreateConfigFile(string directory, string name)
         {
-            Directory.CreateDirectory(Path.Combine(_folder.Path, directory));
-            return _folder.File(directory + "/" + name, $"scope: {directory}\n");
+            Directory.CreateDirectory(Path.Combine(_directory.Path, directory));
+            return _directory.WriteFile(directory + "/" + name, $"scope: {directory}\n");
         }
 
-        var variables = new List<(string, string)> { ("XDG_CONFIG_HOME", _folder.Path), ("PATRONI_SCOPE", "") };
-        Assert.Null(Scope());
-        Make("patroni", "patronictl.yaml");
-        Assert.Equal("patroni", Scope());
-        Make("haagent", "haagentctl.yaml");
-        Assert.Equal("haagent", Scope());
-        variables.Add(("PATRONICTL_CONFIG_FILE", Make("peer", "x.yml")));
-        Assert.Equal("peer", Scope());
-        variables.Add(("HAAGENTCTL_CONFIG_FILE", Make("own", "x.yml")));
-        Assert.Equal("own", Scope());
-        Assert.Equal("option", Scope(Make("option", "x.yml")));
-        Assert.Equal("option", Scope(Path.Combine(_folder.Path, "option")));
+        var variables = new List<(string, string)> { ("XDG_CONFIG_HOME", _directory.Path), ("PATRONI_SCOPE", "") };
+        Assert.Null(LoadScope());
+        CreateConfigFile("patroni", "patronictl.yaml");
+        Assert.Equal("patroni", LoadScope());
+        CreateConfigFile("haagent", "haagentctl.yaml");
+        Assert.Equal("haagent", LoadScope());
+        variables.Add(("PATRONICTL_CONFIG_FILE", CreateConfigFile("peer", "x.yml")));
+        Assert.Equal("peer", LoadScope());
+        variables.Add(("HAAGENTCTL_CONFIG_FILE", CreateConfigFile("own", "x.yml")));
+        Assert.Equal("own", LoadScope());
+        Assert.Equal("option", LoadScope(CreateConfigFile("option", "x.yml")));
+        Assert.Equal("option", LoadScope(Path.Combine(_directory.Path, "option")));
 
-        string? Scope(string? option = null) => CtlConfiguration.Load(option, Env.Of([.. variables])).Scope;
+        string? LoadScope(string? option = null) =>
+            CtlConfiguration.Load(option, TestVariables.Create([.. variables])).Scope;
     }
 
     [Fact]
-    public void Is_taken_from_home_without_xdg() =>
+    public void UsesHome_WhenXdgConfigHomeIsUnset() =>
         Assert.Equal(
             ["/h/.config/haagent/haagentctl.yaml", "/h/.config/patroni/patronictl.yaml"],
-            CtlConfiguration.DefaultPaths(Env.Of(("HOME", "/h")))
+            CtlConfiguration.GetDefaultPaths(TestVariables.Create(("HOME", "/h")))
         );
 
     [Fact]
-    public void Names_a_file_that_is_not_there()
+    public void Fails_WhenSpecifiedFileIsMissing()
     {
-        var error = Assert.Throws<ConfigurationException>(() => CtlConfiguration.Load("/nowhere.yml", Env.Empty));
+        var error = Assert.Throws<ConfigurationException>(() =>
+            CtlConfiguration.Load("/nowhere.yml", TestVariables.Empty)
+        );
         Assert.Equal(
             "Provided config file /nowhere.yml not existing or no read rights. Check the -c/--config-file parameter",
             error.Message
@@ -52,24 +55,28 @@ public sealed class The_command_lines_configuration : IDisposable
     }
 
     [Fact]
-    public void Goes_on_without_a_default_file()
+    public void UsesEnvironment_WhenDefaultFileIsMissing()
     {
-        var environment = Env.Of(("HOME", _folder.Path), ("PATRONI_ETCD3_HOST", "h:2379"), ("PATRONI_SCOPE", "s"));
+        var environment = TestVariables.Create(
+            ("HOME", _directory.Path),
+            ("PATRONI_ETCD3_HOST", "h:2379"),
+            ("PATRONI_SCOPE", "s")
+        );
         var configuration = CtlConfiguration.Load(
-            Path.Combine(_folder.Path, ".config/patroni/patronictl.yaml"),
+            Path.Combine(_directory.Path, ".config/patroni/patronictl.yaml"),
             environment
         );
         Assert.Equal(
             ("s", "etcd3", "service"),
-            (configuration.Scope, configuration.DcsSection().Name, configuration.Namespace)
+            (configuration.Scope, configuration.GetDcsSection().Name, configuration.Namespace)
         );
     }
 
     [Fact]
-    public void Says_when_no_store_is_named()
+    public void Fails_WhenNoDcsIsConfigured()
     {
         var error = Assert.Throws<ConfigurationException>(() =>
-            CtlConfiguration.Load(null, Env.Of(("HOME", "/nowhere"))).DcsSection()
+            CtlConfiguration.Load(null, TestVariables.Create(("HOME", "/nowhere"))).GetDcsSection()
         );
         Assert.StartsWith(
             "Can not find suitable configuration of distributed configuration store\nAvailable implementations: etcd, etcd3\n",
@@ -79,13 +86,13 @@ public sealed class The_command_lines_configuration : IDisposable
     }
 
     [Fact]
-    public void Replaces_the_stores_by_a_url_but_keeps_the_credentials_of_its_own_section()
+    public void ReplacesDcsWithUrlButKeepsCredentials()
     {
-        var path = _folder.File(
+        var path = _directory.WriteFile(
             "x.yml",
             "namespace: a\netcd3: {hosts: [x], cacert: /c, password: p, protocol: https}\nconsul: {host: y}\n"
         );
-        var root = CtlConfiguration.Load(path, Env.Empty, "etcd3://[::1]:2380/ns").Root;
+        var root = CtlConfiguration.Load(path, TestVariables.Empty, "etcd3://[::1]:2380/ns").Root;
         Assert.Equal(
             """{"namespace":"ns","etcd3":{"protocol":"https","cacert":"/c","password":"p","host":"[::1]:2380"}}""",
             root.ToJsonString()
@@ -95,8 +102,8 @@ public sealed class The_command_lines_configuration : IDisposable
     [Fact]
     public void KeepsTls_WhenTheUrlReplacesAnHttpsUrl()
     {
-        var path = _folder.File("x.yml", "etcd3: {url: 'https://x', username: u, password_file: /p}\n");
-        var section = CtlConfiguration.Load(path, Env.Empty, "etcd3://y").DcsSection().Section;
+        var path = _directory.WriteFile("x.yml", "etcd3: {url: 'https://x', username: u, password_file: /p}\n");
+        var section = CtlConfiguration.Load(path, TestVariables.Empty, "etcd3://y").GetDcsSection().Section;
         Assert.Equal(("https", "/p"), ((string?)section["protocol"], (string?)section["password_file"]));
     }
 
@@ -109,23 +116,30 @@ public sealed class The_command_lines_configuration : IDisposable
         Assert.Equal(
             setting,
             Assert
-                .Throws<ConfigurationException>(() => CtlConfiguration.Load(_folder.File("x.yml", yaml), Env.Empty))
+                .Throws<ConfigurationException>(() =>
+                    CtlConfiguration.Load(_directory.WriteFile("x.yml", yaml), TestVariables.Empty)
+                )
                 .Setting
         );
 
     [Fact]
     public void IgnoresErrors_InTheSettingsOfTheAgent()
     {
-        var path = _folder.File("x.yml", "postgresql: {parameters: [a]}\n");
-        Assert.Single(CtlConfiguration.Load(path, Env.Of(("PATRONI_LOG_FILE_NUM", "x"))).Warnings);
-        Assert.Throws<ConfigurationException>(() => CtlConfiguration.Load(path, Env.Of(("PATRONI_CTL_INSECURE", "x"))));
+        var path = _directory.WriteFile("x.yml", "postgresql: {parameters: [a]}\n");
+        Assert.Single(CtlConfiguration.Load(path, TestVariables.Create(("PATRONI_LOG_FILE_NUM", "x"))).Warnings);
+        Assert.Throws<ConfigurationException>(() =>
+            CtlConfiguration.Load(path, TestVariables.Create(("PATRONI_CTL_INSECURE", "x")))
+        );
     }
 
     [Fact]
-    public void Takes_credentials_from_ctl_before_restapi()
+    public void PrefersCtlCredentialsOverRestApiCredentials()
     {
-        var path = _folder.File("x.yml", "restapi: {authentication: {username: r, password: 0123}, cafile: /ca}\n");
-        var options = CtlConfiguration.Load(path, Env.Empty).Options(insecure: true);
+        var path = _directory.WriteFile(
+            "x.yml",
+            "restapi: {authentication: {username: r, password: 0123}, cafile: /ca}\n"
+        );
+        var options = CtlConfiguration.Load(path, TestVariables.Empty).ReadOptions(insecure: true);
         Assert.Equal(
             ("r", "83", "/ca", true),
             (
@@ -137,13 +151,13 @@ public sealed class The_command_lines_configuration : IDisposable
         );
         Assert.DoesNotContain("83", options.ToString(), StringComparison.Ordinal);
         var both = CtlConfiguration
-            .Load(path, Env.Of(("PATRONI_CTL_USERNAME", "c"), ("PATRONI_CTL_PASSWORD", "p")))
-            .Options(insecure: false);
+            .Load(path, TestVariables.Create(("PATRONI_CTL_USERNAME", "c"), ("PATRONI_CTL_PASSWORD", "p")))
+            .ReadOptions(insecure: false);
         Assert.Equal(("c", "p", false), (both.Authentication!.Username, both.Authentication.Password, both.Insecure));
     }
 }
 
-public class A_dcs_url
+public class DcsUrlTests
 {
     [Theory]
     [
@@ -166,13 +180,13 @@ public class A_dcs_url
         InlineData("etcd3://[::1]", "etcd3", "::1", 2379, null),
         InlineData("etcd://:2380/a/b", "etcd", "localhost", 2380, "a/b")
     ]
-    public void Names_store_and_namespace(string text, string scheme, string host, int port, string? prefix) =>
+    public void ParsesSchemeAddressAndNamespace(string text, string scheme, string host, int port, string? prefix) =>
         Assert.Equal(new DcsUrl(scheme, host, port, prefix), DcsUrl.Parse(text));
 
     [Theory]
     [InlineData("redis://h", "Unknown dcs scheme: redis")]
     [InlineData("etcd3://h:x", "-d/--dcs-url = 'etcd3://h:x': expected [scheme://][host][:port][/namespace].")]
     [InlineData("etcd3://h:70000", "-d/--dcs-url = 'etcd3://h:70000': expected [scheme://][host][:port][/namespace].")]
-    public void Is_refused_with_a_sentence(string text, string sentence) =>
-        Assert.Equal(sentence, Assert.Throws<ConfigurationException>(() => DcsUrl.Parse(text)).Message);
+    public void RejectsInvalidUrl(string text, string message) =>
+        Assert.Equal(message, Assert.Throws<ConfigurationException>(() => DcsUrl.Parse(text)).Message);
 }

@@ -5,51 +5,51 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Tests.Local;
 
-public sealed class The_local_configuration : IDisposable
+public sealed class LocalConfigurationTests : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempConfigDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Fact]
-    public void Reads_a_file_written_for_the_peer()
+    public void ReadsPatroniConfiguration()
     {
-        var configuration = Load(Sample.Yaml);
+        var configuration = Load(SampleConfiguration.Yaml);
         Assert.Equal(
             (new NodeName("postgresql0"), "batman", "/db"),
             (configuration.Name, configuration.Scope, configuration.Namespace)
         );
-        Assert.Equal("100", configuration.Text("bootstrap.dcs.postgresql.parameters.max_connections"));
-        Assert.Equal("true", configuration.Text("bootstrap.dcs.postgresql.parameters.wal_log_hints"));
-        Assert.Equal("on", configuration.Text("bootstrap.dcs.postgresql.parameters.hot_standby"));
+        Assert.Equal("100", configuration.GetText("bootstrap.dcs.postgresql.parameters.max_connections"));
+        Assert.Equal("true", configuration.GetText("bootstrap.dcs.postgresql.parameters.wal_log_hints"));
+        Assert.Equal("on", configuration.GetText("bootstrap.dcs.postgresql.parameters.hot_standby"));
         Assert.Equal(
             """[{"encoding":"UTF8"},"data-checksums"]""",
-            configuration.Node("bootstrap.initdb")!.ToJsonString()
+            configuration.GetNode("bootstrap.initdb")!.ToJsonString()
         );
-        Assert.Equal("416", configuration.Text("log.mode"));
-        Assert.Equal("false", configuration.Text("watchdog.mode"));
-        Assert.Null(configuration.Node("postgresql.authentication.replication.unknown"));
+        Assert.Equal("416", configuration.GetText("log.mode"));
+        Assert.Equal("false", configuration.GetText("watchdog.mode"));
+        Assert.Null(configuration.GetNode("postgresql.authentication.replication.unknown"));
         Assert.Empty(configuration.Warnings);
 
         var read = HaSettingsReader.Read(
-            configuration.Section("bootstrap")!["dcs"]!.AsObject(),
+            configuration.GetSection("bootstrap")!["dcs"]!.AsObject(),
             configuration.ToLocalSettings()
         );
-        var settings = Assert.IsType<HaSettingsReading.Accepted>(read);
+        var settings = Assert.IsType<HaSettingsResult.Accepted>(read);
         Assert.Empty(settings.Notices);
-        Assert.True(settings.Settings is { UsePgRewind: true, UseSlots: true, MayBootstrap: true, Unsupported: [] });
+        Assert.True(settings.Settings is { UsePgRewind: true, UseSlots: true, CanBootstrap: true, Unsupported: [] });
         Assert.Equal("""{"datacenter":"dc1"}""", settings.Settings.Tags.Json);
     }
 
     [Fact]
-    public void Merges_a_directory_in_byte_order_and_not_below()
+    public void MergesDirectoryInByteOrderWithoutRecursion()
     {
-        _folder.File("b.yml", "name: b\nlog: {level: DEBUG, dir: /x}\ntags: {a: 1}\n");
-        _folder.File("a.yaml", "name: a\nscope: s\n");
-        _folder.File("é.yml", "log: {dir: null}\n");
-        _folder.File("c.txt", "name: wrong\n");
-        Directory.CreateDirectory(Path.Combine(_folder.Path, "z.yml"));
-        var root = LocalConfiguration.Load(_folder.Path, Env.Empty).Root;
+        _directory.WriteFile("b.yml", "name: b\nlog: {level: DEBUG, dir: /x}\ntags: {a: 1}\n");
+        _directory.WriteFile("a.yaml", "name: a\nscope: s\n");
+        _directory.WriteFile("é.yml", "log: {dir: null}\n");
+        _directory.WriteFile("c.txt", "name: wrong\n");
+        Directory.CreateDirectory(Path.Combine(_directory.Path, "z.yml"));
+        var root = LocalConfiguration.Load(_directory.Path, TestVariables.Empty).Root;
         Assert.Equal("""{"name":"b","scope":"s","log":{"level":"DEBUG"},"tags":{"a":1}}""", root.ToJsonString());
     }
 
@@ -64,48 +64,52 @@ public sealed class The_local_configuration : IDisposable
         "name: __patroni_strict_sync_replica_placeholder__\n",
         "Node 'name' can't be set to '__patroni_strict_sync_replica_placeholder__'"
     )]
-    public void Refuses_what_is_no_configuration(string yaml, string starts) =>
+    public void RejectsEmptyOrInvalidConfiguration(string yaml, string messagePrefix) =>
         Assert.StartsWith(
-            starts,
+            messagePrefix,
             Assert.Throws<ConfigurationException>(() => Load(yaml)).Message,
             StringComparison.Ordinal
         );
 
     [Fact]
-    public void Names_file_line_and_column_of_malformed_yaml()
+    public void ReportsLocationOfMalformedYaml()
     {
-        var path = _folder.File("x.yml", "name: a\nscope: [b\n");
-        var error = Assert.Throws<ConfigurationException>(() => LocalConfiguration.Load(path, Env.Empty));
+        var path = _directory.WriteFile("x.yml", "name: a\nscope: [b\n");
+        var error = Assert.Throws<ConfigurationException>(() => LocalConfiguration.Load(path, TestVariables.Empty));
         Assert.StartsWith(path + ", line ", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Refuses_a_file_that_is_not_utf_8()
+    public void RejectsFile_WhenNotUtf8()
     {
-        var path = Path.Combine(_folder.Path, "x.yml");
+        var path = Path.Combine(_directory.Path, "x.yml");
         File.WriteAllBytes(path, [(byte)'a', (byte)':', (byte)' ', 0xE9, 0x0A]);
-        var error = Assert.Throws<ConfigurationException>(() => LocalConfiguration.Load(path, Env.Empty));
+        var error = Assert.Throws<ConfigurationException>(() => LocalConfiguration.Load(path, TestVariables.Empty));
         Assert.Equal($"invalid config file {path}: it is not UTF-8 text. Save it in that encoding.", error.Message);
     }
 
     [Fact]
-    public void Refuses_a_device() =>
+    public void RejectsDeviceFile() =>
         Assert.Equal(
             "invalid config path",
-            Assert.Throws<ConfigurationException>(() => LocalConfiguration.Load("/dev/null", Env.Empty)).Message
+            Assert
+                .Throws<ConfigurationException>(() => LocalConfiguration.Load("/dev/null", TestVariables.Empty))
+                .Message
         );
 
     [Fact]
-    public void Says_so_when_there_is_neither_file_nor_environment()
+    public void Fails_WhenFileAndEnvironmentAreMissing()
     {
-        var error = Assert.Throws<ConfigurationException>(() => LocalConfiguration.Load("/nowhere/x.yml", Env.Empty));
+        var error = Assert.Throws<ConfigurationException>(() =>
+            LocalConfiguration.Load("/nowhere/x.yml", TestVariables.Empty)
+        );
         Assert.StartsWith("Config is empty. '/nowhere/x.yml'", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Falls_back_to_the_environment_when_the_file_is_missing_and_says_so()
+    public void UsesEnvironmentAndWarns_WhenFileIsMissing()
     {
-        var configuration = LocalConfiguration.Load("/nowhere/x.yml", Env.Of(("PATRONI_NAME", "a")));
+        var configuration = LocalConfiguration.Load("/nowhere/x.yml", TestVariables.Create(("PATRONI_NAME", "a")));
         Assert.Equal(new NodeName("a"), configuration.Name);
         Assert.Equal(
             ["'/nowhere/x.yml' does not exist; using only the environment variables."],
@@ -114,9 +118,9 @@ public sealed class The_local_configuration : IDisposable
     }
 
     [Fact]
-    public void Takes_inline_yaml_instead_of_all_other_variables()
+    public void IgnoresOtherVariables_WhenInlineYamlIsSet()
     {
-        var environment = Env.Of(
+        var environment = TestVariables.Create(
             ("PATRONI_CONFIGURATION", "name: inline\nscope: s\n"),
             ("PATRONI_NAME", "other"),
             ("PATRONI_LOG_LEVEL", "DEBUG")
@@ -125,12 +129,15 @@ public sealed class The_local_configuration : IDisposable
             """{"name":"inline","scope":"s"}""",
             LocalConfiguration.Load(null, environment).Root.ToJsonString()
         );
-        var both = Env.Of(("PATRONI_CONFIGURATION", "name: peer\n"), ("HAAGENT_CONFIGURATION", "name: own\n"));
+        var both = TestVariables.Create(
+            ("PATRONI_CONFIGURATION", "name: peer\n"),
+            ("HAAGENT_CONFIGURATION", "name: own\n")
+        );
         Assert.Equal(new NodeName("own"), LocalConfiguration.Load(null, both).Name);
     }
 
     [Fact]
-    public void Understands_the_oldest_user_sections()
+    public void UpgradesLegacyUserSections()
     {
         var postgresql = Load(
             """
@@ -145,13 +152,13 @@ public sealed class The_local_configuration : IDisposable
         Assert.Equal(new NodeName("old"), postgresql.Name);
         Assert.Equal(
             """{"replication":{"username":"r","password":"x"},"superuser":{"username":"w","password":"z"}}""",
-            postgresql.Node("postgresql.authentication")!.ToJsonString()
+            postgresql.GetNode("postgresql.authentication")!.ToJsonString()
         );
-        Assert.Equal("true", postgresql.Text("postgresql.use_pg_rewind"));
+        Assert.Equal("true", postgresql.GetText("postgresql.use_pg_rewind"));
     }
 
     [Fact]
-    public void Makes_empty_sections_of_falsy_values()
+    public void TreatsFalsyValuesAsEmptySections()
     {
         var root = Load("name: a\ntags:\nrestapi: ''\nlog: []\nbootstrap: 0\nnamespace: ''\n").Root;
         Assert.Equal(
@@ -167,26 +174,27 @@ public sealed class The_local_configuration : IDisposable
         InlineData("namespace: /x/y/\n", "/x/y"),
         InlineData("namespace: /\n", "")
     ]
-    public void Normalises_the_namespace(string yaml, string expected) => Assert.Equal(expected, Load(yaml).Namespace);
+    public void NormalizesNamespace(string yaml, string expected) => Assert.Equal(expected, Load(yaml).Namespace);
 
     [Fact]
-    public void Is_reloaded_only_when_a_value_differs_as_text()
+    public void Reloads_OnlyWhenValueDiffersAsText()
     {
-        var path = _folder.File("x.yml", "name: a\nscope: '5'\ntags: {x: 1}\n");
-        var configuration = LocalConfiguration.Load(path, Env.Of(("PATRONI_SCOPE", "7")));
+        var path = _directory.WriteFile("x.yml", "name: a\nscope: '5'\ntags: {x: 1}\n");
+        var configuration = LocalConfiguration.Load(path, TestVariables.Create(("PATRONI_SCOPE", "7")));
         File.WriteAllText(path, "# another order, another type\ntags: {x: '1'}\nscope: 6\nname: 'a'\n");
         Assert.Null(configuration.Reload());
         File.WriteAllText(path, "name: a\ntags: {x: 2}\n");
-        var fresh = configuration.Reload();
-        Assert.Equal(("2", "7"), (fresh?.Text("tags.x"), fresh?.Scope));
+        var reloaded = configuration.Reload();
+        Assert.Equal(("2", "7"), (reloaded?.GetText("tags.x"), reloaded?.Scope));
         File.WriteAllText(path, "name: [\n");
-        Assert.Throws<ConfigurationException>(() => fresh!.Reload());
+        Assert.Throws<ConfigurationException>(() => reloaded!.Reload());
     }
 
-    private LocalConfiguration Load(string yaml) => LocalConfiguration.Load(_folder.File("x.yml", yaml), Env.Empty);
+    private LocalConfiguration Load(string yaml) =>
+        LocalConfiguration.Load(_directory.WriteFile("x.yml", yaml), TestVariables.Empty);
 }
 
-public class The_environment
+public class EnvironmentOverlayTests
 {
     [Theory]
     [InlineData("NAME", "n1", """{"name":"n1"}""")]
@@ -230,19 +238,22 @@ public class The_environment
         InlineData("NAME", "", "{}"),
         InlineData("WHATEVER", "1", "{}")
     ]
-    public void Becomes_values_under_either_prefix(string name, string value, string expected)
+    public void ConvertsVariableWithEitherPrefix(string name, string value, string expected)
     {
         foreach (var prefix in new[] { "PATRONI_", "HAAGENT_" })
         {
-            Assert.Equal(expected, EnvironmentOverlay.Read(Env.Of((prefix + name, value))).Patch.ToJsonString());
+            Assert.Equal(
+                expected,
+                EnvironmentOverlay.Read(TestVariables.Create((prefix + name, value))).Patch.ToJsonString()
+            );
         }
     }
 
     [Fact]
-    public void Prefers_the_own_prefix_and_the_new_names()
+    public void PrefersHaAgentPrefixAndCurrentNames()
     {
         var overlay = EnvironmentOverlay.Read(
-            Env.Of(
+            TestVariables.Create(
                 ("HAAGENT_NAME", "own"),
                 ("PATRONI_NAME", "peer"),
                 ("PATRONI_LOGLEVEL", "DEBUG"),
@@ -262,29 +273,31 @@ public class The_environment
     }
 
     [Fact]
-    public void Is_merged_into_the_sections_of_the_file()
+    public void MergesVariablesIntoSectionsOfFile()
     {
-        using var folder = new TemporaryFolder();
-        var path = folder.File(
+        using var folder = new TempConfigDirectory();
+        var path = folder.WriteFile(
             "x.yml",
             "name: a\npostgresql: {authentication: {superuser: {username: s, password: p}}}\n"
         );
         var configuration = LocalConfiguration.Load(
             path,
-            Env.Of(("PATRONI_SUPERUSER_PASSWORD", "secret"), ("PATRONI_NAME", "b"))
+            TestVariables.Create(("PATRONI_SUPERUSER_PASSWORD", "secret"), ("PATRONI_NAME", "b"))
         );
         Assert.Equal(
             """{"superuser":{"username":"s","password":"secret"}}""",
-            configuration.Node("postgresql.authentication")!.ToJsonString()
+            configuration.GetNode("postgresql.authentication")!.ToJsonString()
         );
         Assert.Equal(new NodeName("b"), configuration.Name);
-        Assert.Equal(["PATRONI_NAME", "PATRONI_SUPERUSER_PASSWORD"], configuration.RecognisedVariables.Order());
+        Assert.Equal(["PATRONI_NAME", "PATRONI_SUPERUSER_PASSWORD"], configuration.RecognizedVariables.Order());
     }
 
     [Fact]
-    public void Reports_malformed_lists_and_goes_on()
+    public void ReportsMalformedListAndKeepsOtherVariables()
     {
-        var overlay = EnvironmentOverlay.Read(Env.Of(("PATRONI_ETCD3_HOSTS", "[a, b"), ("PATRONI_NAME", "n")));
+        var overlay = EnvironmentOverlay.Read(
+            TestVariables.Create(("PATRONI_ETCD3_HOSTS", "[a, b"), ("PATRONI_NAME", "n"))
+        );
         Assert.Equal("""{"name":"n"}""", overlay.Patch.ToJsonString());
         Assert.StartsWith(
             "PATRONI_ETCD3_HOSTS, line ",
@@ -297,60 +310,64 @@ public class The_environment
     [InlineData("PATRONI_X", true), InlineData("HAAGENT_X", true), InlineData("NOTIFY_SOCKET", true)]
     [InlineData("KUBERNETES_PORT", false)]
     [InlineData("PATH", false), InlineData("PGHOST", false), InlineData("HAAGENTCTL_CONFIG_FILE", false)]
-    public void Keeps_the_agents_variables_from_children(string name, bool ours) =>
-        Assert.Equal(ours, ProcessEnvironment.IsForTheAgentOnly(name));
+    public void HidesAgentVariablesFromChildProcesses(string name, bool isAgentOnly) =>
+        Assert.Equal(isAgentOnly, ProcessEnvironment.IsAgentOnly(name));
 }
 
-public sealed class The_run_directory : IDisposable
+public sealed class RunDirectoryTests : IDisposable
 {
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempConfigDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Fact]
-    public void Is_the_one_that_was_asked_for_and_made_private()
+    public void CreatesConfiguredDirectoryAsPrivate()
     {
-        var asked = Path.Combine(_folder.Path, "run");
-        var environment = Env.Of(("HAAGENT_RUN_DIR", asked), ("HAAGENT_NAME", "a"), ("RUNTIME_DIRECTORY", "/never"));
-        Assert.Equal(asked, RunDirectory.Choose(LocalConfiguration.Load(null, environment), environment));
+        var configured = Path.Combine(_directory.Path, "run");
+        var environment = TestVariables.Create(
+            ("HAAGENT_RUN_DIR", configured),
+            ("HAAGENT_NAME", "a"),
+            ("RUNTIME_DIRECTORY", "/never")
+        );
+        Assert.Equal(configured, RunDirectoryLocator.Choose(LocalConfiguration.Load(null, environment), environment));
         Assert.Equal(
             UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute,
-            File.GetUnixFileMode(asked)
+            File.GetUnixFileMode(configured)
         );
     }
 
     [Fact]
-    public void Is_the_first_that_systemd_gives()
+    public void UsesFirstDirectoryFromSystemd()
     {
-        var given = Path.Combine(_folder.Path, "haagent");
-        var environment = Env.Of(("PATRONI_NAME", "a"), ("RUNTIME_DIRECTORY", given + ":/other"));
-        Assert.Equal(given, RunDirectory.Choose(LocalConfiguration.Load(null, environment), environment));
+        var given = Path.Combine(_directory.Path, "haagent");
+        var environment = TestVariables.Create(("PATRONI_NAME", "a"), ("RUNTIME_DIRECTORY", given + ":/other"));
+        Assert.Equal(given, RunDirectoryLocator.Choose(LocalConfiguration.Load(null, environment), environment));
     }
 
     [Fact]
-    public void Is_refused_when_it_cannot_be_used()
+    public void Fails_WhenConfiguredPathIsNotADirectory()
     {
-        var file = _folder.File("file", "");
-        var environment = Env.Of(("HAAGENT_RUN_DIR", file), ("HAAGENT_NAME", "a"));
+        var file = _directory.WriteFile("file", "");
+        var environment = TestVariables.Create(("HAAGENT_RUN_DIR", file), ("HAAGENT_NAME", "a"));
         var error = Assert.Throws<ConfigurationException>(() =>
-            RunDirectory.Choose(LocalConfiguration.Load(null, environment), environment)
+            RunDirectoryLocator.Choose(LocalConfiguration.Load(null, environment), environment)
         );
         Assert.Equal(("haagent.run_dir", file), (error.Setting, error.Value));
     }
 
     [Fact]
-    public void Is_never_one_in_tmp_that_somebody_else_may_have_made()
+    public void RejectsTmpDirectory_WhenItIsNotPrivate()
     {
-        var mine = Path.Combine(_folder.Path, "mine");
-        Assert.Equal(mine, RunDirectory.InTemporary(mine));
-        var link = Path.Combine(_folder.Path, "link");
-        File.CreateSymbolicLink(link, mine);
-        Assert.Throws<ConfigurationException>(() => RunDirectory.InTemporary(link));
-        var open = Directory.CreateDirectory(Path.Combine(_folder.Path, "open")).FullName;
+        var privateDirectory = Path.Combine(_directory.Path, "mine");
+        Assert.Equal(privateDirectory, RunDirectoryLocator.EnsurePrivateDirectory(privateDirectory));
+        var link = Path.Combine(_directory.Path, "link");
+        File.CreateSymbolicLink(link, privateDirectory);
+        Assert.Throws<ConfigurationException>(() => RunDirectoryLocator.EnsurePrivateDirectory(link));
+        var worldWritable = Directory.CreateDirectory(Path.Combine(_directory.Path, "open")).FullName;
         File.SetUnixFileMode(
-            open,
+            worldWritable,
             UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute | UnixFileMode.OtherWrite
         );
-        Assert.Throws<ConfigurationException>(() => RunDirectory.InTemporary(open));
+        Assert.Throws<ConfigurationException>(() => RunDirectoryLocator.EnsurePrivateDirectory(worldWritable));
     }
 }

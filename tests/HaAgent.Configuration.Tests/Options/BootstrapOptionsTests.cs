@@ -16,7 +16,7 @@ public class BootstrapOptionsTests
         static (bool, string) Read(string yaml)
         {
             var options = BootstrapOptions.Read((JsonObject)Yaml11.Parse(yaml, "test")!);
-            return (options.Present, options.Dcs.ToJsonString());
+            return (options.IsPresent, options.Dcs.ToJsonString());
         }
     }
 }

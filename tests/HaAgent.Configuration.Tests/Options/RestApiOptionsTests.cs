@@ -88,7 +88,7 @@ public class RestApiOptionsTests
                 CertificateFile: null,
                 KeyFile: null,
                 KeyFilePassword: null,
-                AuthorityFile: null,
+                CaFile: null,
                 Ciphers: null,
                 ClientVerification.Required
             ),

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using CsCheck;
 using HaAgent.Configuration.Options;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Tests.Options;
@@ -63,14 +64,15 @@ public class RestSecurityFuzzTests
             {
                 options = RestApiOptions.Read(new JsonObject { ["restapi"] = section });
             }
-            catch (ConfigurationException refusal)
+            catch (ConfigurationException error)
             {
-                Assert.StartsWith("restapi.", refusal.Message, StringComparison.Ordinal);
+                Assert.StartsWith("restapi.", error.Message, StringComparison.Ordinal);
                 return;
             }
 
             var isOpen = options is { Authentication: null, Allowlist: [], AllowlistIncludeMembers: false, Tls: null };
-            var isSwitchedOff = section.Count == 2 && ValueParsers.Bool(section["allowlist_include_members"]) == false;
+            var isSwitchedOff =
+                section.Count == 2 && ValueParsers.ParseBool(section["allowlist_include_members"]) == false;
             Assert.True(!isOpen || isSwitchedOff, section.ToJsonString());
         });
 

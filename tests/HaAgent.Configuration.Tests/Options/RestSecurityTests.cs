@@ -1,6 +1,6 @@
 using HaAgent.Configuration.Local;
 using HaAgent.Configuration.Options;
-using HaAgent.Configuration.Rules;
+using HaAgent.Configuration.Validation;
 using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Tests.Options;
@@ -9,9 +9,9 @@ public sealed class RestSecurityTests : IDisposable
 {
     private const string Secret = "hunter2";
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempConfigDirectory _directory = new();
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Theory]
     [InlineData("auth: hunter2", "restapi.auth")]
@@ -59,8 +59,8 @@ public sealed class RestSecurityTests : IDisposable
     [InlineData("certfile: [/a.crt]", "restapi.certfile")]
     [InlineData("keyfile: /a.key", "restapi.certfile")]
     [InlineData("commands_from_dcs: false", "restapi.commands_from_dcs")]
-    public Task RefusesTheSection_WhenItIsNotUnderstood(string restapi, string setting) =>
-        AssertRefusedAsync(Load(restapi), setting);
+    public Task RejectsRestApiSection_WhenSecuritySettingIsInvalid(string restapi, string setting) =>
+        AssertRejectedAsync(Load(restapi), setting);
 
     [Theory]
     [InlineData("allowlist: [db1]", "allowlist")]
@@ -74,43 +74,43 @@ public sealed class RestSecurityTests : IDisposable
     [InlineData("haagent: {command_from_dcs: false}", "haagent.command_from_dcs")]
     [InlineData("haagent: {commands_from_dcs: never}", "haagent.commands_from_dcs")]
     [InlineData("haagent: {allow_unauthenticated_commands: null}", "haagent.allow_unauthenticated_commands")]
-    public Task RefusesOtherSections_WhenTheyHoldAnUnusableSecuritySetting(string more, string setting) =>
-        AssertRefusedAsync(Load("", more), setting);
+    public Task RejectsMisplacedOrInvalidSecuritySetting(string extraYaml, string setting) =>
+        AssertRejectedAsync(Load("", extraYaml), setting);
 
     [Theory]
     [InlineData("PATRONI_RESTAPI_ALLOWLIST", "db1,10.0.0.0/33", "restapi.allowlist")]
     [InlineData("PATRONI_RESTAPI_PASSWORD", Secret, "restapi.authentication.username")]
     [InlineData("HAAGENT_RESTAPI_VERIFY_CLIENT", "yes", "restapi.verify_client")]
     [InlineData("HAAGENT_COMMANDS_FROM_DCS", "never", "haagent.commands_from_dcs")]
-    public Task RefusesAVariable_WhenItIsNotUnderstood(string name, string value, string setting) =>
-        AssertRefusedAsync(Load("", "", new() { [name] = value }), setting);
+    public Task RejectsVariable_WhenValueIsInvalid(string name, string value, string setting) =>
+        AssertRejectedAsync(Load("", "", new() { [name] = value }), setting);
 
     [Fact]
-    public void RefusesASecurityVariable_WhenAnInlineConfigurationWouldHideIt()
+    public void RejectsSecurityVariable_WhenInlineYamlOverridesIt()
     {
         var environment = new Dictionary<string, string>
         {
             ["PATRONI_CONFIGURATION"] = "restapi: {listen: '0.0.0.0:8008'}",
             ["PATRONI_RESTAPI_ALLOWLIST"] = "10.0.0.1",
         };
-        var refusal = Assert.Throws<ConfigurationException>(() => LocalConfiguration.Load(null, environment));
-        Assert.Equal("restapi.allowlist", refusal.Setting);
+        var error = Assert.Throws<ConfigurationException>(() => LocalConfiguration.Load(null, environment));
+        Assert.Equal("restapi.allowlist", error.Setting);
     }
 
     [Theory]
     [InlineData("auth: 'admin:hunter2'", "restapi: {listen: '127.0.0.1:0'}", "restapi.auth")]
     [InlineData("", "ctl: {cacert: /ca.crt}\nctl: {insecure: false}", "ctl.cacert")]
-    public void RefusesARepeatedSection_WhenItDropsASecuritySetting(string restapi, string more, string setting) =>
-        Assert.Equal(setting, Assert.Throws<ConfigurationException>(() => Load(restapi, more)).Setting);
+    public void RejectsRepeatedSection_WhenItDropsSecuritySetting(string restapi, string extraYaml, string setting) =>
+        Assert.Equal(setting, Assert.Throws<ConfigurationException>(() => Load(restapi, extraYaml)).Setting);
 
     [Theory]
     [InlineData("restapi: {listen: '127.0.0.1:0', allowlist: [db2]}")]
     [InlineData("defaults: &defaults {allowlist: [db2]}\nrestapi: {listen: '127.0.0.1:0', <<: *defaults}")]
-    public void UsesTheLastSection_WhenItRepeatsTheSecuritySettings(string more) =>
-        Assert.Equal("db2", Assert.Single(RestApiOptions.Read(Load("allowlist: [db1]", more).Root).Allowlist));
+    public void UsesTheLastSection_WhenItRepeatsTheSecuritySettings(string extraYaml) =>
+        Assert.Equal("db2", Assert.Single(RestApiOptions.Read(Load("allowlist: [db1]", extraYaml).Root).Allowlist));
 
     [Fact]
-    public void ReadsTheOldFormForTheServerAndItsClients()
+    public void ReadsLegacyAuthForServerAndClient()
     {
         var root = Load("auth: 'admin:p:w'").Root;
         Assert.Equal(new BasicCredentials("admin", "p:w"), RestApiOptions.Read(root).Authentication);
@@ -123,7 +123,7 @@ public sealed class RestSecurityTests : IDisposable
     [InlineData("allowlist_include_members: false, verify_client: None")]
     [InlineData("cafile: /ca.crt, certfile: '', keyfile: null")]
     [InlineData("request_timeout: 5, handshake_timeout: 2")]
-    public void AcceptsWhatPatroniUnderstands(string restapi) =>
+    public void AcceptsSettingsThatPatroniAccepts(string restapi) =>
         Assert.Null(Record.Exception(() => RestApiOptions.Read(Load(restapi).Root)));
 
     [Fact]
@@ -132,16 +132,16 @@ public sealed class RestSecurityTests : IDisposable
             line.StartsWith("restapi.allowlist no-such-host.invalid ", StringComparison.Ordinal)
         );
 
-    private static async Task AssertRefusedAsync(LocalConfiguration local, string setting)
+    private static async Task AssertRejectedAsync(LocalConfiguration local, string setting)
     {
-        var refusal = await Assert.ThrowsAsync<ConfigurationException>(() =>
+        var error = await Assert.ThrowsAsync<ConfigurationException>(() =>
             StartupCheck.RunAsync(local, TestContext.Current.CancellationToken)
         );
-        Assert.Equal(setting, refusal.Setting);
+        Assert.Equal(setting, error.Setting);
 
         var lines = await ValidateAsync(local);
         Assert.Contains(lines, line => line.StartsWith(setting, StringComparison.Ordinal));
-        Assert.DoesNotContain(Secret, string.Join('\n', lines) + refusal.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain(Secret, string.Join('\n', lines) + error.Message, StringComparison.Ordinal);
     }
 
     private static async Task<IEnumerable<string>> ValidateAsync(LocalConfiguration local) =>
@@ -152,7 +152,11 @@ public sealed class RestSecurityTests : IDisposable
             TestContext.Current.CancellationToken
         );
 
-    private LocalConfiguration Load(string restapi, string more = "", Dictionary<string, string>? environment = null)
+    private LocalConfiguration Load(
+        string restapi,
+        string extraYaml = "",
+        Dictionary<string, string>? environment = null
+    )
     {
         var yaml = $$"""
             name: a
@@ -160,8 +164,8 @@ public sealed class RestSecurityTests : IDisposable
             etcd3: {host: '127.0.0.1:1'}
             postgresql: {listen: '127.0.0.1:0', data_dir: /nowhere}
             restapi: {listen: '127.0.0.1:0', {{restapi}}}
-            {{more}}
+            {{extraYaml}}
             """;
-        return LocalConfiguration.Load(_folder.File("haagent.yml", yaml), environment ?? []);
+        return LocalConfiguration.Load(_directory.WriteFile("haagent.yml", yaml), environment ?? []);
     }
 }

@@ -8,7 +8,7 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Configuration.Tests.Tls;
 
 /// <summary>Tests that each error in a certificate or key file names the setting and the remedy.</summary>
-public sealed class Certificate_files : IDisposable
+public sealed class TlsFilesTests : IDisposable
 {
     private static readonly PbeParameters Encryption = new(
         PbeEncryptionAlgorithm.Aes256Cbc,
@@ -16,11 +16,11 @@ public sealed class Certificate_files : IDisposable
         1000
     );
 
-    private readonly TemporaryFolder _folder = new();
+    private readonly TempConfigDirectory _directory = new();
     private readonly ECDsa _key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
     private readonly string _certificatePem;
 
-    public Certificate_files()
+    public TlsFilesTests()
     {
         using var certificate = new CertificateRequest("CN=db1", _key, HashAlgorithmName.SHA256).CreateSelfSigned(
             DateTimeOffset.UtcNow.AddDays(-1),
@@ -32,11 +32,11 @@ public sealed class Certificate_files : IDisposable
     public void Dispose()
     {
         _key.Dispose();
-        _folder.Dispose();
+        _directory.Dispose();
     }
 
     [Fact]
-    public void Are_accepted_with_a_plain_key_an_encrypted_one_and_one_in_the_same_file()
+    public void AcceptsPlainEncryptedAndCombinedKeys()
     {
         var certificate = Write("a.crt", _certificatePem);
         var encrypted = Write("enc.key", _key.ExportEncryptedPkcs8PrivateKeyPem("secret", Encryption));
@@ -48,53 +48,56 @@ public sealed class Certificate_files : IDisposable
     }
 
     [Fact]
-    public void Are_refused_by_the_name_of_their_setting()
+    public void NamesSettingOfInvalidFile()
     {
         var certificate = Write("a.crt", _certificatePem);
         var key = Write("a.key", _key.ExportPkcs8PrivateKeyPem());
         var encrypted = Write("enc.key", _key.ExportEncryptedPkcs8PrivateKeyPem("secret", Encryption));
-        var old = Write(
+        var legacyKey = Write(
             "old.key",
             "-----BEGIN RSA PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\nDEK-Info: AES-256-CBC,00\n\nAAAA\n-----END RSA PRIVATE KEY-----\n"
         );
         using var another = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var foreign = Write("b.key", another.ExportPkcs8PrivateKeyPem());
+        var otherKey = Write("b.key", another.ExportPkcs8PrivateKeyPem());
 
-        Refused("restapi.certfile = '/nowhere.crt': the file cannot be read: ", ServerOptions("/nowhere.crt", key));
-        Refused(
+        AssertRejected(
+            "restapi.certfile = '/nowhere.crt': the file cannot be read: ",
+            ServerOptions("/nowhere.crt", key)
+        );
+        AssertRejected(
             $"restapi.certfile = '{key}': contains no PEM certificate (-----BEGIN CERTIFICATE-----).",
             ServerOptions(key, key)
         );
-        Refused(
-            $"restapi.keyfile = '{foreign}': contains no private key that matches the certificate (",
-            ServerOptions(certificate, foreign)
+        AssertRejected(
+            $"restapi.keyfile = '{otherKey}': contains no private key that matches the certificate (",
+            ServerOptions(certificate, otherKey)
         );
-        Refused(
+        AssertRejected(
             $"restapi.certfile = '{certificate}': contains no private key that matches the certificate (",
             ServerOptions(certificate)
         );
-        Refused(
+        AssertRejected(
             $"restapi.keyfile = '{encrypted}': the private key is encrypted. Set its password in restapi.keyfile_password.",
             ServerOptions(certificate, encrypted)
         );
-        Refused(
+        AssertRejected(
             $"restapi.keyfile = '{encrypted}': contains no private key that matches the certificate and can be decrypted with restapi.keyfile_password (",
             ServerOptions(certificate, encrypted, password: "wrong")
         );
-        Refused(
-            $"restapi.keyfile = '{old}': the private key is encrypted in an old format. Convert it: ",
-            ServerOptions(certificate, old, password: "x")
+        AssertRejected(
+            $"restapi.keyfile = '{legacyKey}': the private key is encrypted in an old format. Convert it: ",
+            ServerOptions(certificate, legacyKey, password: "x")
         );
-        Refused(
+        AssertRejected(
             "restapi.cafile = '/nowhere.crt': the file cannot be read: ",
             ServerOptions(certificate, key, ca: "/nowhere.crt")
         );
-        Refused(
+        AssertRejected(
             "ctl.certfile = '/nowhere.crt': the file cannot be read: ",
             server: null,
             new CtlOptions { CertificateFile = "/nowhere.crt" }
         );
-        Refused(
+        AssertRejected(
             "restapi.cafile = '/nowhere.crt': the file cannot be read: ",
             server: null,
             new CtlOptions
@@ -108,32 +111,32 @@ public sealed class Certificate_files : IDisposable
     }
 
     [Fact]
-    public void Are_refused_with_settings_that_would_let_in_everybody_or_nobody()
+    public void RejectsVerifyClient_WithoutCertificateOrCa()
     {
         var certificate = Write("both.pem", _certificatePem + "\n" + _key.ExportECPrivateKeyPem());
-        Refused(
+        AssertRejected(
             "restapi.verify_client = 'required': client certificates need TLS. Set restapi.certfile, or remove verify_client and use ",
             ServerOptions(certificate: null, verify: ClientVerification.Required)
         );
-        Refused(
+        AssertRejected(
             "restapi.cafile: is not set, but restapi.verify_client is required: no client could connect.",
             ServerOptions(certificate, verify: ClientVerification.Required)
         );
     }
 
     [Fact]
-    public void Without_an_authority_that_signs_the_members_are_told_of()
+    public void Warns_WhenClientCertificateIsSetWithoutCa()
     {
-        var own = Write("both.pem", _certificatePem + "\n" + _key.ExportECPrivateKeyPem());
+        var clientCertificate = Write("both.pem", _certificatePem + "\n" + _key.ExportECPrivateKeyPem());
         Assert.StartsWith(
             "ctl.cacert: is not set, nor is restapi.cafile, but ctl.certfile is: ",
-            Assert.Single(Check(server: null, new CtlOptions { CertificateFile = own })),
+            Assert.Single(Check(server: null, new CtlOptions { CertificateFile = clientCertificate })),
             StringComparison.Ordinal
         );
     }
 
     [Fact]
-    public void Whose_key_everybody_can_read_and_members_that_cannot_ask_each_other_are_told_of()
+    public void WarnsAboutReadableKeyAndMissingClientCertificate()
     {
         var certificate = Write("a.crt", _certificatePem);
         var key = Write("a.key", _key.ExportPkcs8PrivateKeyPem());
@@ -159,11 +162,11 @@ public sealed class Certificate_files : IDisposable
         ClientVerification verify = ClientVerification.None
     ) => new(certificate, key, password, ca, Ciphers: null, verify);
 
-    private static void Refused(string sentence, RestTlsOptions? server, CtlOptions? client = null)
+    private static void AssertRejected(string messagePrefix, RestTlsOptions? server, CtlOptions? client = null)
     {
-        var refusal = Assert.Throws<ConfigurationException>(() => Check(server, client));
-        Assert.StartsWith(sentence, refusal.Message, StringComparison.Ordinal);
-        Assert.DoesNotContain("secret", refusal.Message, StringComparison.Ordinal);
+        var error = Assert.Throws<ConfigurationException>(() => Check(server, client));
+        Assert.StartsWith(messagePrefix, error.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain("secret", error.Message, StringComparison.Ordinal);
     }
 
     private static ImmutableArray<string> Check(RestTlsOptions? server, CtlOptions? client = null)
@@ -175,7 +178,7 @@ public sealed class Certificate_files : IDisposable
 
     private string Write(string name, string text)
     {
-        var path = Path.Combine(_folder.Path, name);
+        var path = Path.Combine(_directory.Path, name);
         File.WriteAllText(path, text);
         File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.UserWrite);
         return path;

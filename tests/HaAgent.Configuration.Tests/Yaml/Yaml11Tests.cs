@@ -1,10 +1,11 @@
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Yaml;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Tests.Yaml;
 
-public class Yaml_1_1
+public class Yaml11Tests
 {
     [Theory]
     [
@@ -79,7 +80,7 @@ public class Yaml_1_1
         InlineData("1__0", "10"),
         InlineData("_1", "\"_1\"")
     ]
-    public void Reads_a_scalar_as_the_peer_does(string yaml, string json) =>
+    public void ParsesScalarsLikePyYaml(string yaml, string json) =>
         Assert.Equal(json, JsonText.Compact(Yaml11.Parse("v: " + yaml, "test")!["v"]));
 
     [Theory]
@@ -118,7 +119,7 @@ public class Yaml_1_1
         "pg_hba:\n- host all all 0.0.0.0/0 md5 # not part of it\n- host a b ::1/128 md5#part\n",
         """{"pg_hba":["host all all 0.0.0.0/0 md5","host a b ::1/128 md5#part"]}"""
     )]
-    public void Reads_documents_as_the_peer_does(string yaml, string json) =>
+    public void ParsesDocumentsLikePyYaml(string yaml, string json) =>
         Assert.Equal(JsonText.Compact(JsonNode.Parse(json)), JsonText.Compact(Yaml11.Parse(yaml, "test")));
 
     [Theory]
@@ -142,14 +143,14 @@ public class Yaml_1_1
         InlineData("a: @b\n", 1)
     ]
     [InlineData("a: b: c\n", 1), InlineData("}\n", 1)]
-    public void Tells_where_a_document_is_malformed(string yaml, int line)
+    public void ReportsLocationOfSyntaxError(string yaml, int line)
     {
         var error = Assert.Throws<ConfigurationException>(() => Yaml11.Parse(yaml, "/etc/x.yml"));
         Assert.Matches($@"^/etc/x\.yml, line {line}, column \d+: [a-z'].*\.$", error.Message);
     }
 
     [Fact]
-    public void Refuses_to_grow_without_bound()
+    public void RejectsAliasBombAndDeepNesting()
     {
         var bomb =
             "a: &a [1,1,1,1,1,1,1,1,1,1]\n"
@@ -174,13 +175,13 @@ public class Yaml_1_1
     }
 
     [Fact]
-    public void Either_reads_a_text_or_tells_what_is_wrong_with_it()
+    public void ParsesOrReportsLocation_WhenInputIsCorrupted()
     {
         const string Syntax = ":#-?,[]{}'\"\n\t &*!|>%@`<~.0a";
         for (var seed = 0; seed < 1500; seed++)
         {
             var random = new Random(seed);
-            var text = new System.Text.StringBuilder(Sample.Yaml);
+            var text = new System.Text.StringBuilder(SampleConfiguration.Yaml);
             for (var changes = random.Next(1, 8); changes > 0; changes--)
             {
                 text[random.Next(text.Length)] = Syntax[random.Next(Syntax.Length)];

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Yaml;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Formats;
 
 namespace HaAgent.Configuration.Tests.Yaml;
 
@@ -9,7 +9,7 @@ namespace HaAgent.Configuration.Tests.Yaml;
 /// The expected output is that of PyYAML 6.0 (<c>safe_dump(v, allow_unicode=True)</c>), except for strings that begin
 /// with a quote or end with a newline, empty keys, tabs, and characters above U+FFFF.
 /// </summary>
-public class The_yaml_writer
+public class Yaml11WriterTests
 {
     [Theory]
     [InlineData(
@@ -44,41 +44,41 @@ public class The_yaml_writer
         """{"pg_hba":["host all all 0.0.0.0/0 md5"],"archive_command":"cp %p /a/%f && true"}""",
         "archive_command: cp %p /a/%f && true\npg_hba:\n- host all all 0.0.0.0/0 md5\n"
     )]
-    public void Writes_blocks_as_the_peer_does(string json, string yaml) =>
-        Assert.Equal(yaml, Yaml11Writer.Block(JsonNode.Parse(json)));
+    public void WritesBlockStyleLikePyYaml(string json, string yaml) =>
+        Assert.Equal(yaml, Yaml11Writer.WriteBlock(JsonNode.Parse(json)));
 
     [Theory]
     [InlineData("""{"nofailover":true,"clonefrom":true}""", "{clonefrom: true, nofailover: true}")]
     [InlineData("""{"a":["x,y","on",{"b":null}],"c":"a:b"}""", "{a: ['x,y', 'on', {b: null}], c: 'a:b'}")]
     [InlineData("{}", "{}")]
-    public void Writes_flow_as_the_peer_does(string json, string yaml) =>
-        Assert.Equal(yaml, Yaml11Writer.Flow(JsonNode.Parse(json)));
+    public void WritesFlowStyleLikePyYaml(string json, string yaml) =>
+        Assert.Equal(yaml, Yaml11Writer.WriteFlow(JsonNode.Parse(json)));
 
     [Fact]
-    public void Keeps_the_order_when_told_to() =>
-        Assert.Equal("b: 1\na: 2\n", Yaml11Writer.Block(JsonNode.Parse("""{"b":1,"a":2}"""), sortKeys: false));
+    public void PreservesKeyOrder_WhenSortingIsOff() =>
+        Assert.Equal("b: 1\na: 2\n", Yaml11Writer.WriteBlock(JsonNode.Parse("""{"b":1,"a":2}"""), sortKeys: false));
 
     [Fact]
-    public void Leaves_a_long_text_on_its_line()
+    public void DoesNotFoldLongStrings()
     {
-        var words = string.Join(' ', Enumerable.Repeat("word", 60));
+        var longText = string.Join(' ', Enumerable.Repeat("word", 60));
         Assert.Equal(
-            $"k: {words}\nq: '# {words}'\n",
-            Yaml11Writer.Block(new JsonObject { ["k"] = words, ["q"] = "# " + words })
+            $"k: {longText}\nq: '# {longText}'\n",
+            Yaml11Writer.WriteBlock(new JsonObject { ["k"] = longText, ["q"] = "# " + longText })
         );
     }
 
     [Fact]
-    public void Writes_what_reads_back_the_same()
+    public void RoundTripsRandomTrees()
     {
         for (var seed = 0; seed < 3000; seed++)
         {
-            var tree = AnyTree(new Random(seed), depth: 4);
-            foreach (var yaml in new[] { Yaml11Writer.Flow(tree, sortKeys: false), Yaml11Writer.Block(tree) })
+            var tree = RandomTree(new Random(seed), depth: 4);
+            foreach (var yaml in new[] { Yaml11Writer.WriteFlow(tree, sortKeys: false), Yaml11Writer.WriteBlock(tree) })
             {
-                var back = Yaml11.Parse(yaml, "seed");
+                var parsed = Yaml11.Parse(yaml, "seed");
                 Assert.True(
-                    JsonNode.DeepEquals(Normal(tree), Normal(back)),
+                    JsonNode.DeepEquals(Normalize(tree), Normalize(parsed)),
                     $"seed {seed}:\n{JsonText.Compact(tree)}\n{yaml}"
                 );
             }
@@ -86,18 +86,18 @@ public class The_yaml_writer
     }
 
     /// <summary>Converts scalars to a canonical text, so that 1.50 and 1.5 compare equal.</summary>
-    private static JsonNode? Normal(JsonNode? node) =>
+    private static JsonNode? Normalize(JsonNode? node) =>
         node switch
         {
             JsonObject map => new JsonObject(
-                map.Select(pair => new KeyValuePair<string, JsonNode?>(pair.Key, Normal(pair.Value)))
+                map.Select(pair => new KeyValuePair<string, JsonNode?>(pair.Key, Normalize(pair.Value)))
             ),
-            JsonArray array => new JsonArray([.. array.Select(Normal)]),
+            JsonArray array => new JsonArray([.. array.Select(Normalize)]),
             null => null,
-            _ => JsonValue.Create(node.GetValueKind() + TextualForm.Of(node)),
+            _ => JsonValue.Create(node.GetValueKind() + TextualForm.Format(node)),
         };
 
-    private static JsonNode? AnyTree(Random random, int depth) =>
+    private static JsonNode? RandomTree(Random random, int depth) =>
         random.Next(depth > 0 ? 10 : 6) switch
         {
             0 => random.Next(3) switch
@@ -107,21 +107,21 @@ public class The_yaml_writer
                 _ => JsonValue.Create(random.NextInt64()),
             },
             1 => JsonNode.Parse(
-                TextualForm.OfReal(Math.Round((random.NextDouble() - 0.5) * Math.Pow(10, random.Next(-10, 20)), 5))
+                TextualForm.FormatReal(Math.Round((random.NextDouble() - 0.5) * Math.Pow(10, random.Next(-10, 20)), 5))
             ),
-            <= 5 => JsonValue.Create(AnyText(random)),
-            <= 7 => new JsonArray([.. Enumerable.Range(0, random.Next(4)).Select(_ => AnyTree(random, depth - 1))]),
+            <= 5 => JsonValue.Create(RandomText(random)),
+            <= 7 => new JsonArray([.. Enumerable.Range(0, random.Next(4)).Select(_ => RandomTree(random, depth - 1))]),
             _ => new JsonObject(
                 Enumerable
                     .Range(0, random.Next(5))
                     .Select(i => new KeyValuePair<string, JsonNode?>(
-                        AnyText(random).Replace('*', '+') + i,
-                        AnyTree(random, depth - 1)
+                        RandomText(random).Replace('*', '+') + i,
+                        RandomTree(random, depth - 1)
                     ))
             ),
         };
 
-    private static string AnyText(Random random)
+    private static string RandomText(Random random)
     {
         string[] tricky =
         [

@@ -1,5 +1,8 @@
+using HaAgent.Core.Decisions;
 using HaAgent.Core.Loop;
 using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Requests;
 using HaAgent.Core.Server;
 using static HaAgent.Core.Tests.Decisions.Examples.LogicalSlotExamples;
 
@@ -8,7 +11,7 @@ namespace HaAgent.Core.Tests.Decisions;
 /// <summary>Tests how copies of permanent logical slots affect switchovers and elections.</summary>
 public class LogicalSlotRuleTests
 {
-    private static readonly ulong Here = Given.Here.Value;
+    private static readonly ulong DefaultLsn = Given.DefaultLsn.Value;
 
     [Theory]
     [InlineData("b", true)]
@@ -16,39 +19,39 @@ public class LogicalSlotRuleTests
     public void RefusesSwitchover_WhenNoCandidateHasTheCopy(string candidate, bool otherHasCopy)
     {
         var refusal = Primary(b: false, c: otherHasCopy)
-            .Asked(new OperatorRequest.Switchover(new("a"), new(candidate)))
-            .MustDecide<Decision.Refuse>(ReasonId.RequestRefused);
+            .WithRestRequest(new OperatorRequest.Switchover(new("a"), new(candidate)))
+            .AssertDecision<Decision.RejectRequest>(ReasonId.RequestRejected);
         Assert.Equal(412, refusal.Code);
         Assert.Contains("b has no usable copy of the logical slot cdc", refusal.Text, StringComparison.Ordinal);
         Primary(b: false, c: otherHasCopy)
-            .Requested("a", candidate)
-            .MustDecide<Decision.ClearFailover>(ReasonId.RequestLosesSlots);
+            .WithFailoverRequest("a", candidate)
+            .AssertDecision<Decision.ClearFailoverRequest>(ReasonId.RequestWouldLoseSlots);
     }
 
     [Fact]
     public void RefusesSwitchover_WhenOnlyAnUnreachableMemberHasTheCopy() =>
         Primary(b: false, c: true)
-            .SaysNothing("c")
-            .Requested("a", "")
-            .MustDecide<Decision.ClearFailover>(ReasonId.RequestLosesSlots);
+            .WithUnreachablePeer("c")
+            .WithFailoverRequest("a", "")
+            .AssertDecision<Decision.ClearFailoverRequest>(ReasonId.RequestWouldLoseSlots);
 
     [Fact]
     public void RefusesSwitchover_WhenOnlyAnAsynchronousStandbyHasTheCopy() =>
         Primary(b: false, c: true)
-            .Synchronous(quorum: 0, "b")
-            .Asked(new OperatorRequest.Switchover(new("a"), new("")))
-            .MustDecide<Decision.Refuse>(ReasonId.RequestRefused);
+            .WithSyncStandbys(quorum: 0, "b")
+            .WithRestRequest(new OperatorRequest.Switchover(new("a"), new("")))
+            .AssertDecision<Decision.RejectRequest>(ReasonId.RequestRejected);
 
     [Fact]
     public void SwitchesOver_WhenTheOperatorAllowsTheLoss()
     {
         Primary(b: false, c: false)
-            .Asked(new OperatorRequest.Switchover(new("a"), new("b"), AllowSlotLoss: true))
-            .MustDecide<Decision.Admit>(ReasonId.RequestAdmitted);
+            .WithRestRequest(new OperatorRequest.Switchover(new("a"), new("b"), AllowSlotLoss: true))
+            .AssertDecision<Decision.AdmitRequest>(ReasonId.RequestAdmitted);
         AssertHandsOver(
             Primary(b: false, c: false)
-                .Requested("a", "b")
-                .Store(cluster => cluster with { Failover = cluster.Failover with { AllowSlotLoss = true } })
+                .WithFailoverRequest("a", "b")
+                .WithCluster(cluster => cluster with { Failover = cluster.Failover with { AllowSlotLoss = true } })
         );
     }
 
@@ -56,15 +59,15 @@ public class LogicalSlotRuleTests
     [InlineData(true)]
     [InlineData(null)]
     public void SwitchesOver_WhenTheCandidateHasTheCopyOrIsPatroni(bool? hasCopy) =>
-        AssertHandsOver(Primary(b: hasCopy, c: false).Requested("a", "b"));
+        AssertHandsOver(Primary(b: hasCopy, c: false).WithFailoverRequest("a", "b"));
 
     [Fact]
     public void SwitchesOver_WhenThePrimaryLacksTheSlotItself() =>
-        AssertHandsOver(Primary(b: false, c: false).Slots().Requested("a", "b"));
+        AssertHandsOver(Primary(b: false, c: false).WithSlots().WithFailoverRequest("a", "b"));
 
     [Fact]
     public void FailsOverManually_WhenTheCandidateLacksTheCopy() =>
-        AssertHandsOver(Primary(b: false, c: true).Requested("", "b"));
+        AssertHandsOver(Primary(b: false, c: true).WithFailoverRequest("", "b"));
 
     [Theory]
     [InlineData(false, true)]
@@ -73,9 +76,9 @@ public class LogicalSlotRuleTests
     public void NamesTheCandidateWithTheCopy_WhenAnotherHasAHigherPriority(bool? b, bool? c)
     {
         var named = Primary(b, c)
-            .Says("b", Here, tags: tags => tags with { FailoverPriority = 9 })
-            .Requested("a", "")
-            .MustDecide<Decision.NameCandidate>(ReasonId.RequestCandidateChosen);
+            .WithPeer("b", DefaultLsn, tags: tags => tags with { FailoverPriority = 9 })
+            .WithFailoverRequest("a", "")
+            .AssertDecision<Decision.SetSwitchoverCandidate>(ReasonId.RequestCandidateChosen);
         Assert.Equal("c", named.Candidate.Value);
     }
 
@@ -87,39 +90,45 @@ public class LogicalSlotRuleTests
     [InlineData(false, false, 0, 1, "bc")]
     [InlineData(false, true, 1, 1, "b")]
     [InlineData(false, true, 0, 2, "b")]
-    public void ElectsByWalThenPriorityThenCopies(bool? b, bool? c, ulong leadOfB, int priorityOfB, string racing)
+    public void ElectsByWalThenPriorityThenCopies(
+        bool? b,
+        bool? c,
+        ulong leadOfB,
+        int priorityOfB,
+        string expectedWinners
+    )
     {
         NodeView viewOfB = WithCopies(Given.Replica("b"), b, c)
-            .Running(inRecovery: true, Here + leadOfB)
-            .Tags(tags => tags with { FailoverPriority = priorityOfB })
-            .Loss()
-            .SaysNothing("a")
-            .Says("c", Here);
+            .Running(inRecovery: true, DefaultLsn + leadOfB)
+            .WithTags(tags => tags with { FailoverPriority = priorityOfB })
+            .WithLeaderLost()
+            .WithUnreachablePeer("a")
+            .WithPeer("c", DefaultLsn);
         NodeView viewOfC = WithCopies(Given.Replica("c"), b, c)
-            .Loss()
-            .SaysNothing("a")
-            .Says("b", Here + leadOfB, tags: tags => tags with { FailoverPriority = priorityOfB });
-        var racers = new[] { viewOfB, viewOfC }.Where(view => Decider.Decide(view).Decision is Decision.RaceForLease);
-        Assert.Equal(racing, string.Concat(racers.Select(view => view.Self.Value)));
+            .WithLeaderLost()
+            .WithUnreachablePeer("a")
+            .WithPeer("b", DefaultLsn + leadOfB, tags: tags => tags with { FailoverPriority = priorityOfB });
+        var winners = new[] { viewOfB, viewOfC }.Where(view => Decider.Decide(view).Decision is Decision.AcquireLock);
+        Assert.Equal(expectedWinners, string.Concat(winners.Select(view => view.Self.Value)));
     }
 
     [Fact]
     public void AcquiresTheLock_WhenTheMemberWithTheCopyIsUnreachable() =>
         WithCopies(Given.Replica(), b: false, c: true)
-            .Loss()
-            .SaysNothing("a")
-            .SaysNothing("c")
-            .MustDecide<Decision.RaceForLease>(ReasonId.Healthiest);
+            .WithLeaderLost()
+            .WithUnreachablePeer("a")
+            .WithUnreachablePeer("c")
+            .AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsBestCandidate);
 
     [Fact]
     public void AcquiresTheLock_WhenTheMemberWithTheCopyHasNotTakenItInTime() =>
         WithCopies(Given.Replica(), b: false, c: true)
-            .NobodyLeads()
-            .SaysNothing("a")
-            .Says("c", Here)
-            .State(s => s.With(new() { Loss = new(Given.Now - TimeSpan.FromSeconds(5), new("a"), true, false) }))
-            .MustDecide<Decision.RaceForLease>(ReasonId.Healthiest);
+            .WithoutLeader()
+            .WithUnreachablePeer("a")
+            .WithPeer("c", DefaultLsn)
+            .WithState(s => s.With(new() { Loss = new(Given.Now - TimeSpan.FromSeconds(5), new("a"), true, false) }))
+            .AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsBestCandidate);
 
     private static void AssertHandsOver(NodeView view) =>
-        Assert.IsType<JobSpec.StopForHandOver>(Assert.IsType<Decision.StartJob>(Decider.Decide(view).Decision).Job);
+        Assert.IsType<JobSpec.StopForHandover>(Assert.IsType<Decision.StartJob>(Decider.Decide(view).Decision).Job);
 }

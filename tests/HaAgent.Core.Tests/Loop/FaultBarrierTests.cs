@@ -1,11 +1,15 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Housekeeping;
 using HaAgent.Core.Loop;
 using HaAgent.Core.Node;
-using HaAgent.Core.Pump;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Requests;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
-using HaAgent.Core.Upkeep;
+using HaAgent.Core.Tests.Fakes;
+using HaAgent.Core.Threading;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Core.Tests.Loop;
@@ -28,7 +32,7 @@ public class FaultBarrierTests
     )]
     [InlineData(nameof(INodeRecordFile.SaveAsync), Config)]
     [InlineData(nameof(ISettingsSource.Accept), Config)]
-    public void KeepsPrimaryAndRetries_WhenUpkeepThrows(string method, string config)
+    public void KeepsPrimaryAndRetries_WhenHousekeepingThrows(string method, string config)
     {
         using var node = new VirtualNode(config);
         node.Faults.Throw(method);
@@ -38,69 +42,74 @@ public class FaultBarrierTests
 
         AssertHealthy(node);
         Assert.InRange(node.Faults.CallsOf(method), 10, 1000);
-        Assert.InRange(node.Log.Of(InternalError).Count, 10, 50);
-        Assert.InRange(node.Board.Latest!.Figures.InternalErrors, 10, 1000);
+        Assert.InRange(node.Log.WithEventId(InternalError).Count, 10, 50);
+        Assert.InRange(node.StatusCache.Latest!.Statistics.InternalErrors, 10, 1000);
     }
 
     [Fact]
     public void EndsSyncStepAfterBackoff_WhenWriteThrows()
     {
-        using var parts = new VirtualNode(Config);
-        parts.Faults.Throw(nameof(IDcs.WriteWhileLeadingAsync));
+        using var fixture = new VirtualNode(Config);
+        fixture.Faults.Throw(nameof(IDcs.WriteIfLeaderAsync));
         var wake = new WakeUp();
-        var node = new LiveNode(new(VirtualNode.Self, "demo", "", "", null), wake);
-        var background = new Background(wake, new(parts.Time, parts.Log));
-        var loop = new LoopServices(node, background, parts.Time, parts.Log);
-        var keeper = new SyncKeeper(parts.Faults.Wrap<IDcs>(parts.Store), parts.Server, loop);
-        var turnedOff = Given.Primary().Synchronous(0, "b").Settings(s => s with { Sync = HaSettings.Default.Sync });
+        var node = new NodeContext(new(VirtualNode.Self, "demo", "", "", null), wake);
+        var background = new BackgroundTasks(wake, new(fixture.Time, fixture.Log));
+        var loop = new LoopServices(node, background, fixture.Time, fixture.Log);
+        var manager = new SyncReplicationManager(fixture.Faults.Wrap<IDcs>(fixture.Dcs), fixture.Server, loop);
+        var turnedOff = Given
+            .Primary()
+            .WithSyncStandbys(0, "b")
+            .WithSettings(s => s with { Sync = HaSettings.Default.Sync });
 
-        parts.Time.Run(TimeSpan.FromMilliseconds(900), () => keeper.Start(turnedOff));
-        Assert.True(node.State.Replication.IsStepping);
-        parts.Time.Run(TimeSpan.FromMilliseconds(200));
+        fixture.Time.Run(TimeSpan.FromMilliseconds(900), () => manager.Start(turnedOff));
+        Assert.True(node.State.Replication.IsStepInProgress);
+        fixture.Time.Run(TimeSpan.FromMilliseconds(200));
 
         background.ThrowIfFaulted();
-        Assert.False(node.State.Replication.IsStepping);
-        Assert.Single(parts.Log.Of(InternalError));
+        Assert.False(node.State.Replication.IsStepInProgress);
+        Assert.Single(fixture.Log.WithEventId(InternalError));
     }
 
     [Fact]
-    public void WritesMemberRecord_WhenEarlierDutyThrows()
+    public void WritesMemberRecord_WhenEarlierTaskThrows()
     {
         using var node = new VirtualNode(Config);
         node.Faults.Throw(nameof(IPostgresServer.ApplyAsync));
 
         node.Start();
 
-        Assert.NotEmpty(node.Log.Of(InternalError));
-        Assert.Equal("primary", (string?)node.Store.Own?["role"]);
+        Assert.NotEmpty(node.Log.WithEventId(InternalError));
+        Assert.Equal("primary", (string?)node.Dcs.OwnMemberRecord?["role"]);
     }
 
     [Fact]
-    public void CompletesDuty_WhenExceptionsStop()
+    public void CompletesTask_WhenExceptionsStop()
     {
         using var node = new VirtualNode(Config);
         node.Faults.Throw(nameof(IDcs.WriteMemberAsync));
         node.Start();
         node.Time.Run(TenMinutes);
-        Assert.Null(node.Store.Own);
+        Assert.Null(node.Dcs.OwnMemberRecord);
 
         node.Faults.Restore(nameof(IDcs.WriteMemberAsync));
 
-        node.Time.RunUntil(() => node.Store.Own is not null, TimeSpan.FromSeconds(31));
+        node.Time.RunUntil(() => node.Dcs.OwnMemberRecord is not null, TimeSpan.FromSeconds(31));
     }
 
     [Fact]
     public void KeepsPrimary_WhenCallbackOrStatusListenerThrows()
     {
         using var node = new VirtualNode(Config);
-        node.Faults.Throw(nameof(IOperatorScripts.Tell));
-        node.Board.Published += _ => throw new InvalidOperationException("injected");
+        node.Faults.Throw(nameof(IOperatorScripts.EnqueueCallback));
+        node.StatusCache.Published += _ => throw new InvalidOperationException("injected");
         node.Start();
 
         node.Time.Run(TenMinutes);
 
         AssertHealthy(node);
-        Assert.Contains(node.Log.Of(InternalError), line => line.Contains("callbacks", StringComparison.Ordinal));
+        Assert.Contains(node.Log.WithEventId(InternalError), line =>
+            line.Contains("callbacks", StringComparison.Ordinal)
+        );
     }
 
     [Fact]
@@ -108,13 +117,13 @@ public class FaultBarrierTests
     {
         using var node = new VirtualNode(Config).Started();
         node.Faults.Throw(nameof(ISettingsSource.ReloadLocal));
-        Ticket? ticket = null;
+        PendingRequest? pending = null;
 
-        node.Time.Run(TimeSpan.FromSeconds(1), () => ticket = node.Mailbox.Post(new OperatorRequest.Reload()));
+        node.Time.Run(TimeSpan.FromSeconds(1), () => pending = node.Requests.TryEnqueue(new OperatorRequest.Reload()));
 
         AssertHealthy(node);
-        Assert.True(ticket!.Finished.IsCompleted);
-        Assert.Equal(500, Assert.IsType<TicketState.Finished>(await ticket.Finished).Code);
+        Assert.True(pending!.Finished.IsCompleted);
+        Assert.Equal(500, Assert.IsType<RequestStatus.Finished>(await pending.Finished).Code);
     }
 
     [Fact]
@@ -123,10 +132,10 @@ public class FaultBarrierTests
         using var node = new VirtualNode(Config).Started();
         node.Faults.Throw(nameof(IPostgresServer.CheckpointAsync));
 
-        node.Time.Run(TenMinutes, () => node.Mailbox.Post(new OperatorRequest.Restart(new(), Timeout: null)));
+        node.Time.Run(TenMinutes, () => node.Requests.TryEnqueue(new OperatorRequest.Restart(new(), Timeout: null)));
 
         AssertHealthy(node);
-        Assert.Contains("restart", Assert.Single(node.Log.Of(InternalError)), StringComparison.Ordinal);
+        Assert.Contains("restart", Assert.Single(node.Log.WithEventId(InternalError)), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -135,7 +144,7 @@ public class FaultBarrierTests
         using var node = new VirtualNode(Config).Started();
         var plan = new ScheduledRestart(DateTimeOffset.MaxValue, new(), null, "{}");
 
-        node.Time.Run(TenMinutes, () => node.Mailbox.Post(new OperatorRequest.ScheduleRestart(plan)));
+        node.Time.Run(TenMinutes, () => node.Requests.TryEnqueue(new OperatorRequest.ScheduleRestart(plan)));
 
         AssertHealthy(node);
     }
@@ -149,14 +158,14 @@ public class FaultBarrierTests
         node.Time.Run(TimeSpan.FromSeconds(30));
 
         Assert.True(node.Running.IsFaulted);
-        Assert.True(node.Server.EndedAt < node.Store.KeyEnds);
+        Assert.True(node.Server.StoppedAt < node.Dcs.LockExpiresAt);
     }
 
     [Theory]
     [InlineData("Fencing")]
     [InlineData("Renewal")]
-    public void PassesOnException_WhenLeaseRuleThrows(string table) =>
-        Assert.Throws<OverflowException>(() => DecideWithBroken(table, Given.Primary()));
+    public void PassesOnException_WhenLeaseRuleThrows(string ruleSet) =>
+        Assert.Throws<OverflowException>(() => DecideWithBroken(ruleSet, Given.Primary()));
 
     [Fact]
     public void AppliesLaterRules_WhenRequestRuleThrows() =>
@@ -167,29 +176,31 @@ public class FaultBarrierTests
     {
         Assert.Equal(ReasonId.RuleFailed, DecideWithBroken("Running primary", Given.Primary()).Decision.Reason.Id);
         Assert.IsType<Decision.Wait>(
-            DecideWithBroken("Preconditions", Given.Replica().NobodyLeads().Polled()).Decision
+            DecideWithBroken("Preconditions", Given.Replica().WithoutLeader().WithAllPeersPolled()).Decision
         );
     }
 
     [Fact]
     public void PassesOnException_WhenWaitingWouldKeepLockWithoutPrimary() =>
         Assert.Throws<OverflowException>(() =>
-            DecideWithBroken("Stopped server", Given.Stopped("a").WithLease(TimeSpan.Zero).LeadBy("a"))
+            DecideWithBroken("Stopped server", Given.Stopped("a").WithLease(TimeSpan.Zero).WithLeader("a"))
         );
 
-    private static Ruled DecideWithBroken(string name, NodeView view)
+    private static RuleDecision DecideWithBroken(string name, NodeView view)
     {
-        using var time = new VirtualTime();
+        using var time = new VirtualClock();
         ImmutableArray<Rule> broken = [new("Z10", "Throw an exception.", _ => throw new OverflowException())];
-        var tables = Decider.Tables.Select(table => table.Name == name ? table with { Rules = broken } : table);
-        return Decider.Decide(view, [.. tables], new FaultBarrier(time, NullLogger.Instance));
+        var ruleSets = Decider.RuleSets.Select(ruleSet =>
+            ruleSet.Name == name ? ruleSet with { Rules = broken } : ruleSet
+        );
+        return Decider.Decide(view, [.. ruleSets], new FaultBarrier(time, NullLogger.Instance));
     }
 
     private static void AssertHealthy(VirtualNode node)
     {
         Assert.False(node.Running.IsCompleted, node.Running.Exception?.ToString());
-        Assert.Null(node.Server.EndedAt);
-        Assert.True(node.Store.KeyEnds > node.Time.Now);
-        Assert.True(node.Board.Latest!.IsLeader(node.Time.Now));
+        Assert.Null(node.Server.StoppedAt);
+        Assert.True(node.Dcs.LockExpiresAt > node.Time.Now);
+        Assert.True(node.StatusCache.Latest!.IsLeader(node.Time.Now));
     }
 }

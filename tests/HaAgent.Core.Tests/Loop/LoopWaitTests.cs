@@ -1,3 +1,5 @@
+using HaAgent.Core.Tests.Fakes;
+
 namespace HaAgent.Core.Tests.Loop;
 
 public class LoopWaitTests
@@ -7,8 +9,8 @@ public class LoopWaitTests
     {
         using var node = new VirtualNode("""{"ttl":86400,"loop_wait":86000}""").Started();
 
-        node.Time.Run(TimeSpan.FromMinutes(1), () => node.Store.Write("""{"ttl":30,"loop_wait":10}"""));
+        node.Time.Run(TimeSpan.FromMinutes(1), () => node.Dcs.WriteConfig("""{"ttl":30,"loop_wait":10}"""));
 
-        Assert.InRange(node.Board.Latest!.NextRun - node.Time.Now, TimeSpan.Zero, TimeSpan.FromSeconds(10));
+        Assert.InRange(node.StatusCache.Latest!.NextRun - node.Time.Now, TimeSpan.Zero, TimeSpan.FromSeconds(10));
     }
 }

@@ -1,6 +1,7 @@
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
+using HaAgent.Core.Policy;
 using HaAgent.Core.Replication;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
@@ -10,20 +11,20 @@ namespace HaAgent.Core.Tests.Replication;
 /// <summary>Feeds readings to node <c>a</c> of a synchronous cluster and reports the next step that it plans.</summary>
 internal sealed class SynchronousNode
 {
-    private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(150);
+    private static readonly TimeSpan ProbeInterval = TimeSpan.FromMilliseconds(150);
 
     private NodeView _view;
 
     /// <summary>Creates the node. Each later probe advances the time by more than a reload needs.</summary>
     public SynchronousNode(SyncSettings settings, bool isPrimary = true)
     {
-        _view = (isPrimary ? Given.Primary() : Given.Replica("a").LeadBy("b")).WithLease(TimeSpan.Zero).Build();
+        _view = (isPrimary ? Given.Primary() : Given.Replica("a").WithLeader("b")).WithLease(TimeSpan.Zero).Build();
         Configure(settings);
-        Sees(""); // the state before the mode was turned on
+        Probe(""); // the state before the mode was turned on
     }
 
     /// <summary>Creates a primary with <c>synchronous_node_count</c> 1.</summary>
-    public static SynchronousNode In(SyncMode mode, bool isStrict = false) =>
+    public static SynchronousNode Create(SyncMode mode, bool isStrict = false) =>
         new(new(mode, isStrict, NodeCount: 1, MaximumLag: null));
 
     public void Configure(SyncSettings settings) =>
@@ -31,54 +32,55 @@ internal sealed class SynchronousNode
 
     /// <summary>Sets the content of <c>/sync</c>.</summary>
     /// <param name="version">The version of the key; 0 if it is absent.</param>
-    public SynchronousNode Stored(long version, string leader = "", int quorum = 0, params string[] standbys)
+    public SynchronousNode WithSyncKey(long version, string leader = "", int quorum = 0, params string[] standbys)
     {
         var sync = version == 0 ? SyncState.Off : new SyncState(new(leader), quorum, [.. standbys], new(version));
-        _view = _view with { Dcs = new DcsReading.Answered(_view.Cluster! with { Sync = sync }, _view.At) };
+        _view = _view with { Dcs = new DcsReading.Available(_view.Cluster! with { Sync = sync }, _view.At) };
         return this;
     }
 
     /// <summary>Applies a new probe and describes the next planned step.</summary>
     /// <param name="names">The <c>synchronous_standby_names</c> in effect.</param>
     /// <param name="standbys">The streaming standbys, each with its lag in bytes.</param>
-    public string Sees(string names, params (string Name, ulong Behind)[] standbys) =>
-        Sees(names, checkpointerWaits: true, standbys);
+    public string Probe(string names, params (string Name, ulong Behind)[] standbys) =>
+        Probe(names, isCheckpointerIdle: true, standbys);
 
     /// <inheritdoc cref="Sees(string, (string, ulong)[])"/>
-    public string Sees(string names, bool checkpointerWaits, params (string Name, ulong Behind)[] standbys)
+    public string Probe(string names, bool isCheckpointerIdle, params (string Name, ulong Behind)[] standbys)
     {
         if (_view.State.Replication.NamesWritten is null || names != _view.Sql()!.SynchronousStandbyNames)
         {
-            Tells(names);
+            WriteNames(names);
         }
 
-        var at = _view.At + Step;
+        var at = _view.At + ProbeInterval;
         var sql = _view.Sql()! with
         {
-            AskedAt = at,
+            QueriedAt = at,
             SynchronousStandbyNames = names,
-            CheckpointerWaits = checkpointerWaits && names.Length > 0,
+            IsCheckpointerIdle = isCheckpointerIdle && names.Length > 0,
             WalSenders = [.. standbys.Select(standby => Sender(standby.Name, standby.Behind, names))],
         };
         _view = _view with { At = at, Postgres = _view.Postgres with { Sql = sql } };
-        _view = _view with { State = After.Readings(_view) };
-        return SyncView.Next(_view) switch
+        _view = _view with { State = StateAfter.Readings(_view) };
+        return SyncPolicy.GetNextChange(_view) switch
         {
-            SyncView.Change.OfNames change => $"names '{change.Text}'",
-            SyncView.Change.OfSync change => $"/sync {change.Quorum} of [{string.Join(',', change.Standbys)}]",
-            SyncView.Change.NoSync => "no /sync",
+            SyncPolicy.SyncChange.SetStandbyNames change => $"names '{change.Value}'",
+            SyncPolicy.SyncChange.WriteSyncKey change =>
+                $"/sync {change.Quorum} of [{string.Join(',', change.Standbys)}]",
+            SyncPolicy.SyncChange.ClearSyncKey => "no /sync",
             _ => "nothing",
         };
     }
 
     /// <summary>Simulates acquiring the leader lock and a promotion.</summary>
-    public void BecomesPrimary()
+    public void Promote()
     {
         var cluster = _view.Cluster!;
-        var sql = _view.Sql()! with { InRecovery = false, Flushed = Given.Here, ReplicationState = null };
+        var sql = _view.Sql()! with { InRecovery = false, Flushed = Given.DefaultLsn, ReplicationState = null };
         _view = _view with
         {
-            Dcs = new DcsReading.Answered(
+            Dcs = new DcsReading.Available(
                 cluster with
                 {
                     Leader = cluster.Leader! with { Name = _view.Self },
@@ -87,22 +89,22 @@ internal sealed class SynchronousNode
             ),
             Postgres = _view.Postgres with { Sql = sql },
         };
-        _view = Given.Of(_view).WithLease(TimeSpan.Zero).Build();
+        _view = Given.From(_view).WithLease(TimeSpan.Zero).Build();
     }
 
     /// <summary>Records that the agent has written the parameter. The server may not have reloaded it yet.</summary>
-    public void Tells(string names) =>
-        Happens(new SyncStepBegan(Overwrites: null, names)).Happens(new SyncStepEnded(IsWritten: false, _view.At));
+    public void WriteNames(string names) =>
+        Apply(new SyncStepStarted(Overwrites: null, names)).Apply(new SyncStepEnded(IsWritten: false, _view.At));
 
-    public SynchronousNode Waits(TimeSpan time)
+    public SynchronousNode Advance(TimeSpan time)
     {
         _view = _view with { At = _view.At + time };
         return this;
     }
 
-    public SynchronousNode Happens(NodeEvent happened)
+    public SynchronousNode Apply(NodeEvent nodeEvent)
     {
-        _view = _view with { State = _view.State.After(happened) };
+        _view = _view with { State = _view.State.After(nodeEvent) };
         return this;
     }
 
@@ -112,7 +114,7 @@ internal sealed class SynchronousNode
 
     private static WalSender Sender(string name, ulong behind, string names)
     {
-        var position = new Lsn(Given.Here.Value - behind);
+        var position = new Lsn(Given.DefaultLsn.Value - behind);
         var state = names.Contains(name, StringComparison.Ordinal) ? "sync" : "async";
         return new(1, "replicator", name, null, "streaming", state, 0, position) { Replayed = position };
     }

@@ -1,5 +1,6 @@
+using HaAgent.Core.Decisions;
 using HaAgent.Core.Loop;
-using HaAgent.Core.Node;
+using HaAgent.Core.Requests;
 using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Tests.Requests;
@@ -7,21 +8,21 @@ namespace HaAgent.Core.Tests.Requests;
 public class PromotionCheckTests
 {
     [Fact]
-    public void IsAdmitted_OnIdleStandbyLeader() => Assert.IsType<Decision.Admit>(Decide(StandbyLeader()));
+    public void IsAdmitted_OnIdleStandbyLeader() => Assert.IsType<Decision.AdmitRequest>(Decide(StandbyLeader()));
 
     [Fact]
     public void IsRefused_OnOtherMembers()
     {
-        Assert.IsType<Decision.Refuse>(Decide(Given.Replica().OfStandbyCluster()));
-        Assert.IsType<Decision.Refuse>(Decide(Given.Primary()));
+        Assert.IsType<Decision.RejectRequest>(Decide(Given.Replica().InStandbyCluster()));
+        Assert.IsType<Decision.RejectRequest>(Decide(Given.Primary()));
     }
 
     [Fact]
     public void IsRefused_WhileAnotherJobRuns() =>
-        Assert.IsType<Decision.Refuse>(Decide(StandbyLeader().Job(new JobSpec.StopForRestart(false))));
+        Assert.IsType<Decision.RejectRequest>(Decide(StandbyLeader().WithJob(new JobSpec.StopForRestart(false))));
 
-    private static Given StandbyLeader() => Given.Replica("a").WithLease(TimeSpan.Zero).OfStandbyCluster();
+    private static Given StandbyLeader() => Given.Replica("a").WithLease(TimeSpan.Zero).InStandbyCluster();
 
     private static Decision Decide(Given given) =>
-        Decider.Decide(given.Asked(new OperatorRequest.CheckPromotion())).Decision;
+        Decider.Decide(given.WithRestRequest(new OperatorRequest.CheckPromotion())).Decision;
 }

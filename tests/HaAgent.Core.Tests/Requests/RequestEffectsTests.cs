@@ -1,9 +1,9 @@
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Effects;
-using HaAgent.Core.Model;
 using HaAgent.Core.Node;
-using HaAgent.Core.Pump;
-using HaAgent.Core.Tests.Loop;
+using HaAgent.Core.Requests;
+using HaAgent.Core.Tests.Fakes;
+using HaAgent.Core.Threading;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Core.Tests.Requests;
@@ -13,34 +13,34 @@ public class RequestEffectsTests
     [Fact]
     public async Task AnswersStatusUnknown_WhenWriteOutlastsRequest()
     {
-        using var time = new VirtualTime();
+        using var time = new VirtualClock();
         var write = new TaskCompletionSource<WriteOutcome>();
         var injector = new FaultInjector();
         injector.Replace(nameof(IDcs.WriteAsync), () => write.Task);
-        var dcs = injector.Wrap<IDcs>(new VirtualStore(VirtualNode.Self, time));
-        var (wake, mailbox) = (new WakeUp(), new Mailbox(time));
-        var background = new Background(wake, new(time, NullLogger.Instance));
-        var node = new LiveNode(new(VirtualNode.Self, "demo", "", "", null), wake);
+        var dcs = injector.Wrap<IDcs>(new VirtualDcs(VirtualNode.Self, time));
+        var (wake, queue) = (new WakeUp(), new RequestQueue(time));
+        var background = new BackgroundTasks(wake, new(time, NullLogger.Instance));
+        var node = new NodeContext(new(VirtualNode.Self, "demo", "", "", null), wake);
         var effects = new RequestEffects(
             dcs,
             settings: null!,
-            mailbox,
+            queue,
             failsafe: null!,
             jobs: null!,
             new LoopServices(node, background, time, NullLogger.Instance)
         );
-        var ticket = mailbox.Post(new OperatorRequest.Switchover(new("a"), new("b")))!;
-        NodeView view = Given.Primary().Requested("a", "b");
+        var pending = queue.TryEnqueue(new OperatorRequest.Switchover(new("a"), new("b")))!;
+        NodeView view = Given.Primary().WithFailoverRequest("a", "b");
         var later = view with { At = view.At + TimeSpan.FromMinutes(6) };
 
-        time.Run(TimeSpan.Zero, () => effects.Admit(view, ticket.Id));
-        time.Run(TimeSpan.Zero, () => effects.Follow(later));
+        time.Run(TimeSpan.Zero, () => effects.Admit(view, pending.Id));
+        time.Run(TimeSpan.Zero, () => effects.Update(later));
         time.Run(TimeSpan.Zero, () => write.SetResult(WriteOutcome.Written));
-        time.Run(TimeSpan.Zero, () => effects.Follow(later));
+        time.Run(TimeSpan.Zero, () => effects.Update(later));
 
         background.ThrowIfFaulted();
         Assert.Equal(0, background.Faults.Count);
-        Assert.True(ticket.Finished.IsCompleted);
-        Assert.Equal(503, Assert.IsType<TicketState.Finished>(await ticket.Finished).Code);
+        Assert.True(pending.Finished.IsCompleted);
+        Assert.Equal(503, Assert.IsType<RequestStatus.Finished>(await pending.Finished).Code);
     }
 }

@@ -1,6 +1,9 @@
+using HaAgent.Core.Formats;
 using HaAgent.Core.Node;
+using HaAgent.Core.Policy;
 using HaAgent.Core.Settings;
-using HaAgent.Core.Tests.Loop;
+using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Core.Tests.Fakes;
 
 namespace HaAgent.Core.Tests.Settings;
 
@@ -17,7 +20,7 @@ public class CheckedConfigTests
     [InlineData("""{"postgresql":{"pg_hba":"a\nb","basebackup":["verbose",{"max-rate":"1M"}],"recovery_conf":{}}}""")]
     [InlineData("""{"postgresql":{"create_replica_methods":["m"],"m":{"command":"m 'a b'","keep_data":true}}}""")]
     [InlineData("""{"postgresql":{"parameters":{"wal_level":"hot_standby","wal_keep_segments":8,"a.b":["c",1]}}}""")]
-    public void Accepts_FormsThatPatroniAccepts(string json) => Assert.Empty(Check(json).Invalid);
+    public void AcceptsFormsThatPatroniAccepts(string json) => Assert.Empty(Check(json).Invalid);
 
     [Theory]
     [InlineData("""{"ttl":99999999}""", "ttl = '99999999': must be a whole number of seconds from 5 to 86400.")]
@@ -45,8 +48,8 @@ public class CheckedConfigTests
     [InlineData("""{"ttl":60}""", """{"standby_cluster":{"host":"new","port":"x"}}""", "{}")]
     [InlineData("""{"ttl":60}""", """{"ttl":3}""", """{"ttl":3}""")]
     [InlineData("""{"ttl":60,"pause":true}""", """{"ttl":"x","loop_wait":2}""", """{"ttl":60,"loop_wait":2}""")]
-    public void ChoosesTheValuesInForce(string lastGood, string stored, string inForce) =>
-        Assert.Equal(inForce, JsonText.Compact(Check(stored, lastGood).Document));
+    public void ChoosesEffectiveValues(string lastGood, string stored, string effective) =>
+        Assert.Equal(effective, JsonText.Compact(Check(stored, lastGood).Document));
 
     [Theory]
     [InlineData("""{"synchronous_mode":"qorum"}""", false, true)]
@@ -54,18 +57,18 @@ public class CheckedConfigTests
     [InlineData("""{"pause":"maybe"}""", false, true)]
     [InlineData("""{"synchronous_mode":"qorum"}""", true, false)]
     [InlineData("""{"ttl":"x","maximum_lag_on_failover":"1MB"}""", false, false)]
-    public void BarsTheMemberFromLeading_WhenItMustGuessACriticalSetting(string json, bool hasLastGood, bool isBarred)
+    public void MakesMemberIneligible_WhenCriticalSettingIsGuessed(string json, bool hasLastGood, bool isIneligible)
     {
-        var view = Given.Replica().Settings(settings => Check(json).Annotate(settings, hasLastGood));
-        Assert.Equal(isBarred, WhyNotLead.Barred(view) is not null);
+        var view = Given.Replica().WithSettings(settings => Check(json).Annotate(settings, hasLastGood));
+        Assert.Equal(isIneligible, Disqualification.Find(view) is not null);
     }
 
     [Fact]
     public void ObeysTheSyncKey_WhenTheLastGoodModeMayBeStale()
     {
-        var view = Given.Replica("c").Synchronous(0, "b").Settings(s => s with { Sync = SyncSettings.Off });
+        var view = Given.Replica("c").WithSyncStandbys(0, "b").WithSettings(s => s with { Sync = SyncSettings.Off });
         Assert.False(SyncElection.MayLackCommits(view));
-        view.Settings(settings => Check("""{"synchronous_mode":"qorum"}""").Annotate(settings, hasLastGood: true));
+        view.WithSettings(settings => Check("""{"synchronous_mode":"qorum"}""").Annotate(settings, hasLastGood: true));
         Assert.True(SyncElection.MayLackCommits(view));
     }
 
@@ -73,8 +76,8 @@ public class CheckedConfigTests
     [InlineData("""{"slots":{"x":{"type":"logical"}}}""", "x")]
     [InlineData("""{"slots":["x"]}""", null)]
     [InlineData("""{"ignore_slots":"x"}""", null)]
-    public void KeepsSlots_ThatAnInvalidSettingMayMean(string json, string? name) =>
-        Assert.Equal([new KeptSlot(name)], Check(json).Annotate(HaSettings.Default, hasLastGood: true).KeptSlots);
+    public void KeepsSlots_WhenInvalidSettingMayReferToThem(string json, string? name) =>
+        Assert.Equal([new IgnoredSlot(name)], Check(json).Annotate(HaSettings.Default, hasLastGood: true).IgnoredSlots);
 
     [Theory]
     [InlineData(1000, true)]
@@ -92,15 +95,15 @@ public class CheckedConfigTests
     }
 
     [Fact]
-    public void KeepsThePrimary_WithTheLongestTimes()
+    public void KeepsPrimary_WithMaximumTiming()
     {
         const string Longest = """{"ttl":86400,"loop_wait":86400,"retry_timeout":43199}""";
         Assert.Empty(Check(Longest).Invalid);
         using var node = new VirtualNode("""{"ttl":30}""").Started();
-        node.Time.Run(TimeSpan.FromMinutes(2), () => node.Store.Write(Longest));
-        Assert.Equal((TimeSpan.FromDays(1), null), (node.Store.KeyTtl, node.Server.EndedAt));
+        node.Time.Run(TimeSpan.FromMinutes(2), () => node.Dcs.WriteConfig(Longest));
+        Assert.Equal((TimeSpan.FromDays(1), null), (node.Dcs.LockTtl, node.Server.StoppedAt));
     }
 
     private static CheckedConfig Check(string json, string lastGood = "{}") =>
-        CheckedConfig.Of(DynamicDocument.Parse(json)!, DynamicDocument.Parse(lastGood));
+        CheckedConfig.Validate(DynamicDocument.Parse(json)!, DynamicDocument.Parse(lastGood));
 }

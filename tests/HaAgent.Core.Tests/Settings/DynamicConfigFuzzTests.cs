@@ -1,12 +1,16 @@
 using System.Text.Json.Nodes;
 using CsCheck;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Housekeeping;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Loop;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
 using HaAgent.Core.Settings;
-using HaAgent.Core.Upkeep;
+using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Core.Tests.Decisions.Examples;
 
 namespace HaAgent.Core.Tests.Settings;
 
@@ -20,7 +24,7 @@ public class DynamicConfigFuzzTests
         {
             var (stored, lastGood) = (DynamicDocument.Parse(json)!, DynamicDocument.Parse(DynamicConfigGen.Good)!);
 
-            var result = CheckedConfig.Of(stored, lastGood);
+            var result = CheckedConfig.Validate(stored, lastGood);
 
             foreach (var setting in result.Invalid.Where(setting => !IsRaised(setting)))
             {
@@ -34,24 +38,24 @@ public class DynamicConfigFuzzTests
 
             var cachedCopy = DynamicDocument.Parse(JsonText.Compact(result.Document))!;
             Assert.True(JsonNode.DeepEquals(result.Document, cachedCopy));
-            Assert.All(CheckedConfig.Of(cachedCopy).Invalid, setting => Assert.True(IsRaised(setting)));
+            Assert.All(CheckedConfig.Validate(cachedCopy).Invalid, setting => Assert.True(IsRaised(setting)));
         });
 
     [Fact]
-    public void DecidesAndPlansUpkeep_WithAnyStoredDocument() =>
+    public void DecidesAndPlansHousekeeping_WithAnyStoredDocument() =>
         Fuzz.Check(Gen.Select(DynamicConfigGen.Document, Gen.Int[0, 1_000_000], Gen.Bool), input =>
         {
             var (json, seed, hasLastGood) = input;
             var lastGood = hasLastGood ? DynamicDocument.Parse(DynamicConfigGen.Good) : null;
-            var config = CheckedConfig.Of(DynamicDocument.Parse(json)!, lastGood);
+            var config = CheckedConfig.Validate(DynamicDocument.Parse(json)!, lastGood);
 
             var reading = HaSettingsReader.Read(config.Document, new(null, null, HasBootstrap: true));
 
-            var accepted = Assert.IsType<HaSettingsReading.Accepted>(reading);
+            var accepted = Assert.IsType<HaSettingsResult.Accepted>(reading);
             Assert.All(accepted.Notices, notice => Assert.Matches("^Violated the rule|adjusting...$", notice));
             var settings = config.Annotate(accepted.Settings, hasLastGood);
             AssertTimersCanRun(settings);
-            Decide(AnyView.From(new Random(seed)) with { Settings = settings, IsTick = true });
+            Decide(RandomViews.Create(new Random(seed)) with { Settings = settings, IsTick = true });
         });
 
     [Fact]
@@ -62,7 +66,7 @@ public class DynamicConfigFuzzTests
             if (DynamicDocument.Parse(json.Insert(position % json.Length, character.ToString())) is { } document)
             {
                 Assert.True(JsonNode.DeepEquals(document, DynamicDocument.Parse(JsonText.Compact(document))));
-                Assert.NotNull(CheckedConfig.Of(document).Document);
+                Assert.NotNull(CheckedConfig.Validate(document).Document);
             }
         });
 
@@ -78,9 +82,9 @@ public class DynamicConfigFuzzTests
         Fuzz.Check(Gen.Select(number, unit, Gen.OneOf<string>("ms", "s", "min", "B", "8kB", "MB")), input =>
         {
             var (text, baseUnit) = (input.Item1 + input.Item2, input.Item3);
-            if (ValueParsers.Integer(text, baseUnit) is { } integer)
+            if (ValueParsers.ParseInteger(text, baseUnit) is { } integer)
             {
-                var real = ValueParsers.Real(text, baseUnit)!.Value;
+                var real = ValueParsers.ParseReal(text, baseUnit)!.Value;
                 Assert.True(Math.Abs(integer - real) <= 0.5 + (Math.Abs(real) * 1e-15), $"{integer} is not {real}");
             }
         });
@@ -105,10 +109,10 @@ public class DynamicConfigFuzzTests
             settings.PgCtlTimeout,
         ];
         Assert.All(times, time => Assert.InRange(time, TimeSpan.Zero, LongestTimer));
-        foreach (var timing in new[] { settings.Timing, settings.Short ?? settings.Timing })
+        foreach (var timing in new[] { settings.Timing, settings.ShortTiming ?? settings.Timing })
         {
             var lease = LeaseTimes.From(Instant.Zero, timing.Ttl);
-            var renewal = lease.SentAt + lease.RenewEvery(timing.LoopWait, timing.RetryTimeout);
+            var renewal = lease.SentAt + lease.GetRenewalInterval(timing.LoopWait, timing.RetryTimeout);
             Assert.True(renewal + timing.RetryTimeout <= lease.FenceAt, timing.ToString());
         }
     }
@@ -118,8 +122,8 @@ public class DynamicConfigFuzzTests
         var identity = new NodeIdentity(view.Self, "demo", "postgres://a:5432/postgres", "http://a:8008/patroni", null);
         view = view with { State = view.State.After(new Observed(view)) };
         Assert.NotEmpty(ReasonText.Render(view.Self, Decider.Decide(view).Decision.Reason, view.Settings.Pause));
-        _ = SlotsDuty.Retained(view);
-        _ = DueUpkeep.Due(view, identity);
-        Assert.NotNull(JsonNode.Parse(MemberRecordDuty.Json(view, identity)));
+        _ = SlotsTask.GetRetainedSlots(view);
+        _ = HousekeepingPlanner.GetDueTasks(view, identity);
+        Assert.NotNull(JsonNode.Parse(MemberRecordTask.BuildJson(view, identity)));
     }
 }

@@ -6,18 +6,18 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Tests.Settings;
 
-public class Ha_settings
+public class HaSettingsReaderTests
 {
     private static readonly LocalSettings NothingLocal = new(null, null, HasBootstrap: false);
 
     [Fact]
-    public void Are_the_defaults_where_nothing_is_set()
+    public void UsesDefaults_WhenNothingIsSet()
     {
         var read = Accepted("{}");
         Assert.Equal(HaSettings.Default, read.Settings with { Unsupported = HaSettings.Default.Unsupported });
         Assert.Empty(read.Notices);
         Assert.Empty(read.Settings.Unsupported);
-        Assert.IsType<HaSettingsReading.Accepted>(HaSettingsReader.Read(null, NothingLocal));
+        Assert.IsType<HaSettingsResult.Accepted>(HaSettingsReader.Read(null, NothingLocal));
     }
 
     [Theory]
@@ -27,7 +27,7 @@ public class Ha_settings
     [InlineData("""{"retry_timeout":0}""", 30, 10, 3, "retry_timeout=0 can't be smaller than 1, adjusting...")]
     [InlineData("""{"ttl":"40","loop_wait":20}""", 40, 20, 10, null)]
     [InlineData("""{"ttl":30.9}""", 30, 10, 10, null)]
-    public void Raise_what_is_below_its_minimum(string json, int ttl, int loopWait, int retryTimeout, string? notice)
+    public void RaisesValuesBelowMinimum(string json, int ttl, int loopWait, int retryTimeout, string? notice)
     {
         var read = Accepted(json);
         if (notice is not null)
@@ -47,11 +47,11 @@ public class Ha_settings
     [InlineData("""{"ttl":20,"loop_wait":1,"retry_timeout":3}""", "20 1 3", null)]
     [InlineData("""{"ttl":30}""", "30 10 10", null)]
     [InlineData("{}", "30 10 10", null)]
-    public void Know_what_to_use_instead_when_all_members_can_keep_it(string json, string peers, string? shorter)
+    public void ComputesShortTiming(string json, string patroniTiming, string? shorter)
     {
         var settings = Accepted(json).Settings;
-        Assert.Equal(peers, Text(settings.Timing));
-        Assert.Equal(shorter, settings.Short is { } given ? Text(given) : null);
+        Assert.Equal(patroniTiming, Text(settings.Timing));
+        Assert.Equal(shorter, settings.ShortTiming is { } given ? Text(given) : null);
 
         static string Text(Timing timing) =>
             $"{timing.Ttl.TotalSeconds} {timing.LoopWait.TotalSeconds} {timing.RetryTimeout.TotalSeconds}";
@@ -69,7 +69,7 @@ public class Ha_settings
     [InlineData("""{"synchronous_mode":{"quorum":true}}""", SyncMode.Off)]
     [InlineData("""{"synchronous_mode":"on","standby_cluster":{"host":"10.0.0.1"}}""", SyncMode.Off)]
     [InlineData("""{"synchronous_mode":"on","standby_cluster":{"host":""}}""", SyncMode.On)]
-    public void Know_the_synchronous_mode_in_each_spelling(string json, SyncMode mode) =>
+    public void ParsesSynchronousMode(string json, SyncMode mode) =>
         Assert.Equal(mode, Accepted(json).Settings.Sync.Mode);
 
     [Theory]
@@ -87,14 +87,14 @@ public class Ha_settings
         null
     )]
     [InlineData("""{"synchronous_node_count":"all","maximum_lag_on_syncnode":-1}""", false, 1, null)]
-    public void Know_how_many_standbys_are_to_be_synchronous(string json, bool isStrict, int count, long? lag)
+    public void ParsesSynchronousSettings(string json, bool isStrict, int count, long? lag)
     {
         var sync = Accepted(json).Settings.Sync;
         Assert.Equal((isStrict, count, lag), (sync.IsStrict, sync.NodeCount, sync.MaximumLag?.Value));
     }
 
     [Fact]
-    public void Lower_the_pause_before_the_retry_timeout()
+    public void LowersLoopWaitBeforeRetryTimeout()
     {
         var read = Accepted("""{"ttl":30,"loop_wait":15,"retry_timeout":10}""");
         Assert.Equal((30, 10, 10), Seconds(read.Settings));
@@ -106,7 +106,7 @@ public class Ha_settings
     }
 
     [Fact]
-    public void Lower_both_where_even_a_pause_of_one_second_does_not_fit()
+    public void LowersBoth_WhenLoopWaitOfOneSecondDoesNotFit()
     {
         var read = Accepted("""{"ttl":30,"loop_wait":10,"retry_timeout":20}""");
         Assert.Equal((30, 1, 14), Seconds(read.Settings));
@@ -118,7 +118,7 @@ public class Ha_settings
     }
 
     [Fact]
-    public void Always_keep_the_rule_whatever_is_asked_for()
+    public void SatisfiesTimingConstraint_ForRandomInput()
     {
         var random = new Random(7);
         for (var i = 0; i < 5000; i++)
@@ -135,7 +135,7 @@ public class Ha_settings
                 settings is { Ttl.TotalSeconds: >= 20, LoopWait.TotalSeconds: >= 1, RetryTimeout.TotalSeconds: >= 3 },
                 json.ToJsonString()
             );
-            var shorter = settings.Short ?? settings.Timing;
+            var shorter = settings.ShortTiming ?? settings.Timing;
             Assert.True(shorter.LoopWait + (2 * shorter.RetryTimeout) <= shorter.Ttl, json.ToJsonString());
             Assert.True(
                 shorter is { Ttl.TotalSeconds: >= 5, LoopWait.TotalSeconds: >= 1, RetryTimeout.TotalSeconds: >= 1 },
@@ -152,16 +152,16 @@ public class Ha_settings
         InlineData("""{"ttl":1e300}""", "ttl = '1e+300'"),
         InlineData("""{"ttl":"1.5"}""", "ttl = '1.5'")
     ]
-    public void Are_refused_as_a_whole_when_a_time_is_no_integer(string json, string starts)
+    public void RejectsDocument_WhenTimingIsNotAnInteger(string json, string starts)
     {
-        var rejected = Assert.IsType<HaSettingsReading.Rejected>(
+        var rejected = Assert.IsType<HaSettingsResult.Rejected>(
             HaSettingsReader.Read(JsonNode.Parse(json)!.AsObject(), NothingLocal)
         );
         Assert.StartsWith(starts, rejected.Problem, StringComparison.Ordinal);
     }
 
     [Fact]
-    public void Are_read_with_the_peers_parsers_and_aliases()
+    public void AcceptsPatroniFormatsAndAliases()
     {
         var settings = Accepted(
             """
@@ -186,7 +186,7 @@ public class Ha_settings
     }
 
     [Fact]
-    public void Let_local_postgresql_settings_win_but_for_slots()
+    public void PrefersLocalPostgresqlSettings_ExceptUseSlots()
     {
         var local = new LocalSettings(
             JsonNode.Parse("""{"use_pg_rewind":true,"pg_ctl_timeout":5,"use_slots":false}""")!.AsObject(),
@@ -197,8 +197,8 @@ public class Ha_settings
             JsonNode.Parse("""{"postgresql":{"use_pg_rewind":false,"pg_ctl_timeout":90}}""")!.AsObject(),
             local
         );
-        var settings = Assert.IsType<HaSettingsReading.Accepted>(read).Settings;
-        Assert.True(settings is { UsePgRewind: true, UseSlots: true, MayBootstrap: true });
+        var settings = Assert.IsType<HaSettingsResult.Accepted>(read).Settings;
+        Assert.True(settings is { UsePgRewind: true, UseSlots: true, CanBootstrap: true });
         Assert.Equal(TimeSpan.FromSeconds(5), settings.PgCtlTimeout);
     }
 
@@ -213,7 +213,7 @@ public class Ha_settings
     [InlineData("""{"host":"h","primary_slot_name":"DC-2"}""", "h:5432", "dc_2")]
     [InlineData("""{"port":5433}""", "localhost:5433", null)]
     [InlineData("""{"restore_command":"cp /archive/%f %p"}""", "", null)]
-    public void Know_whom_a_standby_cluster_follows(string section, string address, string? slot) =>
+    public void ReadsStandbyClusterSource(string section, string address, string? slot) =>
         Assert.Equal(
             new StandbyCluster(address, slot),
             Accepted($$"""{"standby_cluster":{{section}}}""").Settings.Standby
@@ -223,12 +223,12 @@ public class Ha_settings
     [InlineData("null")]
     [InlineData("{}")]
     [InlineData("""{"host":"","port":null,"primary_slot_name":"dr","create_replica_methods":["basebackup"]}""")]
-    public void Know_a_cluster_with_a_primary_of_its_own(string section) =>
+    public void IgnoresStandbyClusterSection_WithoutSource(string section) =>
         Assert.Null(Accepted($$"""{"standby_cluster":{{section}}}""").Settings.Standby);
 
     /// <summary>These settings concern a primary, which a standby cluster does not have.</summary>
     [Fact]
-    public void Switch_off_in_a_standby_cluster_what_has_no_meaning_there() =>
+    public void DisablesPrimarySettings_InStandbyCluster() =>
         Assert.True(
             Accepted(
                 """
@@ -248,7 +248,7 @@ public class Ha_settings
     )]
     [InlineData("""{"failsafe_mode":true,"primary_race_backoff":5}""")]
     [InlineData("""{"standby_cluster":null,"slots":null,"primary_race_backoff":0,"member_slots_ttl":0}""")]
-    public void Do_not_complain_about_what_is_off(string json) => Assert.Empty(Accepted(json).Settings.Unsupported);
+    public void ReportsNoUnsupportedSettings(string json) => Assert.Empty(Accepted(json).Settings.Unsupported);
 
     [Theory]
     [InlineData("""{"ignore_slots":[{"name":"x"}]}""", true)]
@@ -265,7 +265,7 @@ public class Ha_settings
     )]
     [InlineData("""{"slots":{"x":{"type":"physical"}}}""", false)]
     [InlineData("{}", false)]
-    public void Know_which_slots_an_operator_keeps(string json, bool isKept)
+    public void ReadsIgnoredSlots(string json, bool isIgnored)
     {
         var slot = new SlotReading(
             "x",
@@ -278,7 +278,7 @@ public class Ha_settings
             null,
             IsLost: false
         );
-        Assert.Equal(isKept, Accepted(json).Settings.KeptSlots.Any(slot.Fits));
+        Assert.Equal(isIgnored, Accepted(json).Settings.IgnoredSlots.Any(slot.MatchesPattern));
     }
 
     [Theory]
@@ -293,7 +293,7 @@ public class Ha_settings
     [InlineData("""{"slots":{"x":{"database":"app","plugin":"pgoutput"}}}""", "app", "pgoutput")]
     [InlineData("""{"slots":{"x":{"type":"logical","database":"app","plugin":"pgoutput"}}}""", "app", "pgoutput")]
     [InlineData("""{"slots":{"y":null},"permanent_slots":{"x":{}}}""", null, null)] // the legacy name wins
-    public void Know_which_slots_there_are_to_be(string json, string? database, string? plugin) =>
+    public void ReadsPermanentSlots(string json, string? database, string? plugin) =>
         Assert.Equal([new PermanentSlot("x", database, plugin)], Accepted(json).Settings.PermanentSlots);
 
     [Theory]
@@ -302,23 +302,21 @@ public class Ha_settings
     [InlineData("""{"slots":{"x":{"type":"logical","plugin":"pgoutput"}}}""")]
     [InlineData("""{"slots":{"x":{"type":"round"}}}""")]
     [InlineData("""{"slots":"x"}""")]
-    public void Say_which_slots_cannot_be_made(string json)
+    public void ReportsInvalidPermanentSlots(string json)
     {
         var accepted = Accepted(json);
         Assert.Empty(accepted.Settings.PermanentSlots);
         Assert.Single(accepted.Notices);
     }
 
-    private static HaSettingsReading.Accepted Accepted(string json) =>
-        Assert.IsType<HaSettingsReading.Accepted>(
-            HaSettingsReader.Read(JsonNode.Parse(json)!.AsObject(), NothingLocal)
-        );
+    private static HaSettingsResult.Accepted Accepted(string json) =>
+        Assert.IsType<HaSettingsResult.Accepted>(HaSettingsReader.Read(JsonNode.Parse(json)!.AsObject(), NothingLocal));
 
     private static (int, int, int) Seconds(HaSettings settings) =>
         ((int)settings.Ttl.TotalSeconds, (int)settings.LoopWait.TotalSeconds, (int)settings.RetryTimeout.TotalSeconds);
 }
 
-public class Tags_as_read
+public class TagsReaderTests
 {
     [Theory]
     [
@@ -332,7 +330,7 @@ public class Tags_as_read
     [InlineData("""{"nofailover":false,"failover_priority":3}""", false, 3)]
     [InlineData("""{"nofailover":true,"failover_priority":3}""", true, 0)]
     [InlineData("""{"nofailover":"maybe","failover_priority":3}""", false, 3)]
-    public void Exclude_from_elections_by_boolean_or_priority(string json, bool noFailover, int priority)
+    public void ExcludesMemberByFlagOrPriority(string json, bool noFailover, int priority)
     {
         var tags = TagsReader.Read(Parse(json));
         Assert.Equal((noFailover, priority), (tags.NoFailover, tags.FailoverPriority));
@@ -362,18 +360,18 @@ public class Tags_as_read
         """{"datacenter":"dc é","replicatefrom":"","x":false,"n":1.50}""",
         """{"datacenter":"dc \u00e9","replicatefrom":"","x":false,"n":1.50}"""
     )]
-    public void Are_published_with_the_peers_filter(string json, string published) =>
+    public void PublishesSameTagsAsPatroni(string json, string published) =>
         Assert.Equal(published, TagsReader.Read(Parse(json)).Json);
 
     [Fact]
-    public void Are_published_the_same_when_read_again()
+    public void RoundTripsPublishedTags()
     {
         var once = TagsReader.Read(Parse("""{"clonefrom":false,"nofailover":false,"failover_priority":0,"z":[1]}"""));
         Assert.Equal(once, TagsReader.Read(Parse(once.Json)));
     }
 
     [Fact]
-    public void Mean_the_same_in_a_members_record_whatever_else_it_holds()
+    public void ReadsPublishedTags_WithDuplicatesAndNestedValues()
     {
         const string Published =
             """{"nofailover": "yes", "nofailover": false, "failover_priority": 2, """
@@ -385,7 +383,7 @@ public class Tags_as_read
     }
 
     [Fact]
-    public void Keep_the_member_to_cascade_from() =>
+    public void ReadsReplicateFrom() =>
         Assert.Equal(new NodeName("b"), TagsReader.Read(Parse("""{"replicatefrom":"b"}""")).ReplicateFrom);
 
     [Theory]
@@ -397,8 +395,8 @@ public class Tags_as_read
         """{"nosync":false,"sync_priority":0}""",
         "Conflicting configuration between nosync: False and sync_priority: 0. Defaulting to nosync: False"
     )]
-    public void Tell_when_boolean_and_priority_contradict(string json, string notice) =>
-        Assert.Equal([notice], TagsReader.Conflicts(Parse(json)));
+    public void ReportsConflictBetweenFlagAndPriority(string json, string notice) =>
+        Assert.Equal([notice], TagsReader.FindConflicts(Parse(json)));
 
     [Theory]
     [
@@ -406,7 +404,8 @@ public class Tags_as_read
         InlineData("""{"nofailover":false,"failover_priority":1}""")
     ]
     [InlineData("""{"failover_priority":0}"""), InlineData("""{"nofailover":true}""")]
-    public void Say_nothing_when_they_agree(string json) => Assert.Empty(TagsReader.Conflicts(Parse(json)));
+    public void ReportsNoConflict_WhenFlagAndPriorityAgree(string json) =>
+        Assert.Empty(TagsReader.FindConflicts(Parse(json)));
 
     private static JsonObject Parse(string json) => JsonNode.Parse(json)!.AsObject();
 }

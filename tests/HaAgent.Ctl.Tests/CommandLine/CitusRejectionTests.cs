@@ -5,19 +5,19 @@ namespace HaAgent.Ctl.Tests.CommandLine;
 public class CitusRejectionTests
 {
     [Fact]
-    public async Task Is_refused_by_group()
+    public async Task RejectsGroupOption()
     {
-        var result = await new Call(Given.Three()).RunAsync("list", "batman", "--group", "0");
+        var result = await new InProcessCtl(SampleClusters.ThreeMembers()).RunAsync("list", "batman", "--group", "0");
         Assert.Equal(
             (1, "Error: Citus clusters are not supported in this version: omit --group.\n"),
-            (result.Code, result.Error)
+            (result.ExitCode, result.Error)
         );
     }
 
     [Fact]
-    public async Task Is_refused_by_configuration()
+    public async Task RejectsCitusSection()
     {
-        var result = await new Call(Given.Three())
+        var result = await new InProcessCtl(SampleClusters.ThreeMembers())
         {
             Configuration = """{"citus":{"group":0,"database":"c"}}""",
         }.RunAsync("list", "batman");
@@ -26,6 +26,6 @@ public class CitusRejectionTests
             result.Error,
             Ordinal
         );
-        Assert.Equal(1, result.Code);
+        Assert.Equal(1, result.ExitCode);
     }
 }

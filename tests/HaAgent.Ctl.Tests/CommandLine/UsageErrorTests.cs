@@ -78,20 +78,20 @@ public class UsageErrorTests
         AssertUsageErrorAsync(commandLine, $"patronictl {commandLine.Split(' ')[0]}", syntax, error);
 
     [Fact]
-    public async Task Shows_the_help_without_a_command()
+    public async Task ShowsHelp_WhenNoCommandIsGiven()
     {
-        var result = await new Call().RunAsync();
-        Assert.Equal((2, ""), (result.Code, result.Out));
+        var result = await new InProcessCtl().RunAsync();
+        Assert.Equal((2, ""), (result.ExitCode, result.Out));
         Assert.StartsWith("Usage: haagentctl [OPTIONS] COMMAND [ARGS]...\n", result.Error, Ordinal);
     }
 
     private static async Task AssertUsageErrorAsync(string commandLine, string invocation, string syntax, string error)
     {
-        var result = await new Call { Program = "patronictl" }.RunAsync(commandLine.Split(' '));
+        var result = await new InProcessCtl { ProgramName = "patronictl" }.RunAsync(commandLine.Split(' '));
         Assert.Equal(
             $"Usage: {invocation} {syntax}\nTry '{invocation} --help' for help.\n\nError: {error}\n",
             result.Error
         );
-        Assert.Equal((2, ""), (result.Code, result.Out));
+        Assert.Equal((2, ""), (result.ExitCode, result.Out));
     }
 }

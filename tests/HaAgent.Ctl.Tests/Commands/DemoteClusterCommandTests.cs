@@ -5,20 +5,20 @@ namespace HaAgent.Ctl.Tests.Commands;
 public class DemoteClusterCommandTests
 {
     [Fact]
-    public async Task Asks_the_leader_and_waits_until_it_follows()
+    public async Task PatchesConfigAndWaitsForStandbyLeader()
     {
-        await using var leader = new RestMember((200, "{}"));
-        var cluster = Given.Three(leader.Url);
+        await using var leader = new FakeMemberApi((200, "{}"));
+        var cluster = SampleClusters.ThreeMembers(leader.Url);
         cluster.BeforeRead(_ => { });
-        cluster.BeforeRead(seen => seen["leader"] = null);
-        cluster.BeforeRead(seen =>
+        cluster.BeforeRead(dcs => dcs["leader"] = null);
+        cluster.BeforeRead(dcs =>
         {
-            seen["leader"] = "n1";
-            seen["members/n1"] = StandbyLeaderKey("10.0.0.2");
-            seen["members/n0"] = """{"state":"stopped","role":"replica"}""";
+            dcs["leader"] = "n1";
+            dcs["members/n1"] = StandbyLeaderKey("10.0.0.2");
+            dcs["members/n0"] = """{"state":"stopped","role":"replica"}""";
         });
-        cluster.BeforeRead(seen => seen["members/n0"] = Given.Replica("10.0.0.1"));
-        var result = await new Call(cluster) { Input = "y\n" }.RunAsync(
+        cluster.BeforeRead(dcs => dcs["members/n0"] = SampleClusters.ReplicaKey("10.0.0.1"));
+        var result = await new InProcessCtl(cluster) { Input = "y\n" }.RunAsync(
             "demote-cluster",
             "batman",
             "--host",
@@ -35,7 +35,7 @@ public class DemoteClusterCommandTests
             [
                 """PATCH /config {"standby_cluster":{"host":"10.9.9.9","port":5433,"restore_command":"cp","primary_slot_name":"s"}}""",
             ],
-            leader.Asked
+            leader.Requests
         );
         Assert.StartsWith("Current cluster topology\n+ Cluster: batman ", result.Out, Ordinal);
         Assert.Contains(
@@ -48,25 +48,29 @@ public class DemoteClusterCommandTests
             result.Out,
             Ordinal
         );
-        Assert.Equal((0, ""), (result.Code, result.Error));
+        Assert.Equal((0, ""), (result.ExitCode, result.Error));
     }
 
     [Theory]
     [InlineData("At least --host, --port or --restore-command should be specified", "n\n")]
     [InlineData("At least --host, --port or --restore-command should be specified", "n\n", "--primary-slot-name", "s")]
     [InlineData("Aborted cluster demotion", "n\n", "--host", "x")]
-    public async Task Fails_WhenOptionsAreMissingOrOperatorDeclines(string error, string input, params string[] words)
+    public async Task Fails_WhenOptionsAreMissingOrOperatorDeclines(
+        string error,
+        string input,
+        params string[] arguments
+    )
     {
-        await using var leader = new RestMember();
-        var result = await new Call(Given.Three(leader.Url)) { Input = input }.RunAsync([
+        await using var leader = new FakeMemberApi();
+        var result = await new InProcessCtl(SampleClusters.ThreeMembers(leader.Url)) { Input = input }.RunAsync([
             "demote-cluster",
             "batman",
-            .. words,
+            .. arguments,
         ]);
-        Assert.Equal((1, $"Error: {error}\n"), (result.Code, result.Error));
-        Assert.Empty(leader.Asked);
+        Assert.Equal((1, $"Error: {error}\n"), (result.ExitCode, result.Error));
+        Assert.Empty(leader.Requests);
     }
 
     private static string StandbyLeaderKey(string host) =>
-        Given.Replica(host).Replace("\"replica\"", "\"standby_leader\"", Ordinal);
+        SampleClusters.ReplicaKey(host).Replace("\"replica\"", "\"standby_leader\"", Ordinal);
 }

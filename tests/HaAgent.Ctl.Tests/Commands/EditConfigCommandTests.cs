@@ -5,10 +5,10 @@ namespace HaAgent.Ctl.Tests.Commands;
 public class EditConfigCommandTests
 {
     [Fact]
-    public async Task Shows_the_change_as_a_diff_and_asks_before_it_writes()
+    public async Task ShowsDiffAndConfirmsBeforeWriting()
     {
-        var cluster = Given.Three();
-        var result = await new Call(cluster) { Input = "y\n" }.RunAsync(
+        var cluster = SampleClusters.ThreeMembers();
+        var result = await new InProcessCtl(cluster) { Input = "y\n" }.RunAsync(
             "edit-config",
             "batman",
             "-s",
@@ -37,7 +37,7 @@ public class EditConfigCommandTests
             """{"ttl":60,"loop_wait":10,"retry_timeout":10,"postgresql":{"parameters":{"work_mem":"8MB"}}}""",
             cluster["config"]
         );
-        Assert.Equal(0, result.Code);
+        Assert.Equal(0, result.ExitCode);
         Assert.EndsWith("checked against a server's catalog (no member runs HaAgent)\n", result.Error, Ordinal);
     }
 
@@ -45,29 +45,37 @@ public class EditConfigCommandTests
     [InlineData("n\n", 0, "")]
     [InlineData("\n", 0, "")]
     [InlineData("", 1, "Aborted!\n")]
-    public async Task Writes_nothing_unless_the_operator_agrees(string input, int code, string error)
+    public async Task WritesNothing_WhenNotConfirmed(string input, int code, string error)
     {
-        var cluster = Given.Three();
-        var result = await new Call(cluster) { Input = input }.RunAsync("edit-config", "batman", "-s", "ttl=60");
-        Assert.Equal((code, error, 0, Given.Timing), (result.Code, result.Error, cluster.Writes, cluster["config"]));
+        var cluster = SampleClusters.ThreeMembers();
+        var result = await new InProcessCtl(cluster) { Input = input }.RunAsync(
+            "edit-config",
+            "batman",
+            "-s",
+            "ttl=60"
+        );
+        Assert.Equal(
+            (code, error, 0, SampleClusters.DefaultConfig),
+            (result.ExitCode, result.Error, cluster.Writes, cluster["config"])
+        );
         Assert.EndsWith("Apply these changes? [y/N]: ", result.Out, Ordinal);
     }
 
     [Fact]
-    public async Task Says_little_when_forced_and_quiet()
+    public async Task PrintsOnlyResult_WhenForcedAndQuiet()
     {
-        var cluster = Given.Three();
-        var result = await new Call(cluster).RunAsync("edit-config", "batman", "-q", "--force", "-s", "ttl=60");
-        Assert.Equal((0, "Configuration changed\n", 1), (result.Code, result.Out, cluster.Writes));
+        var cluster = SampleClusters.ThreeMembers();
+        var result = await new InProcessCtl(cluster).RunAsync("edit-config", "batman", "-q", "--force", "-s", "ttl=60");
+        Assert.Equal((0, "Configuration changed\n", 1), (result.ExitCode, result.Out, cluster.Writes));
     }
 
     [Theory]
     [InlineData("Not changed\n")]
     [InlineData("", "-q")]
-    public async Task Writes_nothing_when_nothing_changes(string said, params string[] words)
+    public async Task WritesNothing_WhenNothingChanged(string expectedOutput, params string[] arguments)
     {
-        var cluster = Given.Three();
-        var result = await new Call(cluster).RunAsync([
+        var cluster = SampleClusters.ThreeMembers();
+        var result = await new InProcessCtl(cluster).RunAsync([
             "edit-config",
             "batman",
             "--force",
@@ -75,9 +83,9 @@ public class EditConfigCommandTests
             "ttl=30.0",
             "-s",
             "gone=null",
-            .. words,
+            .. arguments,
         ]);
-        Assert.Equal((0, said, 0), (result.Code, result.Out, cluster.Writes));
+        Assert.Equal((0, expectedOutput, 0), (result.ExitCode, result.Out, cluster.Writes));
     }
 
     [Theory]
@@ -96,65 +104,80 @@ public class EditConfigCommandTests
         "postgresql.parameters.pg_stat_statements.max=5",
         """{"ttl":30,"loop_wait":10,"retry_timeout":10,"postgresql":{"parameters":{"pg_stat_statements.max":5}}}"""
     )]
-    public async Task Sets_a_value_at_a_path(string pair, string stored)
+    public async Task SetsValueAtPath(string assignment, string stored)
     {
-        var cluster = Given.Three();
-        var result = await new Call(cluster).RunAsync("edit-config", "batman", "-q", "--force", "--set", pair);
-        Assert.Equal((0, "Configuration changed\n", stored), (result.Code, result.Out, cluster["config"]));
+        var cluster = SampleClusters.ThreeMembers();
+        var result = await new InProcessCtl(cluster).RunAsync(
+            "edit-config",
+            "batman",
+            "-q",
+            "--force",
+            "--set",
+            assignment
+        );
+        Assert.Equal((0, "Configuration changed\n", stored), (result.ExitCode, result.Out, cluster["config"]));
     }
 
     [Fact]
-    public async Task Removes_parents_that_are_left_empty()
+    public async Task RemovesEmptyParents()
     {
-        var cluster = Given.Three();
+        var cluster = SampleClusters.ThreeMembers();
         cluster["config"] = """{"ttl":30,"postgresql":{"parameters":{"a.b":1}}}""";
-        await new Call(cluster).RunAsync("edit-config", "batman", "-q", "--force", "-p", "a.b=null");
+        await new InProcessCtl(cluster).RunAsync("edit-config", "batman", "-q", "--force", "-p", "a.b=null");
         Assert.Equal("""{"ttl":30}""", cluster["config"]);
     }
 
     [Fact]
-    public async Task Refuses_a_setting_without_a_value()
+    public async Task RejectsSettingWithoutValue()
     {
-        var result = await new Call(Given.Three()).RunAsync("edit-config", "batman", "-s", "ttl");
-        Assert.Equal((1, "Error: Invalid parameter setting ttl\n"), (result.Code, result.Error));
+        var result = await new InProcessCtl(SampleClusters.ThreeMembers()).RunAsync(
+            "edit-config",
+            "batman",
+            "-s",
+            "ttl"
+        );
+        Assert.Equal((1, "Error: Invalid parameter setting ttl\n"), (result.ExitCode, result.Error));
     }
 
     [Fact]
-    public async Task Keeps_the_last_value_of_a_key_that_is_stored_twice()
+    public async Task KeepsLastValueOfDuplicateKey()
     {
-        var cluster = Given.Three();
+        var cluster = SampleClusters.ThreeMembers();
         cluster["config"] = """{"ttl":30,"loop_wait":10,"ttl":20.50}""";
-        await new Call(cluster).RunAsync("edit-config", "batman", "-q", "--force", "-s", "loop_wait=5");
+        await new InProcessCtl(cluster).RunAsync("edit-config", "batman", "-q", "--force", "-s", "loop_wait=5");
         Assert.Equal("""{"ttl":20.50,"loop_wait":5}""", cluster["config"]);
     }
 
     [Fact]
-    public async Task Needs_a_configuration_in_the_store()
+    public async Task Fails_WhenConfigKeyIsMissing()
     {
-        var result = await new Call().RunAsync("edit-config", "nowhere", "-s", "ttl=30");
-        Assert.Equal((1, "Error: The config key does not exist in the cluster nowhere\n"), (result.Code, result.Error));
+        var result = await new InProcessCtl().RunAsync("edit-config", "nowhere", "-s", "ttl=30");
+        Assert.Equal(
+            (1, "Error: The config key does not exist in the cluster nowhere\n"),
+            (result.ExitCode, result.Error)
+        );
     }
 
     [Fact]
-    public async Task Gives_way_to_a_change_that_was_made_meanwhile()
+    public async Task Fails_WhenConfigChangesConcurrently()
     {
-        var cluster = Given.Three();
+        var cluster = SampleClusters.ThreeMembers();
         cluster.BeforeWrite = other => other["config"] = """{"ttl":99}""";
-        var result = await new Call(cluster).RunAsync("edit-config", "batman", "--force", "-s", "ttl=60");
+        var result = await new InProcessCtl(cluster).RunAsync("edit-config", "batman", "--force", "-s", "ttl=60");
         Assert.Equal(
             (1, "Error: Config modification aborted due to concurrent changes\n"),
-            (result.Code, result.Error)
+            (result.ExitCode, result.Error)
         );
         Assert.Equal("""{"ttl":99}""", cluster["config"]);
     }
 
     [Fact]
-    public async Task Lays_a_file_over_the_configuration_and_then_single_settings()
+    public async Task AppliesFileBeforeIndividualSettings()
     {
-        using var folder = new TemporaryFolder();
-        var file = folder.Write("change.yaml", "retry_timeout: null\npostgresql:\n  use_slots: on\nttl: '30'\n");
-        var cluster = Given.Three();
-        await new Call(cluster).RunAsync(
+        using var directory = new CtlTestDirectory();
+        var file = directory.Write("change.yaml", "retry_timeout: null\npostgresql:\n  use_slots: on\nttl: '30'\n");
+        var cluster = SampleClusters.ThreeMembers();
+        await new InProcessCtl(cluster).RunAsync(
             "edit-config",
             "batman",
             "-q",
@@ -168,10 +191,10 @@ public class EditConfigCommandTests
     }
 
     [Fact]
-    public async Task Takes_a_file_for_the_whole_configuration()
+    public async Task ReplacesWholeConfigurationWithFile()
     {
-        var cluster = Given.Three();
-        var result = await new Call(cluster) { Input = "ttl: 40\nslots:\n  a: {type: physical}\n" }.RunAsync(
+        var cluster = SampleClusters.ThreeMembers();
+        var result = await new InProcessCtl(cluster) { Input = "ttl: 40\nslots:\n  a: {type: physical}\n" }.RunAsync(
             "edit-config",
             "batman",
             "-q",
@@ -179,28 +202,33 @@ public class EditConfigCommandTests
             "--replace",
             "-"
         );
-        Assert.Equal((0, """{"ttl":40,"slots":{"a":{"type":"physical"}}}"""), (result.Code, cluster["config"]));
+        Assert.Equal((0, """{"ttl":40,"slots":{"a":{"type":"physical"}}}"""), (result.ExitCode, cluster["config"]));
     }
 
     [Theory]
     [InlineData("--apply")]
     [InlineData("--replace")]
-    public async Task Does_not_write_what_came_from_stdin_unless_forced(string option)
+    public async Task DoesNotWriteInputFromStdin_UnlessForced(string option)
     {
-        var cluster = Given.Three();
-        var result = await new Call(cluster) { Input = "ttl: 40\n" }.RunAsync("edit-config", "batman", option, "-");
+        var cluster = SampleClusters.ThreeMembers();
+        var result = await new InProcessCtl(cluster) { Input = "ttl: 40\n" }.RunAsync(
+            "edit-config",
+            "batman",
+            option,
+            "-"
+        );
         Assert.EndsWith("Use --force option to apply changes\n", result.Out, Ordinal);
-        Assert.Equal((0, 0), (result.Code, cluster.Writes));
+        Assert.Equal((0, 0), (result.ExitCode, cluster.Writes));
     }
 
     [Theory]
     [InlineData("", "stdin is not a YAML map")]
     [InlineData("just text", "stdin is not a YAML map")]
     [InlineData("a: [", "stdin")]
-    public async Task Refuses_a_file_that_is_no_configuration(string text, string error)
+    public async Task RejectsFileThatIsNotYamlMapping(string text, string error)
     {
-        var cluster = Given.Three();
-        var result = await new Call(cluster) { Input = text }.RunAsync(
+        var cluster = SampleClusters.ThreeMembers();
+        var result = await new InProcessCtl(cluster) { Input = text }.RunAsync(
             "edit-config",
             "batman",
             "--force",
@@ -209,14 +237,19 @@ public class EditConfigCommandTests
         );
         Assert.StartsWith("Error: ", result.Error, Ordinal);
         Assert.Contains(error, result.Error, Ordinal);
-        Assert.Equal((1, 0), (result.Code, cluster.Writes));
+        Assert.Equal((1, 0), (result.ExitCode, cluster.Writes));
     }
 
     [Fact]
-    public async Task Names_a_file_that_cannot_be_read()
+    public async Task ReportsUnreadableFile()
     {
-        var result = await new Call(Given.Three()).RunAsync("edit-config", "batman", "--apply", "/nowhere/at all.yaml");
+        var result = await new InProcessCtl(SampleClusters.ThreeMembers()).RunAsync(
+            "edit-config",
+            "batman",
+            "--apply",
+            "/nowhere/at all.yaml"
+        );
         Assert.StartsWith("Error: Cannot read /nowhere/at all.yaml: ", result.Error, Ordinal);
-        Assert.Equal(1, result.Code);
+        Assert.Equal(1, result.ExitCode);
     }
 }

@@ -5,82 +5,90 @@ namespace HaAgent.Ctl.Tests.Commands;
 public class FailoverCommandTests
 {
     [Fact]
-    public async Task Goes_to_the_candidate_that_is_named()
+    public async Task SendsNamedCandidate()
     {
-        await using var leader = new RestMember((200, """Successfully failed over to "n1"."""));
-        var result = await new Call(Given.Three(leader.Url)) { Input = "n1\ny\n" }.RunAsync("failover", "batman");
+        await using var leader = new FakeMemberApi((200, """Successfully failed over to "n1"."""));
+        var result = await new InProcessCtl(SampleClusters.ThreeMembers(leader.Url)) { Input = "n1\ny\n" }.RunAsync(
+            "failover",
+            "batman"
+        );
         Assert.Contains(
             "+\nCandidate ['n1', 'n2'] []: Are you sure you want to failover cluster batman, demoting current leader n0? [y/N]: ",
             result.Out,
             Ordinal
         );
-        Assert.Equal(["""POST /failover {"candidate":"n1"}"""], leader.Asked);
-        Assert.Equal(0, result.Code);
+        Assert.Equal(["""POST /failover {"candidate":"n1"}"""], leader.Requests);
+        Assert.Equal(0, result.ExitCode);
     }
 
     [Fact]
-    public async Task Asks_the_candidate_itself_when_nobody_leads()
+    public async Task SendsRequestToCandidate_WhenThereIsNoLeader()
     {
-        await using var other = new RestMember();
-        await using var candidate = new RestMember((200, "done"));
-        var cluster = Given.Three(other.Url);
+        await using var other = new FakeMemberApi();
+        await using var candidate = new FakeMemberApi((200, "done"));
+        var cluster = SampleClusters.ThreeMembers(other.Url);
         cluster["leader"] = null;
-        cluster["members/n1"] = Given.Replica("10.0.0.2", candidate.Url);
-        var result = await new Call(cluster) { Input = "y\n" }.RunAsync("failover", "batman", "--candidate", "n1");
+        cluster["members/n1"] = SampleClusters.ReplicaKey("10.0.0.2", candidate.Url);
+        var result = await new InProcessCtl(cluster) { Input = "y\n" }.RunAsync(
+            "failover",
+            "batman",
+            "--candidate",
+            "n1"
+        );
         Assert.Contains("Are you sure you want to failover cluster batman? [y/N]: ", result.Out, Ordinal);
-        Assert.Equal(["""POST /failover {"candidate":"n1"}"""], candidate.Asked);
-        Assert.Empty(other.Asked);
+        Assert.Equal(["""POST /failover {"candidate":"n1"}"""], candidate.Requests);
+        Assert.Empty(other.Requests);
     }
 
     [Theory]
     [InlineData("--force")]
     [InlineData("--candidate=")]
-    public async Task Needs_a_candidate(string word)
+    public async Task Fails_WhenNoCandidateIsNamed(string option)
     {
-        var result = await new Call(Given.Three()).RunAsync("failover", "batman", word);
+        var result = await new InProcessCtl(SampleClusters.ThreeMembers()).RunAsync("failover", "batman", option);
         Assert.Equal(
             (1, "Error: Failover could be performed only to a specific candidate\n"),
-            (result.Code, result.Error)
+            (result.ExitCode, result.Error)
         );
     }
 
     [Fact]
-    public async Task Warns_before_it_goes_to_an_asynchronous_member()
+    public async Task Warns_WhenCandidateIsAsynchronous()
     {
-        var result = await new Call(Synchronous()) { Input = "n\n" }.RunAsync(
+        var result = await new InProcessCtl(CreateSynchronousCluster()) { Input = "n\n" }.RunAsync(
             "failover",
             "batman",
             "--candidate",
             "n2"
         );
         Assert.EndsWith("Are you sure you want to failover to the asynchronous node n2? [y/N]: ", result.Out, Ordinal);
-        Assert.Equal((1, "Error: Aborting failover\n"), (result.Code, result.Error));
+        Assert.Equal((1, "Error: Aborting failover\n"), (result.ExitCode, result.Error));
     }
 
     [Fact]
-    public async Task Does_not_warn_about_a_synchronous_member()
+    public async Task DoesNotWarn_WhenCandidateIsSynchronous()
     {
-        var result = await new Call(Synchronous()) { Input = "n\n" }.RunAsync(
+        var result = await new InProcessCtl(CreateSynchronousCluster()) { Input = "n\n" }.RunAsync(
             "failover",
             "batman",
             "--candidate",
             "n1"
         );
         Assert.DoesNotContain("asynchronous", result.Out, Ordinal);
-        Assert.Equal((1, "Error: Aborting failover\n"), (result.Code, result.Error));
+        Assert.Equal((1, "Error: Aborting failover\n"), (result.ExitCode, result.Error));
     }
 
     [Fact]
-    public async Task Is_left_in_the_store_when_nobody_can_be_reached()
+    public async Task WritesFailoverKey_WhenNoMemberIsReachable()
     {
-        var cluster = Given.Three(RestMember.Nobody);
-        var result = await new Call(cluster).RunAsync("failover", "batman", "--force", "--candidate", "n2");
-        Assert.Equal((0, """{"member":"n2"}"""), (result.Code, cluster["failover"]));
+        var cluster = SampleClusters.ThreeMembers(FakeMemberApi.UnreachableUrl);
+        var result = await new InProcessCtl(cluster).RunAsync("failover", "batman", "--force", "--candidate", "n2");
+        Assert.Equal((0, """{"member":"n2"}"""), (result.ExitCode, cluster["failover"]));
     }
 
-    private static StoredCluster Synchronous()
+    private static FakeClusterDcs CreateSynchronousCluster()
     {
-        var cluster = Given.Three();
+        var cluster = SampleClusters.ThreeMembers();
         cluster["config"] = """{"synchronous_mode":true}""";
         cluster["sync"] = """{"leader":"n0","quorum":0,"sync_standby":"n1"}""";
         return cluster;

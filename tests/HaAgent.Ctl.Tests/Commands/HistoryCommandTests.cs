@@ -4,15 +4,15 @@ namespace HaAgent.Ctl.Tests.Commands;
 
 public class HistoryCommandTests
 {
-    private const string Lines =
+    private const string HistoryJson =
         """[[1,67109256,"no recovery target specified","2026-11-21T00:11:46.291837+00:00","n1"],[2,67110808,"by hand"]]""";
 
     [Fact]
-    public async Task Is_a_table_without_a_title()
+    public async Task PrintsTableWithoutTitle()
     {
-        var cluster = Given.Three();
-        cluster["history"] = Lines;
-        var result = await new Call(cluster).RunAsync("history", "batman");
+        var cluster = SampleClusters.ThreeMembers();
+        cluster["history"] = HistoryJson;
+        var result = await new InProcessCtl(cluster).RunAsync("history", "batman");
         Assert.Equal(
             """
             +----+----------+------------------------------+----------------------------------+------------+
@@ -28,11 +28,11 @@ public class HistoryCommandTests
     }
 
     [Fact]
-    public async Task Keeps_empty_values_in_json()
+    public async Task KeepsEmptyValuesInJson()
     {
-        var cluster = Given.Three();
-        cluster["history"] = Lines;
-        var result = await new Call(cluster).RunAsync("history", "batman", "-f", "json");
+        var cluster = SampleClusters.ThreeMembers();
+        cluster["history"] = HistoryJson;
+        var result = await new InProcessCtl(cluster).RunAsync("history", "batman", "-f", "json");
         Assert.EndsWith(
             """, {"TL": 2, "LSN": 67110808, "Reason": "by hand", "Timestamp": "", "New Leader": ""}]""" + "\n",
             result.Out,
@@ -41,11 +41,11 @@ public class HistoryCommandTests
     }
 
     [Fact]
-    public async Task Is_empty_where_nothing_is_stored()
+    public async Task PrintsNoRows_WhenHistoryIsMissing()
     {
-        var json = await new Call(Given.Three()).RunAsync("history", "batman", "-f", "json");
+        var json = await new InProcessCtl(SampleClusters.ThreeMembers()).RunAsync("history", "batman", "-f", "json");
         Assert.Equal("[]\n", json.Out);
-        var pretty = await new Call(Given.Three()).RunAsync("history", "batman");
+        var pretty = await new InProcessCtl(SampleClusters.ThreeMembers()).RunAsync("history", "batman");
         Assert.Equal(4, pretty.Out.Split('\n', StringSplitOptions.RemoveEmptyEntries).Length);
     }
 }

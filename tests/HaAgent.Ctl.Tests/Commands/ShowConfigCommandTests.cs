@@ -5,12 +5,12 @@ namespace HaAgent.Ctl.Tests.Commands;
 public class ShowConfigCommandTests
 {
     [Fact]
-    public async Task Prints_sorted_yaml_and_an_empty_line()
+    public async Task PrintsSortedYamlAndEmptyLine()
     {
-        var cluster = Given.Three();
+        var cluster = SampleClusters.ThreeMembers();
         cluster["config"] =
             """{"ttl":20,"postgresql":{"use_slots":true,"parameters":{"wal_level":"logical","work_mem":"8MB"}},"loop_wait":2,"x":"on"}""";
-        var result = await new Call(cluster).RunAsync("show-config", "batman");
+        var result = await new InProcessCtl(cluster).RunAsync("show-config", "batman");
         Assert.Equal(
             """
             loop_wait: 2
@@ -26,13 +26,13 @@ public class ShowConfigCommandTests
             """,
             result.Out
         );
-        Assert.Equal(0, result.Code);
+        Assert.Equal(0, result.ExitCode);
     }
 
     [Fact]
-    public async Task Prints_nothing_without_a_configuration()
+    public async Task PrintsNothing_WhenConfigKeyIsMissing()
     {
-        var result = await new Call().RunAsync("show-config", "nowhere");
-        Assert.Equal((0, "", ""), (result.Code, result.Out, result.Error));
+        var result = await new InProcessCtl().RunAsync("show-config", "nowhere");
+        Assert.Equal((0, "", ""), (result.ExitCode, result.Out, result.Error));
     }
 }

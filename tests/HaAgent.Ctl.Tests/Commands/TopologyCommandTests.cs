@@ -5,13 +5,22 @@ namespace HaAgent.Ctl.Tests.Commands;
 public class TopologyCommandTests
 {
     [Fact]
-    public async Task Draws_who_replicates_from_whom()
+    public async Task PrintsReplicationTree()
     {
-        var cluster = Given.Three();
-        cluster["members/n1"] = Given.Replica("10.0.0.2", more: ""","tags":{"replicatefrom":"n2","nofailover":true}""");
-        cluster["members/n3"] = Given.Replica("10.0.0.4", more: ""","tags":{"replicatefrom":"n0"}""");
-        cluster["members/n4"] = Given.Replica("10.0.0.5", more: ""","tags":{"replicatefrom":"gone"}""");
-        var result = await new Call(cluster).RunAsync("topology", "batman");
+        var cluster = SampleClusters.ThreeMembers();
+        cluster["members/n1"] = SampleClusters.ReplicaKey(
+            "10.0.0.2",
+            extraFields: ""","tags":{"replicatefrom":"n2","nofailover":true}"""
+        );
+        cluster["members/n3"] = SampleClusters.ReplicaKey(
+            "10.0.0.4",
+            extraFields: ""","tags":{"replicatefrom":"n0"}"""
+        );
+        cluster["members/n4"] = SampleClusters.ReplicaKey(
+            "10.0.0.5",
+            extraFields: ""","tags":{"replicatefrom":"gone"}"""
+        );
+        var result = await new InProcessCtl(cluster).RunAsync("topology", "batman");
         Assert.Equal(
             """
             + Cluster: batman (7710413840860529352) --+----+-------------+-----+------------+-----+---------------------------------------+
@@ -30,22 +39,28 @@ public class TopologyCommandTests
     }
 
     [Fact]
-    public async Task Leaves_out_members_that_replicate_in_a_circle()
+    public async Task OmitsMembersInReplicationLoop()
     {
-        var cluster = Given.Three();
-        cluster["members/n1"] = Given.Replica("10.0.0.2", more: ""","tags":{"replicatefrom":"n2"}""");
-        cluster["members/n2"] = Given.Replica("10.0.0.3", more: ""","tags":{"replicatefrom":"n1"}""");
-        var result = await new Call(cluster).RunAsync("topology", "batman");
+        var cluster = SampleClusters.ThreeMembers();
+        cluster["members/n1"] = SampleClusters.ReplicaKey(
+            "10.0.0.2",
+            extraFields: ""","tags":{"replicatefrom":"n2"}"""
+        );
+        cluster["members/n2"] = SampleClusters.ReplicaKey(
+            "10.0.0.3",
+            extraFields: ""","tags":{"replicatefrom":"n1"}"""
+        );
+        var result = await new InProcessCtl(cluster).RunAsync("topology", "batman");
         Assert.Contains("| n0     |", result.Out, Ordinal);
         Assert.DoesNotContain("+ n", result.Out, Ordinal);
     }
 
     [Fact]
-    public async Task Puts_all_members_on_the_first_level_without_a_leader()
+    public async Task PutsAllMembersOnFirstLevel_WhenThereIsNoLeader()
     {
-        var cluster = Given.Three();
+        var cluster = SampleClusters.ThreeMembers();
         cluster["leader"] = null;
-        var result = await new Call(cluster).RunAsync("topology", "batman");
+        var result = await new InProcessCtl(cluster).RunAsync("topology", "batman");
         Assert.Contains("| + n0   |", result.Out, Ordinal);
         Assert.Contains("| + n2   |", result.Out, Ordinal);
     }

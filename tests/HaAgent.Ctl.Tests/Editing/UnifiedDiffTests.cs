@@ -6,43 +6,43 @@ namespace HaAgent.Ctl.Tests.Editing;
 public class UnifiedDiffTests
 {
     [Fact]
-    public async Task Goes_through_the_pager_in_colour_on_a_screen()
+    public async Task IsColoredAndPaged_WhenOutputIsTerminal()
     {
-        using var folder = new TemporaryFolder();
-        var pager = folder.Script("pager", $"cat >'{folder.Path}/shown'");
-        var result = await new Call(Given.Three())
+        using var directory = new CtlTestDirectory();
+        var pager = directory.WriteScript("pager", $"cat >'{directory.Path}/shown'");
+        var result = await new InProcessCtl(SampleClusters.ThreeMembers())
         {
-            OnScreen = true,
+            OutputIsTerminal = true,
             Environment = new() { ["PAGER"] = pager },
         }.RunAsync("edit-config", "batman", "--force", "-s", "ttl=60");
         Assert.Equal("Configuration changed\n", result.Out);
-        Assert.Contains("\u001b[31m-ttl: 30\u001b[0m\n\u001b[32m+ttl: 60\u001b[0m\n", folder.Read("shown"), Ordinal);
+        Assert.Contains("\u001b[31m-ttl: 30\u001b[0m\n\u001b[32m+ttl: 60\u001b[0m\n", directory.Read("shown"), Ordinal);
     }
 
     [Fact]
-    public async Task Is_not_coloured_for_an_operator_who_does_not_want_it()
+    public async Task IsNotColored_WhenNoColorIsSet()
     {
-        using var folder = new TemporaryFolder();
-        var pager = folder.Script("pager", $"cat >'{folder.Path}/shown'");
-        await new Call(Given.Three())
+        using var directory = new CtlTestDirectory();
+        var pager = directory.WriteScript("pager", $"cat >'{directory.Path}/shown'");
+        await new InProcessCtl(SampleClusters.ThreeMembers())
         {
-            OnScreen = true,
+            OutputIsTerminal = true,
             Environment = new() { ["PAGER"] = pager, ["NO_COLOR"] = "1" },
         }.RunAsync("edit-config", "batman", "--force", "-s", "ttl=60");
-        Assert.Contains("\n-ttl: 30\n+ttl: 60\n", folder.Read("shown"), Ordinal);
+        Assert.Contains("\n-ttl: 30\n+ttl: 60\n", directory.Read("shown"), Ordinal);
     }
 
     [Fact]
-    public async Task Needs_a_pager_on_a_screen()
+    public async Task Fails_WhenTerminalHasNoPager()
     {
-        var result = await new Call(Given.Three()) { OnScreen = true }.RunAsync(
+        var result = await new InProcessCtl(SampleClusters.ThreeMembers()) { OutputIsTerminal = true }.RunAsync(
             "edit-config",
             "batman",
             "--force",
             "-s",
             "ttl=60"
         );
-        Assert.Equal(1, result.Code);
+        Assert.Equal(1, result.ExitCode);
         Assert.StartsWith(
             "Error: No pager could be found. Either set PAGER environment variable",
             result.Error,
@@ -62,9 +62,9 @@ public class UnifiedDiffTests
         "@@ -1,3 +1,4 @@\n+x\n 1\n 2\n 3\n@@ -7,3 +8,4 @@\n 7\n 8\n 9\n+y\n"
     )]
     [InlineData("1\n2\n3\n4\n5\n6\n", "x\n1\n2\n3\n4\n5\n6\ny\n", "@@ -1,6 +1,8 @@\n+x\n 1\n 2\n 3\n 4\n 5\n 6\n+y\n")]
-    public void Has_three_lines_of_context_around_each_change(string before, string after, string diff) =>
-        Assert.Equal("--- \n+++ \n" + diff, UnifiedDiff.Of(before, after));
+    public void HasThreeLinesOfContextAroundEachChange(string before, string after, string diff) =>
+        Assert.Equal("--- \n+++ \n" + diff, UnifiedDiff.Create(before, after));
 
     [Fact]
-    public void Is_empty_between_equal_texts() => Assert.Equal("", UnifiedDiff.Of("a\nb\n", "a\nb\n"));
+    public void IsEmpty_WhenTextsAreEqual() => Assert.Equal("", UnifiedDiff.Create("a\nb\n", "a\nb\n"));
 }

@@ -5,9 +5,9 @@ namespace HaAgent.Ctl.Tests.Output;
 public class ListingTests
 {
     [Fact]
-    public async Task Is_one_line_of_json_with_keys_in_the_order_of_columns_and_without_empty_ones()
+    public async Task PrintsJsonInColumnOrderWithoutEmptyValues()
     {
-        var result = await new Call(Given.Batman()).RunAsync("list", "batman", "--format=json");
+        var result = await new InProcessCtl(SampleClusters.TwoMembers()).RunAsync("list", "batman", "--format=json");
         Assert.Equal(
             """[{"Cluster": "batman", "Member": "postgresql0", "Host": "127.0.0.1:5432", "Role": "Leader", "State": "running", "TL": 5}, """
                 + """{"Cluster": "batman", "Member": "postgresql1", "Host": "127.0.0.1:5433", "Role": "Replica", "State": "streaming", "TL": 5, """
@@ -17,16 +17,20 @@ public class ListingTests
     }
 
     [Fact]
-    public async Task Escapes_all_but_ascii_in_json()
+    public async Task EscapesNonAsciiCharactersInJson()
     {
-        var result = await new Call(Given.Batman(), "Ünïcode😀").RunAsync("list", "Ünïcode😀", "-fjson");
+        var result = await new InProcessCtl(SampleClusters.TwoMembers(), "Ünïcode😀").RunAsync(
+            "list",
+            "Ünïcode😀",
+            "-fjson"
+        );
         Assert.Contains("""{"Cluster": "\u00dcn\u00efcode\ud83d\ude00", """, result.Out, Ordinal);
     }
 
     [Fact]
-    public async Task Is_tab_separated_text_without_quotes()
+    public async Task PrintsTsvWithoutQuotes()
     {
-        var result = await new Call(Given.Batman()).RunAsync("list", "batman", "-f", "tsv");
+        var result = await new InProcessCtl(SampleClusters.TwoMembers()).RunAsync("list", "batman", "-f", "tsv");
         Assert.Equal(
             "Cluster\tMember\tHost\tRole\tState\tTL\tReceive LSN\tReceive Lag\tReplay LSN\tReplay Lag\n"
                 + "batman\tpostgresql0\t127.0.0.1:5432\tLeader\trunning\t5\t\t\t\t\n"
@@ -38,9 +42,9 @@ public class ListingTests
     [Theory]
     [InlineData("yaml")]
     [InlineData("yml")]
-    public async Task Is_yaml_with_sorted_keys_and_an_empty_line_after_it(string format)
+    public async Task PrintsYamlWithSortedKeysAndEmptyLine(string format)
     {
-        var result = await new Call(Given.Batman()).RunAsync("list", "batman", "-f", format);
+        var result = await new InProcessCtl(SampleClusters.TwoMembers()).RunAsync("list", "batman", "-f", format);
         Assert.Equal(
             """
             - Cluster: batman
@@ -67,16 +71,18 @@ public class ListingTests
     }
 
     [Fact]
-    public async Task Gives_wide_characters_two_columns()
+    public async Task GivesWideCharactersTwoColumns()
     {
-        var result = await new Call(Given.Batman(), "b").With("b", WithMember("日本")).RunAsync("list", "b");
+        var result = await new InProcessCtl(SampleClusters.TwoMembers(), "b")
+            .WithCluster("b", CreateClusterWithMember("日本"))
+            .RunAsync("list", "b");
         Assert.Contains("| 日本        | 10.0.0.9:5432  |", result.Out, Ordinal);
     }
 
-    private static StoredCluster WithMember(string name)
+    private static FakeClusterDcs CreateClusterWithMember(string name)
     {
-        var cluster = Given.Batman();
-        cluster["members/" + name] = Given.Replica("10.0.0.9");
+        var cluster = SampleClusters.TwoMembers();
+        cluster["members/" + name] = SampleClusters.ReplicaKey("10.0.0.9");
         return cluster;
     }
 }

@@ -4,10 +4,14 @@ using HaAgent.Core.Election;
 using HaAgent.Core.Loop;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Requests;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
-using HaAgent.Core.Upkeep;
+using HaAgent.Core.Status;
 using HaAgent.Dcs.Etcd;
+using HaAgent.Dcs.Etcd.Client;
+using HaAgent.Dcs.Etcd.Options;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Simulation.Etcd;
 using HaAgent.Simulation.Guarding;
@@ -18,7 +22,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace HaAgent.Simulation.Agents;
 
 /// <summary>The simulated resources and the callbacks that a node provides to each of its agent processes.</summary>
-internal sealed record AgentSurroundings
+internal sealed record SimAgentEnvironment
 {
     public required NodeIdentity Identity { get; init; }
 
@@ -27,110 +31,110 @@ internal sealed record AgentSurroundings
     public required Func<SimProcess, Uri, IGrpcChannel> ConnectToEtcd { get; init; }
     public required Func<SimProcess, TimeProvider, IPostgresServer> AttachToServer { get; init; }
     public required SimGuard Guard { get; init; }
-    public required SimPromises Promises { get; init; }
-    public required SimRecordFile Record { get; init; }
+    public required SimPromiseFile PromiseFile { get; init; }
+    public required SimRecordFile RecordFile { get; init; }
 
-    /// <summary>Called when the DCS refuses a write. <see cref="WatchedDcs"/> describes the arguments.</summary>
-    public required Action<string, bool, Errand> Refused { get; init; }
+    /// <summary>Called when the DCS refuses a write. <see cref="ObservedDcs"/> describes the arguments.</summary>
+    public required Action<string, bool, TrackedDcsCall> OnWriteRefused { get; init; }
 
     /// <summary>Called when the agent runs a callback script.</summary>
-    public required Action<Callback> Told { get; init; }
+    public required Action<Callback> OnCallback { get; init; }
 
     /// <summary>Called when the <c>pre_promote</c> script exits with code 0.</summary>
-    public required Action Agreed { get; init; }
-    public required ScriptHabits Habits { get; init; }
+    public required Action OnPrePromoteSucceeded { get; init; }
+    public required SimScriptBehavior ScriptBehavior { get; init; }
     public required Func<string, SimAgent?> FindAgent { get; init; }
     public required Func<string, SimHost?> FindHost { get; init; }
     public required string BootstrapConfig { get; init; }
-    public required Func<SimDirectory> Directory { get; init; }
+    public required Func<SimDirectory> GetDirectory { get; init; }
 
     /// <summary>Returns the current contents of the configuration file.</summary>
-    public required Func<LocalSettings> Local { get; init; }
+    public required Func<LocalSettings> ReadLocalSettings { get; init; }
 }
 
 /// <summary>One agent process. It runs the real HA loop and the real etcd client on simulated resources.</summary>
 internal sealed class SimAgent
 {
-    private readonly AgentSurroundings _around;
-    private readonly SimContext _pump;
+    private readonly SimAgentEnvironment _environment;
+    private readonly SimLoopContext _loopContext;
     private readonly SimClock _clock;
     private readonly IPostgresServer _postgres;
-    private Agent? _loop;
+    private HaLoop? _loop;
     private IDcs? _dcs;
-    private NodeState? _known;
+    private NodeState? _lastState;
 
-    public SimAgent(SimHost host, AgentSurroundings around)
+    public SimAgent(SimHost host, SimAgentEnvironment environment)
     {
-        _around = around;
+        _environment = environment;
         Process = host.Start("haagent");
         _clock = new(Process);
-        _pump = new(Process);
-        Mailbox = new(_clock);
-        _postgres = around.AttachToServer(Process, _clock);
-        Board.Published += OnPublished;
-        _pump.Begin(Run);
+        _loopContext = new(Process);
+        Requests = new(_clock);
+        _postgres = environment.AttachToServer(Process, _clock);
+        StatusBoard.Published += OnPublished;
+        _loopContext.Start(Run);
     }
 
     public SimProcess Process { get; }
-    public StatusBoard Board { get; } = new();
-    public Mailbox Mailbox { get; }
+    public StatusCache StatusBoard { get; } = new();
+    public RequestQueue Requests { get; }
 
     /// <summary>The wall-clock time on the agent's host.</summary>
     public DateTimeOffset UtcNow => _clock.GetUtcNow();
 
     /// <summary>The reason for the latest decision, or null before the first decision.</summary>
-    public ReasonId? LastReason => Board.Latest?.Decision.Reason.Id;
+    public ReasonId? LastReason => StatusBoard.Latest?.Decision.Reason.Id;
 
     /// <summary>The simulation time of the last iteration that had a successful DCS reading.</summary>
-    public TimeSpan HeardTheStoreAt { get; private set; } = TimeSpan.MinValue / 2;
+    public TimeSpan LastDcsResponseAt { get; private set; } = TimeSpan.MinValue / 2;
 
     /// <summary>The exit code, or null if the agent is running or was killed.</summary>
     public int? ExitCode { get; private set; }
 
     /// <summary>The exception that terminated the agent, if any.</summary>
-    public Exception? Broken { get; private set; }
+    public Exception? UnhandledException { get; private set; }
 
-    public string? ForeignPost => _pump.ForeignPost;
+    public string? ForeignPostStackTrace => _loopContext.ForeignPostStackTrace;
 
     /// <summary>Called between any two steps of the event loop.</summary>
     public Action? BetweenSteps
     {
-        get => _pump.BetweenSteps;
-        set => _pump.BetweenSteps = value;
+        get => _loopContext.BetweenSteps;
+        set => _loopContext.BetweenSteps = value;
     }
 
     /// <summary>Raised with the status that each iteration of the HA loop publishes.</summary>
-    public event Action<NodeStatus>? Turned;
+    public event Action<NodeStatus>? IterationCompleted;
 
     /// <summary>Raised for each node event, with the node state after the event.</summary>
-    public event Action<NodeEvent, NodeState>? Happened;
+    public event Action<NodeEvent, NodeState>? EventApplied;
 
     /// <summary>Raised when the agent exits without being killed.</summary>
     public event Action? Exited;
 
     /// <summary>True once the agent has received a shutdown request. The shutdown itself may take long.</summary>
-    public bool IsToldToEnd { get; private set; }
+    public bool IsShutdownRequested { get; private set; }
 
     public void RequestShutdown() =>
         Process.Deliver(() =>
         {
-            IsToldToEnd = _loop is not null;
+            IsShutdownRequested = _loop is not null;
             _loop?.RequestShutdown();
         });
 
     /// <summary>Handles <c>GET /patroni</c>. Like the real REST server, it queries the current WAL position.</summary>
-    public void GiveAnswer(Action<PeerAnswer> reply)
+    public void HandleStatusRequest(Action<PeerResponse> reply)
     {
-        if (Board.Latest is not { } status || status.IsStale(Instant.Now(_clock)))
+        if (StatusBoard.Latest is not { } status || status.IsStale(Instant.Now(_clock)))
         {
-            reply(new PeerAnswer.Unreachable(PeerSilence.NoPosition));
+            reply(new PeerResponse.Unreachable(PeerFailure.NoPosition));
             return;
         }
 
-        var asked = Instant.Now(_clock);
-        var probe = _postgres.ProbeAsync(asked + TimeSpan.FromSeconds(1), CancellationToken.None);
+        var requestedAt = Instant.Now(_clock);
+        var probe = _postgres.ProbeAsync(requestedAt + TimeSpan.FromSeconds(1), CancellationToken.None);
         _ = probe.ContinueWith(
-            answered => reply(Answer(status, answered.Result, asked)),
+            completed => reply(BuildPeerResponse(status, completed.Result, requestedAt)),
             CancellationToken.None,
             TaskContinuationOptions.ExecuteSynchronously,
             TaskScheduler.Default
@@ -138,52 +142,52 @@ internal sealed class SimAgent
     }
 
     /// <summary>Handles <c>POST /failsafe</c> as the real REST server does.</summary>
-    /// <param name="asks">The leader that requests the failsafe promise.</param>
+    /// <param name="leader">The leader that requests the failsafe promise.</param>
     /// <param name="reply">Receives the duration of the promise (null for a refusal) and an error text.</param>
-    public void GivePromise(NodeName asks, Action<TimeSpan?, string> reply)
+    public void HandleFailsafeRequest(NodeName leader, Action<TimeSpan?, string> reply)
     {
         if (
-            Board.Latest is not { Settings: { Failsafe: true, Ttl: var ttl } }
-            || Mailbox.Post(new OperatorRequest.Promise(asks, ttl)) is not { } ticket
+            StatusBoard.Latest is not { Settings: { Failsafe: true, Ttl: var ttl } }
+            || Requests.TryEnqueue(new OperatorRequest.Failsafe(leader, ttl)) is not { } pending
         )
         {
             reply(null, "502");
             return;
         }
 
-        _pump.Begin(() => _ = ReplyAsync(ticket, ttl, reply));
+        _loopContext.Start(() => _ = ReplyAsync(pending, ttl, reply));
     }
 
-    private async Task ReplyAsync(Ticket ticket, TimeSpan ttl, Action<TimeSpan?, string> reply)
+    private async Task ReplyAsync(PendingRequest pending, TimeSpan ttl, Action<TimeSpan?, string> reply)
     {
-        var isAccepted = await ticket.Finished is TicketState.Finished { Code: 200 };
+        var isAccepted = await pending.Finished is RequestStatus.Finished { Code: 200 };
         reply(isAccepted ? ttl : null, isAccepted ? "" : "refused");
     }
 
-    private static PeerAnswer Answer(NodeStatus status, PostgresReading reading, Instant asked)
+    private static PeerResponse BuildPeerResponse(NodeStatus status, PostgresReading reading, Instant requestedAt)
     {
         if (!reading.IsRunning || reading.Sql is not SqlReading.Answered sql)
         {
-            return new PeerAnswer.Unreachable(PeerSilence.NoPosition);
+            return new PeerResponse.Unreachable(PeerFailure.NoPosition);
         }
 
-        if (sql.AskedAt < asked || (sql.InRecovery && status.WithholdsPosition))
+        if (sql.QueriedAt < requestedAt || (sql.InRecovery && status.WithholdsPosition))
         {
-            return new PeerAnswer.Unreachable(PeerSilence.NoPosition);
+            return new PeerResponse.Unreachable(PeerFailure.NoPosition);
         }
 
-        return new PeerAnswer.Answered(
+        return new PeerResponse.Answered(
             sql.InRecovery,
             sql.Position,
             sql.Timeline,
             status.Settings.Tags,
             WatchdogFailed: false,
-            Wire.StateText(status.State),
-            Wire.RoleText(status.Role)
+            WireFormat.StateText(status.State),
+            WireFormat.RoleText(status.Role)
         )
         {
             ReplayPaused = sql.ReplayPaused,
-            ReplaysOwnWal = sql.ReplaysOwnWal,
+            IsReplayingLocalWal = sql.IsReplayingLocalWal,
             HasMoreToReplay = sql.HasMoreToReplay,
             IsStreaming = sql.ReplicationState == "streaming",
             ClusterTimeline = status.ClusterTimeline,
@@ -192,99 +196,108 @@ internal sealed class SimAgent
 
     private void OnPublished(NodeStatus status)
     {
-        HeardTheStoreAt = _dcs?.Latest is DcsReading.Answered ? Process.Host.World.Time.Now : HeardTheStoreAt;
-        Turned?.Invoke(status);
+        LastDcsResponseAt = _dcs?.Latest is DcsReading.Available ? Process.Host.World.Time.Now : LastDcsResponseAt;
+        IterationCompleted?.Invoke(status);
     }
 
     /// <summary>Saves the dynamic configuration in the data directory, as the real agent does.</summary>
-    private void Save(NodeStatus status, SimSettings settings)
+    private void SaveDynamicConfig(NodeStatus status, SimSettings settings)
     {
         if (status.State == PostgresState.Running)
         {
-            _around.Directory().DynamicConfig = settings.DynamicJson;
+            _environment.GetDirectory().DynamicConfig = settings.DynamicJson;
         }
 
         // The code that writes postgresql.conf sees a change of the mode immediately.
-        _around.Directory().IsSynchronous = settings.Current.Sync.IsOn;
+        _environment.GetDirectory().IsSynchronous = settings.Current.Sync.IsOn;
     }
 
     private void Run()
     {
         var world = Process.Host.World;
-        var chance = world.Stream($"agent {Process} {world.Time.Now.Ticks}");
-        var settings = new SimSettings(_around.BootstrapConfig, _around.Directory().DynamicConfig, _around.Local);
-        Board.Published += status => Save(status, settings);
-        var loggers = new SimLoggers(world.Journal, Process.Host.Name);
-        var options = EtcdOptions.Read(_around.Etcd, _around.Identity.Scope, null, _around.Identity.Name.Value);
+        var random = world.CreateRandom($"agent {Process} {world.Time.Now.Ticks}");
+        var settings = new SimSettings(
+            _environment.BootstrapConfig,
+            _environment.GetDirectory().DynamicConfig,
+            _environment.ReadLocalSettings
+        );
+        StatusBoard.Published += status => SaveDynamicConfig(status, settings);
+        var loggers = new SimLoggerFactory(world.Log, Process.Host.Name);
+        var options = EtcdOptions.Read(
+            _environment.Etcd,
+            _environment.Identity.Scope,
+            null,
+            _environment.Identity.Name.Value
+        );
         var current = settings.Current;
         var connection = new EtcdConnection(
             options,
             new(current.Ttl, current.LoopWait, current.RetryTimeout),
             _clock,
-            chance.ToRandom(),
+            random.ToRandom(),
             NullLogger.Instance,
-            address => _around.ConnectToEtcd(Process, address)
+            address => _environment.ConnectToEtcd(Process, address)
         );
-        _dcs = new WatchedDcs(
+        _dcs = new ObservedDcs(
             EtcdDcs.Start(options, connection, _clock, loggers.CreateLogger("HaAgent.Dcs")),
-            _around.Identity.Name,
-            _around.Refused
+            _environment.Identity.Name,
+            _environment.OnWriteRefused
         );
-        _loop = new Agent(
-            new AgentParts
+        _loop = new HaLoop(
+            new HaLoopDependencies
             {
-                Identity = _around.Identity,
+                Identity = _environment.Identity,
                 Dcs = _dcs,
                 Postgres = _postgres,
-                Peers = new SimPeers(Process, _clock, _around.FindAgent, _around.FindHost),
-                Guard = new SimLeaseGuard(_around.Guard, Process),
-                Promises = _around.Promises.Of(Process, _clock),
-                Record = _around.Record.Of(Process, _clock),
+                Peers = new SimPeers(Process, _clock, _environment.FindAgent, _environment.FindHost),
+                Guard = new SimLeaseGuard(_environment.Guard, Process),
+                PromiseFile = _environment.PromiseFile.Open(Process, _clock),
+                NodeRecordFile = _environment.RecordFile.Open(Process, _clock),
                 Scripts = new SimScripts(
-                    _around.Habits,
-                    world.Stream($"scripts {Process} {world.Time.Now.Ticks}"),
+                    _environment.ScriptBehavior,
+                    world.CreateRandom($"scripts {Process} {world.Time.Now.Ticks}"),
                     _clock,
-                    _around.Told,
-                    _around.Agreed
+                    _environment.OnCallback,
+                    _environment.OnPrePromoteSucceeded
                 ),
                 Settings = settings,
-                Board = Board,
-                Mailbox = Mailbox,
+                StatusCache = StatusBoard,
+                Requests = Requests,
                 Clock = _clock,
-                Alarms = _clock,
-                Random = chance.ToRandom(),
+                AlarmClock = _clock,
+                Random = random.ToRandom(),
                 Loggers = loggers,
             }
         );
-        _loop.Happened += OnHappened;
+        _loop.EventApplied += OnEventApplied;
         _ = RunLoopAsync(_loop);
     }
 
     /// <summary>Logs the event if it changed the node state, and forwards it to the subscribers.</summary>
-    private void OnHappened(NodeEvent happened, NodeState after)
+    private void OnEventApplied(NodeEvent nodeEvent, NodeState state)
     {
-        if (after != _known)
+        if (state != _lastState)
         {
-            Process.Host.World.Journal.Remark(Process.Host.Name, () => EventText.Of(happened));
+            Process.Host.World.Log.WriteUnhashed(Process.Host.Name, () => NodeEventFormatter.Format(nodeEvent));
         }
 
-        _known = after;
-        Happened?.Invoke(happened, after);
+        _lastState = state;
+        EventApplied?.Invoke(nodeEvent, state);
     }
 
-    private async Task RunLoopAsync(Agent loop)
+    private async Task RunLoopAsync(HaLoop loop)
     {
         try
         {
             ExitCode = await loop.RunAsync();
         }
-        catch (Exception broken) // The cluster reports the exception as a violation.
+        catch (Exception exception) // The cluster reports the exception as a violation.
         {
-            Broken = broken;
+            UnhandledException = exception;
             ExitCode = -1;
         }
 
-        Process.Host.World.Journal.Write($"{Process.Host}", $"the agent exited with code {ExitCode}");
+        Process.Host.World.Log.Write($"{Process.Host}", $"the agent exited with code {ExitCode}");
         Process.Kill();
         Exited?.Invoke();
     }

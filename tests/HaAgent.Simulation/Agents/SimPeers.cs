@@ -6,80 +6,83 @@ using HaAgent.Simulation.Kernel;
 namespace HaAgent.Simulation.Agents;
 
 /// <summary>The REST APIs of the other members, as one agent reaches them over the simulated network.</summary>
-/// <param name="find">Returns the agent that runs on a host, or null if none is running.</param>
+/// <param name="findAgent">Returns the agent that runs on a host, or null if none is running.</param>
 internal sealed class SimPeers(
     SimProcess caller,
     TimeProvider clock,
-    Func<string, SimAgent?> find,
-    Func<string, SimHost?> hosts
+    Func<string, SimAgent?> findAgent,
+    Func<string, SimHost?> findHost
 ) : IPeers
 {
     private SimNetwork Network => caller.Host.World.Network;
 
-    public async Task<ImmutableArray<PeerReading>> AskAsync(
+    public async Task<ImmutableArray<PeerReading>> PollAsync(
         ImmutableArray<PeerAddress> peers,
         TimeSpan timeout,
-        CancellationToken stop
-    ) => [.. await Task.WhenAll(peers.Select(peer => AskOne(peer, timeout)))];
+        CancellationToken cancellationToken
+    ) => [.. await Task.WhenAll(peers.Select(peer => RequestStatus(peer, timeout)))];
 
-    public async Task<ImmutableArray<ConsentReading>> AskConsentAsync(
+    public async Task<ImmutableArray<FailsafeResponse>> RequestFailsafeAsync(
         ImmutableArray<PeerAddress> peers,
-        string question,
+        string body,
         TimeSpan timeout,
-        CancellationToken stop
-    ) => [.. await Task.WhenAll(peers.Select(peer => AskConsent(peer, timeout)))];
+        CancellationToken cancellationToken
+    ) => [.. await Task.WhenAll(peers.Select(peer => RequestFailsafePromise(peer, timeout)))];
 
     public void WarmUp(ImmutableArray<PeerAddress> peers)
     {
         // The simulated network has no connection setup cost, so there is nothing to prepare.
     }
 
-    private Task<ConsentReading> AskConsent(PeerAddress peer, TimeSpan timeout)
+    private Task<FailsafeResponse> RequestFailsafePromise(PeerAddress peer, TimeSpan timeout)
     {
-        var answer = new TaskCompletionSource<ConsentReading>();
+        var completion = new TaskCompletionSource<FailsafeResponse>();
         var target = new Uri(peer.ApiUrl).Host;
-        void Answer(TimeSpan? promisedFor, string detail) =>
-            caller.Deliver(() => answer.TrySetResult(new(peer.Name, promisedFor, detail)));
+        void Complete(TimeSpan? promisedFor, string detail) =>
+            caller.Deliver(() => completion.TrySetResult(new(peer.Name, promisedFor, detail)));
 
-        caller.After(caller.Host.ToRun(timeout), () => Answer(null, "request timed out"));
+        caller.After(caller.Host.ToSimulationTime(timeout), () => Complete(null, "request timed out"));
         Network.Send(caller.Host.Name, target, () =>
         {
-            if (find(target) is { Process.Host.HasOldCertificate: false } agent)
+            if (findAgent(target) is { Process.Host.HasExpiredCertificate: false } agent)
             {
                 agent.Process.Deliver(() =>
-                    agent.GivePromise(new(caller.Host.Name), (promisedFor, detail) =>
-                        Network.Send(target, caller.Host.Name, () => Answer(promisedFor, detail))
+                    agent.HandleFailsafeRequest(new(caller.Host.Name), (promisedFor, detail) =>
+                        Network.Send(target, caller.Host.Name, () => Complete(promisedFor, detail))
                     )
                 );
             }
         });
-        return answer.Task;
+        return completion.Task;
     }
 
-    private Task<PeerReading> AskOne(PeerAddress peer, TimeSpan timeout)
+    private Task<PeerReading> RequestStatus(PeerAddress peer, TimeSpan timeout)
     {
-        var askedAt = Instant.Now(clock);
-        var answer = new TaskCompletionSource<PeerReading>();
+        var requestedAt = Instant.Now(clock);
+        var completion = new TaskCompletionSource<PeerReading>();
         var target = new Uri(peer.ApiUrl).Host;
-        void Answer(PeerAnswer with) => caller.Deliver(() => answer.TrySetResult(new(peer.Name, askedAt, with)));
-        void Reply(PeerAnswer with) => Network.Send(target, caller.Host.Name, () => Answer(with));
+        void Complete(PeerResponse response) =>
+            caller.Deliver(() => completion.TrySetResult(new(peer.Name, requestedAt, response)));
+        void Reply(PeerResponse response) => Network.Send(target, caller.Host.Name, () => Complete(response));
 
-        caller.After(caller.Host.ToRun(timeout), () => Answer(new PeerAnswer.Unreachable(PeerSilence.TimedOut)));
+        caller.After(caller.Host.ToSimulationTime(timeout), () =>
+            Complete(new PeerResponse.Unreachable(PeerFailure.TimedOut))
+        );
         Network.Send(caller.Host.Name, target, () =>
         {
-            if (find(target) is { Process.Host.HasOldCertificate: true })
+            if (findAgent(target) is { Process.Host.HasExpiredCertificate: true })
             {
-                Reply(new PeerAnswer.Unreachable(PeerSilence.TlsFailed));
+                Reply(new PeerResponse.Unreachable(PeerFailure.TlsFailed));
             }
-            else if (find(target) is { } agent)
+            else if (findAgent(target) is { } agent)
             {
-                agent.Process.Deliver(() => agent.GiveAnswer(Reply));
+                agent.Process.Deliver(() => agent.HandleStatusRequest(Reply));
             }
-            else if (hosts(target) is { IsFrozen: false })
+            else if (findHost(target) is { IsFrozen: false })
             {
-                Reply(new PeerAnswer.Unreachable(PeerSilence.Refused));
+                Reply(new PeerResponse.Unreachable(PeerFailure.Refused));
             }
         });
-        return answer.Task;
+        return completion.Task;
     }
 }

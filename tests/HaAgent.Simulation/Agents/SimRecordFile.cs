@@ -6,7 +6,7 @@ using HaAgent.Simulation.Postgres;
 namespace HaAgent.Simulation.Agents;
 
 /// <summary>The node record file. It survives agent restarts, reboots and the loss of the data directory.</summary>
-internal sealed class SimRecordFile(ServerFaults disk)
+internal sealed class SimRecordFile(SimServerFaults disk)
 {
     private static readonly TimeSpan DiskPollInterval = TimeSpan.FromMilliseconds(100);
 
@@ -14,33 +14,33 @@ internal sealed class SimRecordFile(ServerFaults disk)
     public NodeRecord? Saved { get; set; }
 
     /// <summary>Opens the file for one agent. A save is lost if the agent is killed before it completes.</summary>
-    public INodeRecordFile Of(SimProcess agent, TimeProvider clock) => new Opened(this, disk, agent, clock);
+    public INodeRecordFile Open(SimProcess agent, TimeProvider clock) => new OpenFile(this, disk, agent, clock);
 
-    private sealed class Opened(SimRecordFile file, ServerFaults disk, SimProcess agent, TimeProvider clock)
+    private sealed class OpenFile(SimRecordFile file, SimServerFaults disk, SimProcess agent, TimeProvider clock)
         : INodeRecordFile
     {
-        private readonly Chance _chance = agent.Host.World.Stream(
+        private readonly SimRandom _random = agent.Host.World.CreateRandom(
             $"node record of {agent} {agent.Host.World.Time.Now.Ticks}"
         );
 
         public NodeRecord? Read() => file.Saved;
 
-        public async Task<StepResult> SaveAsync(NodeRecord record, CancellationToken stop)
+        public async Task<StepResult> SaveAsync(NodeRecord record, CancellationToken cancellationToken)
         {
-            var began = clock.GetTimestamp();
-            await Task.Delay(_chance.Milliseconds(1, 40), clock, CancellationToken.None);
-            while (disk.DiskHangs)
+            var startedAt = clock.GetTimestamp();
+            await Task.Delay(_random.Milliseconds(1, 40), clock, CancellationToken.None);
+            while (disk.IsDiskHung)
             {
                 await Task.Delay(DiskPollInterval, clock, CancellationToken.None);
             }
 
-            if (disk.DiskIsFull)
+            if (disk.IsDiskFull)
             {
-                return StepResult.Failed("No space left on device", clock.GetElapsedTime(began));
+                return StepResult.Failed("No space left on device", clock.GetElapsedTime(startedAt));
             }
 
             file.Saved = record with { Sync = record.Sync with { Version = DcsVersion.Absent } };
-            return StepResult.Ok(clock.GetElapsedTime(began));
+            return StepResult.Ok(clock.GetElapsedTime(startedAt));
         }
     }
 }

@@ -6,60 +6,61 @@ using HaAgent.Simulation.Kernel;
 namespace HaAgent.Simulation.Agents;
 
 /// <summary>Controls the duration and the exit code of the operator's scripts in a cluster.</summary>
-/// <param name="Takes">The duration of each script that the agent waits for, or null for a random duration.</param>
-internal sealed record ScriptHabits(TimeSpan? Takes)
+/// <param name="Duration">The duration of each script that the agent waits for, or null for a random duration.</param>
+internal sealed record SimScriptBehavior(TimeSpan? Duration)
 {
     public const string PrePromote = "pre_promote";
 
     /// <summary>If true, one script run in five exits with a nonzero code.</summary>
-    public bool MayRefuse { get; set; }
+    public bool CanFailRandomly { get; set; }
 
     /// <summary>If true, the next <c>pre_promote</c> script exits with a nonzero code.</summary>
-    public bool NextPromotionIsRefused { get; set; }
+    public bool FailNextPrePromote { get; set; }
 
     /// <summary>Returns true if a failure was injected for this script, and clears the injected failure.</summary>
-    public bool Refuses(string name)
+    public bool TakeInjectedFailure(string name)
     {
-        var refuses = name == PrePromote && NextPromotionIsRefused;
-        NextPromotionIsRefused &= !refuses;
-        return refuses;
+        var fails = name == PrePromote && FailNextPrePromote;
+        FailNextPrePromote &= !fails;
+        return fails;
     }
 }
 
 /// <summary>
 /// The operator's scripts. Callbacks complete immediately; the scripts that the agent waits for take time.
 /// </summary>
-/// <param name="agreed">Called when a <c>pre_promote</c> script exits with code 0.</param>
+/// <param name="onPrePromoteSucceeded">Called when a <c>pre_promote</c> script exits with code 0.</param>
 internal sealed class SimScripts(
-    ScriptHabits habits,
-    Chance chance,
+    SimScriptBehavior behavior,
+    SimRandom random,
     TimeProvider clock,
-    Action<Callback> told,
-    Action agreed
+    Action<Callback> onCallback,
+    Action onPrePromoteSucceeded
 ) : IOperatorScripts
 {
-    public void Tell(Callback news, ImmutableArray<string> command, TimeSpan limit) => told(news);
+    public void EnqueueCallback(Callback callback, ImmutableArray<string> command, TimeSpan timeout) =>
+        onCallback(callback);
 
     public async Task<StepResult> RunAsync(
         string name,
         ImmutableArray<string> command,
-        TimeSpan limit,
-        CancellationToken calledOff
+        TimeSpan timeout,
+        CancellationToken cancellationToken
     )
     {
-        var takes = habits.Takes ?? (chance.Happens(0.8) ? chance.Seconds(0, 2) : chance.Seconds(2, 40));
-        var refuses = (habits.MayRefuse && chance.Happens(0.2)) || habits.Refuses(name);
-        await Task.Delay(takes < limit ? takes : limit, clock, calledOff);
-        if (refuses || takes >= limit)
+        var duration = behavior.Duration ?? (random.NextBool(0.8) ? random.Seconds(0, 2) : random.Seconds(2, 40));
+        var fails = (behavior.CanFailRandomly && random.NextBool(0.2)) || behavior.TakeInjectedFailure(name);
+        await Task.Delay(duration < timeout ? duration : timeout, clock, cancellationToken);
+        if (fails || duration >= timeout)
         {
             return StepResult.Failed("exit code 1");
         }
 
-        if (name == ScriptHabits.PrePromote)
+        if (name == SimScriptBehavior.PrePromote)
         {
-            agreed();
+            onPrePromoteSucceeded();
         }
 
-        return StepResult.Ok(takes);
+        return StepResult.Ok(duration);
     }
 }

@@ -7,18 +7,18 @@ namespace HaAgent.Simulation.Agents;
 /// <summary>Combines the dynamic configuration from the DCS with the local settings, as the real agent does.</summary>
 internal sealed class SimSettings : ISettingsSource
 {
-    private readonly Func<LocalSettings> _file;
+    private readonly Func<LocalSettings> _readLocalSettings;
     private LocalSettings _local;
     private JsonObject _dynamic;
     private long _serial = 1;
 
     /// <param name="bootstrap">The JSON that the bootstrapping node writes to <c>/config</c>.</param>
     /// <param name="saved">The dynamic configuration saved in the data directory, or null if there is none.</param>
-    /// <param name="file">Reads the configuration file.</param>
-    public SimSettings(string bootstrap, string? saved, Func<LocalSettings> file)
+    /// <param name="readLocalSettings">Reads the configuration file.</param>
+    public SimSettings(string bootstrap, string? saved, Func<LocalSettings> readLocalSettings)
     {
-        _file = file;
-        _local = file();
+        _readLocalSettings = readLocalSettings;
+        _local = readLocalSettings();
         _dynamic = JsonNode.Parse(saved ?? bootstrap)!.AsObject();
         DynamicJson = _dynamic.ToJsonString();
         Current = Read() ?? HaSettings.Default;
@@ -30,12 +30,12 @@ internal sealed class SimSettings : ISettingsSource
 
     public void Accept(ConfigDocument document)
     {
-        if (JsonNode.Parse(document.Json) is not JsonObject json || document.Loses(Current))
+        if (JsonNode.Parse(document.Json) is not JsonObject json || document.HasLostSettings(Current))
         {
             return;
         }
 
-        var before = _dynamic;
+        var previous = _dynamic;
         _dynamic = json;
         if (Read() is { } settings)
         {
@@ -44,23 +44,23 @@ internal sealed class SimSettings : ISettingsSource
         }
         else
         {
-            _dynamic = before;
+            _dynamic = previous;
         }
     }
 
     public void ReloadLocal()
     {
         _serial++;
-        _local = _file();
-        Current = Read() ?? Current with { Serial = _serial, Reloads = _serial };
+        _local = _readLocalSettings();
+        Current = Read() ?? Current with { Serial = _serial, ReloadCount = _serial };
     }
 
     private HaSettings? Read() =>
-        HaSettingsReader.Read(_dynamic, _local) is HaSettingsReading.Accepted accepted
+        HaSettingsReader.Read(_dynamic, _local) is HaSettingsResult.Accepted accepted
             ? accepted.Settings with
             {
                 Serial = _serial,
-                Reloads = _serial,
+                ReloadCount = _serial,
             }
             : null;
 }

@@ -7,22 +7,22 @@ namespace HaAgent.Simulation.Cluster;
 internal sealed record ClusterPlan
 {
     /// <summary>The smallest <c>ttl</c> that Patroni accepts, in seconds.</summary>
-    public const int ShortestOfPeers = 20;
+    public const int PatroniMinimumTtl = 20;
 
     /// <summary>The name of the slot that <see cref="HasLogicalSlot"/> configures.</summary>
     public const string LogicalSlot = "reports";
 
-    public int Servers { get; init; } = 3;
-    public int EtcdMembers { get; init; } = 3;
+    public int ServerCount { get; init; } = 3;
+    public int EtcdMemberCount { get; init; } = 3;
 
     /// <summary>
     /// Simulates etcd before 3.5.13. In those versions, a Raft leader that stalled and was deposed still confirms
     /// keepalives when it resumes, and revokes leases that were renewed through the new leader.
     /// </summary>
-    public bool OldEtcd { get; init; }
+    public bool HasOldEtcd { get; init; }
 
     /// <summary>If false, the etcd members run on the database hosts, as far as there are enough of them.</summary>
-    public bool EtcdApart { get; init; } = true;
+    public bool HasDedicatedEtcdHosts { get; init; } = true;
     public int Ttl { get; init; } = 30;
     public int LoopWait { get; init; } = 10;
     public int RetryTimeout { get; init; } = 10;
@@ -31,11 +31,11 @@ internal sealed record ClusterPlan
     /// True if <c>ttl</c> is below Patroni's minimum. The agents use the minimum until they have verified that every
     /// member supports the shorter value.
     /// </summary>
-    public bool HasShortTimes => Ttl < ShortestOfPeers;
+    public bool HasShortTtl => Ttl < PatroniMinimumTtl;
     public bool UsePgRewind { get; init; } = true;
 
     /// <summary>Allows the agent to remove and clone again a data directory that it cannot rewind.</summary>
-    public bool MayDiscard { get; init; } = true;
+    public bool MayRemoveData { get; init; } = true;
 
     /// <summary>
     /// <c>primary_start_timeout</c> in seconds. With 0, a PostgreSQL crash causes a failover at once.
@@ -53,7 +53,7 @@ internal sealed record ClusterPlan
     public bool IsStrict { get; init; }
 
     /// <summary><c>synchronous_node_count</c>: the number of standbys that must confirm a commit.</summary>
-    public int SyncNodes { get; init; } = 1;
+    public int SyncNodeCount { get; init; } = 1;
 
     /// <summary>Configures a permanent physical replication slot.</summary>
     public bool HasPhysicalSlot { get; init; }
@@ -70,7 +70,7 @@ internal sealed record ClusterPlan
     public int RaceBackoff { get; init; }
 
     /// <summary>If true, etcd requires a user name and a password, and issues tokens that can expire.</summary>
-    public bool HasLogin { get; init; }
+    public bool HasEtcdAuthentication { get; init; }
 
     /// <summary>
     /// <c>watchdog.safety_margin</c> in seconds, or -1 for half of <c>ttl</c>. Null if the hosts have no watchdog
@@ -82,16 +82,16 @@ internal sealed record ClusterPlan
     public bool HasScripts { get; init; }
 
     /// <summary>If set, each script takes this long and succeeds. If null, duration and result are random.</summary>
-    public TimeSpan? ScriptsTake { get; init; }
+    public TimeSpan? ScriptDuration { get; init; }
 
     /// <summary>The maximum relative difference between the clock rates of a database host and of etcd.</summary>
-    public double Drift { get; init; } = 0.00099;
+    public double MaxClockDrift { get; init; } = 0.00099;
 
-    public static ClusterPlan Of(ulong seed)
+    public static ClusterPlan FromSeed(ulong seed)
     {
-        var chance = Chance.Of(seed, "plan");
-        var servers = chance.OneOf([2, 3, 3, 3, 3, 5]);
-        var (ttl, loopWait, retryTimeout) = chance.OneOf<(int, int, int)>([
+        var random = SimRandom.Create(seed, "plan");
+        var servers = random.Pick([2, 3, 3, 3, 3, 5]);
+        var (ttl, loopWait, retryTimeout) = random.Pick<(int, int, int)>([
             (30, 10, 10),
             (30, 10, 10),
             (20, 5, 5),
@@ -99,45 +99,45 @@ internal sealed record ClusterPlan
             (20, 1, 3),
             (40, 10, 15),
         ]);
-        if (Chance.Of(seed, "short times").Happens(0.08))
+        if (SimRandom.Create(seed, "short times").NextBool(0.08))
         {
             (ttl, loopWait, retryTimeout) = (5, 1, 1);
         }
 
         // Separate random streams keep these draws from changing the other settings of a seed.
-        var sync = Chance.Of(seed, "sync");
-        var slots = Chance.Of(seed, "slots");
+        var sync = SimRandom.Create(seed, "sync");
+        var slots = SimRandom.Create(seed, "slots");
         return new()
         {
-            HasPhysicalSlot = slots.Happens(0.3),
-            HasLogicalSlot = slots.Happens(0.3),
-            SyncMode = sync.OneOf(["off", "off", "on", "quorum"]),
-            IsStrict = sync.Happens(0.4),
-            SyncNodes = sync.OneOf([1, 1, 2]),
-            Failsafe = Chance.Of(seed, "failsafe").Happens(0.3),
+            HasPhysicalSlot = slots.NextBool(0.3),
+            HasLogicalSlot = slots.NextBool(0.3),
+            SyncMode = sync.Pick(["off", "off", "on", "quorum"]),
+            IsStrict = sync.NextBool(0.4),
+            SyncNodeCount = sync.Pick([1, 1, 2]),
+            Failsafe = SimRandom.Create(seed, "failsafe").NextBool(0.3),
             // Use half of the ttl, because an agent may be frozen first and killed much later.
-            WatchdogMargin = Chance.Of(seed, "watchdog").Happens(0.2) ? -1 : null,
-            RaceBackoff = Chance.Of(seed, "backoff").OneOf([0, 0, 0, 15]),
-            Servers = servers,
-            EtcdMembers = chance.OneOf([3, 3, 3, 5, 1]),
-            EtcdApart = chance.Happens(0.5),
+            WatchdogMargin = SimRandom.Create(seed, "watchdog").NextBool(0.2) ? -1 : null,
+            RaceBackoff = SimRandom.Create(seed, "backoff").Pick([0, 0, 0, 15]),
+            ServerCount = servers,
+            EtcdMemberCount = random.Pick([3, 3, 3, 5, 1]),
+            HasDedicatedEtcdHosts = random.NextBool(0.5),
             Ttl = ttl,
             LoopWait = loopWait,
             RetryTimeout = retryTimeout,
-            UsePgRewind = chance.Happens(0.85),
-            MayDiscard = true,
-            PrimaryStartTimeout = chance.OneOf([300, 300, 300, 0, 20]),
-            CheckTimeline = chance.Happens(0.2),
-            OldEtcd = chance.Happens(0.25),
+            UsePgRewind = random.NextBool(0.85),
+            MayRemoveData = true,
+            PrimaryStartTimeout = random.Pick([300, 300, 300, 0, 20]),
+            CheckTimeline = random.NextBool(0.2),
+            HasOldEtcd = random.NextBool(0.25),
             // A history writes only a few hundred kB of WAL.
-            MaximumLag = chance.OneOf<long>([1048576, 1048576, 8192]),
-            HasScripts = chance.Happens(0.3),
-            HasLogin = chance.Happens(0.5),
+            MaximumLag = random.Pick<long>([1048576, 1048576, 8192]),
+            HasScripts = random.NextBool(0.3),
+            HasEtcdAuthentication = random.NextBool(0.5),
         };
     }
 
     /// <summary>Builds the JSON value of the <c>/config</c> key.</summary>
-    public string Config(bool pause = false)
+    public string BuildDynamicConfig(bool pause = false)
     {
         var backoff = RaceBackoff > 0 ? $"\"primary_race_backoff\":{RaceBackoff}," : "";
         var failsafe = Failsafe ? "\"failsafe_mode\":true," : "";
@@ -149,10 +149,10 @@ internal sealed record ClusterPlan
             {"ttl":{{{Ttl}}},"loop_wait":{{{LoopWait}}},"retry_timeout":{{{RetryTimeout}}},
             "maximum_lag_on_failover":{{{MaximumLag}}},{{{SyncJson}}}{{{backoff}}}{{{failsafe}}}
             "primary_start_timeout":{{{PrimaryStartTimeout}}},"check_timeline":{{{ToJson(CheckTimeline)}}},
-            {{{paused}}}{{{Slots}}}
+            {{{paused}}}{{{SlotsJson}}}
             "postgresql":{{{{scripts}}}"use_pg_rewind":{{{ToJson(UsePgRewind)}}},"use_slots":true,
-            "remove_data_directory_on_rewind_failure":{{{ToJson(MayDiscard)}}},
-            "remove_data_directory_on_diverged_timelines":{{{ToJson(MayDiscard)}}}}}
+            "remove_data_directory_on_rewind_failure":{{{ToJson(MayRemoveData)}}},
+            "remove_data_directory_on_diverged_timelines":{{{ToJson(MayRemoveData)}}}}}
             """
         );
         return json.ReplaceLineEndings("");
@@ -164,9 +164,9 @@ internal sealed record ClusterPlan
         SyncMode == "off"
             ? ""
             : $"\"synchronous_mode\":\"{SyncMode}\",\"synchronous_mode_strict\":{ToJson(IsStrict)},"
-                + $"\"synchronous_node_count\":{SyncNodes},";
+                + $"\"synchronous_node_count\":{SyncNodeCount},";
 
-    private string Slots =>
+    private string SlotsJson =>
         (HasPhysicalSlot, HasLogicalSlot) switch
         {
             (false, false) => "",
@@ -177,15 +177,16 @@ internal sealed record ClusterPlan
 
     public override string ToString()
     {
-        var etcd = $"{EtcdMembers} {(OldEtcd ? "old " : "")}etcd members {(EtcdApart ? "apart" : "colocated")}";
+        var etcd =
+            $"{EtcdMemberCount} {(HasOldEtcd ? "old " : "")}etcd members {(HasDedicatedEtcdHosts ? "apart" : "colocated")}";
         var strict = IsStrict ? " strict" : "";
-        var sync = SyncMode == "off" ? SyncMode : $"{SyncMode} {SyncNodes}{strict}";
+        var sync = SyncMode == "off" ? SyncMode : $"{SyncMode} {SyncNodeCount}{strict}";
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{Servers} servers, {etcd}, ttl {Ttl}, loop_wait {LoopWait}, retry_timeout {RetryTimeout}, "
+            $"{ServerCount} servers, {etcd}, ttl {Ttl}, loop_wait {LoopWait}, retry_timeout {RetryTimeout}, "
                 + $"pg_rewind {UsePgRewind}, primary_start_timeout {PrimaryStartTimeout}, "
                 + $"check_timeline {CheckTimeline}, maximum_lag {MaximumLag}, scripts {HasScripts}, "
-                + $"login {HasLogin}, failsafe {Failsafe}, backoff {RaceBackoff}, synchronous {sync}"
+                + $"login {HasEtcdAuthentication}, failsafe {Failsafe}, backoff {RaceBackoff}, synchronous {sync}"
                 + $"{(HasPhysicalSlot ? ", physical slot" : "")}{(HasLogicalSlot ? ", logical slot" : "")}"
         );
     }

@@ -8,10 +8,11 @@ namespace HaAgent.Simulation.Cluster;
 internal sealed record DiskSnapshot(TimeSpan TakenAt, SimDirectory Directory, NodeRecord? Record)
 {
     /// <returns>Null if the data directory is not complete at present.</returns>
-    public static DiskSnapshot? Of(SimNode node)
+    public static DiskSnapshot? TryTake(SimNode node)
     {
         var directory = node.Server.Directory;
-        var isComplete = directory is { Content: DirectoryContent.Initialized, IsMarked: false, IsBroken: false };
+        var isComplete =
+            directory is { Content: DirectoryContent.Initialized, HasCreationMarker: false, IsPartiallyRewound: false };
         if (!isComplete || node.Server.Tool is not null)
         {
             return null;
@@ -19,7 +20,7 @@ internal sealed record DiskSnapshot(TimeSpan TakenAt, SimDirectory Directory, No
 
         var copy = new SimDirectory();
         copy.CopyFrom(directory);
-        return new(node.Host.World.Time.Now, copy, node.Record.Saved);
+        return new(node.Host.World.Time.Now, copy, node.RecordFile.Saved);
     }
 }
 

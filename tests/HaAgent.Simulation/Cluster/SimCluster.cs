@@ -1,14 +1,14 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
+using HaAgent.Core.Requests;
 using HaAgent.Core.Settings;
-using HaAgent.Core.Upkeep;
+using HaAgent.Core.Status;
 using HaAgent.Simulation.Agents;
-using HaAgent.Simulation.Checkers;
 using HaAgent.Simulation.Etcd;
 using HaAgent.Simulation.Kernel;
 using HaAgent.Simulation.Postgres;
-using SimServer = HaAgent.Simulation.Postgres.SimServer;
+using SimServer = HaAgent.Simulation.Postgres.SimPostgresServer;
 
 namespace HaAgent.Simulation.Cluster;
 
@@ -21,42 +21,44 @@ internal sealed class SimCluster
     public const string Scope = "sim";
     public const string Prefix = "/service/sim/";
 
-    private readonly List<(SimAgent Agent, Ticket Pending)> _asked = [];
+    private readonly List<(SimAgent Agent, PendingRequest Pending)> _requests = [];
     private readonly Dictionary<string, SimNode> _byName = [];
-    private bool _paused;
-    private bool _wasEverLed;
+    private bool _isPauseRequested;
+    private bool _hasHadLeader;
 
     public SimCluster(SimWorld world, ClusterPlan plan)
     {
         World = world;
         Plan = plan;
-        Times = (plan.Ttl, plan.LoopWait, plan.RetryTimeout);
-        Synchronous = (plan.SyncMode, plan.IsStrict, plan.SyncNodes);
+        Timing = (plan.Ttl, plan.LoopWait, plan.RetryTimeout);
+        Synchronous = (plan.SyncMode, plan.IsStrict, plan.SyncNodeCount);
         // The agents start with Patroni's minimum if ttl is lower.
-        LongestTtl = Math.Max(plan.Ttl, ClusterPlan.ShortestOfPeers);
+        LongestTtl = Math.Max(plan.Ttl, ClusterPlan.PatroniMinimumTtl);
         IsFailsafe = plan.Failsafe;
         Violations = new(world);
-        Scripts = new(plan.ScriptsTake) { MayRefuse = plan.ScriptsTake is null };
-        var rates = world.Stream("clock rates");
+        Scripts = new(plan.ScriptDuration) { CanFailRandomly = plan.ScriptDuration is null };
+        var rates = world.CreateRandom("clock rates");
         var hosts = Enumerable
-            .Range(1, plan.Servers)
-            .Select(i => new SimHost(world, $"n{i}", 1 + (((rates.Fraction() * 2) - 1) * plan.Drift)))
+            .Range(1, plan.ServerCount)
+            .Select(i => new SimHost(world, $"n{i}", 1 + (((rates.NextDouble() * 2) - 1) * plan.MaxClockDrift)))
             .ToArray();
         EtcdHosts =
         [
             .. Enumerable
-                .Range(0, plan.EtcdMembers)
-                .Select(i => !plan.EtcdApart && i < hosts.Length ? hosts[i] : new SimHost(world, $"etcd{i + 1}")),
+                .Range(0, plan.EtcdMemberCount)
+                .Select(i =>
+                    !plan.HasDedicatedEtcdHosts && i < hosts.Length ? hosts[i] : new SimHost(world, $"etcd{i + 1}")
+                ),
         ];
-        Etcd = new(world, EtcdHosts) { Version = plan.OldEtcd ? "3.5.9" : "3.5.17" };
-        if (plan.HasLogin)
+        Etcd = new(world, EtcdHosts) { Version = plan.HasOldEtcd ? "3.5.9" : "3.5.17" };
+        if (plan.HasEtcdAuthentication)
         {
-            Etcd.Auth.User = EtcdLogin;
+            Etcd.Auth.User = EtcdCredentials;
         }
 
-        Etcd.KeyChanged += change => _wasEverLed |= change.Path == Prefix + "leader" && change.After is not null;
-        Servers = new(world) { Archive = null };
-        Nodes = [.. hosts.Select(host => new SimNode(this, host, new SimServer(Servers, host, host.Name)))];
+        Etcd.KeyChanged += change => _hasHadLeader |= change.Path == Prefix + "leader" && change.After is not null;
+        Postgres = new(world) { Archive = null };
+        Nodes = [.. hosts.Select(host => new SimNode(this, host, new SimServer(Postgres, host, host.Name)))];
         foreach (var node in Nodes)
         {
             _byName.Add(node.Name, node);
@@ -64,19 +66,19 @@ internal sealed class SimCluster
     }
 
     /// <summary>The credentials for clusters in which etcd requires authentication.</summary>
-    public static (string Name, string Password) EtcdLogin => ("haagent", "secret");
+    public static (string Name, string Password) EtcdCredentials => ("haagent", "secret");
 
     public SimWorld World { get; }
     public ClusterPlan Plan { get; }
-    public Violations Violations { get; }
-    public ScriptHabits Scripts { get; }
+    public ViolationCollector Violations { get; }
+    public SimScriptBehavior Scripts { get; }
     public SimEtcd Etcd { get; }
     public ImmutableArray<SimHost> EtcdHosts { get; }
-    public SimHistory Servers { get; }
+    public SimPostgresEnvironment Postgres { get; }
     public IReadOnlyList<SimNode> Nodes { get; }
 
     /// <summary>The timing settings last written to <c>/config</c>, in seconds.</summary>
-    public (int Ttl, int LoopWait, int RetryTimeout) Times { get; private set; }
+    public (int Ttl, int LoopWait, int RetryTimeout) Timing { get; private set; }
 
     /// <summary>
     /// The last written <c>synchronous_mode</c>, <c>synchronous_mode_strict</c> and <c>synchronous_node_count</c>.
@@ -90,21 +92,21 @@ internal sealed class SimCluster
     public TimeSpan LastRequestAt { get; private set; } = TimeSpan.MinValue / 2;
 
     /// <summary>Raised between any two steps of an agent's event loop.</summary>
-    public event Action<SimNode>? Stepped;
+    public event Action<SimNode>? LoopStepped;
 
-    public event Action<SimNode, NodeStatus>? Turned;
+    public event Action<SimNode, NodeStatus>? IterationCompleted;
 
     public event Action<SimNode, SimAgent>? AgentDied;
 
     /// <summary>Raised for each node event, with the node state after the event.</summary>
-    public event Action<SimAgent, NodeEvent, NodeState>? Happened;
+    public event Action<SimAgent, NodeEvent, NodeState>? EventApplied;
 
     /// <summary>Raised when an agent's write is refused, with the key name and whether it was a delete.</summary>
-    public event Action<SimNode, string, bool, Errand>? Refused;
+    public event Action<SimNode, string, bool, TrackedDcsCall>? WriteRefused;
 
-    public event Action<SimNode>? Agreed;
+    public event Action<SimNode>? PrePromoteSucceeded;
 
-    public event Action<SimNode, Callback>? Told;
+    public event Action<SimNode, Callback>? CallbackRun;
 
     /// <summary>
     /// Raised when a disk is reverted, including the node record. The second argument is a copy of the data directory
@@ -116,10 +118,12 @@ internal sealed class SimCluster
     public bool IsHealthy =>
         Etcd.HasQuorum
         && LeaderNode is { Server.IsWritable: true } leader
-        && Nodes.All(node => node.Agent is { IsToldToEnd: false } && (node == leader || node.StreamsFrom(leader)));
+        && Nodes.All(node =>
+            node.Agent is { IsShutdownRequested: false } && (node == leader || node.StreamsFrom(leader))
+        );
 
     /// <summary>The committed value of the leader key, or null if the key does not exist.</summary>
-    public string? Leader => Etcd.Leader(Prefix);
+    public string? Leader => Etcd.FindLeaderName(Prefix);
 
     public SimNode? LeaderNode => Leader is { } name ? Find(name) : null;
 
@@ -127,17 +131,17 @@ internal sealed class SimCluster
     public long MaximumLag => Plan.MaximumLag;
 
     /// <summary>True if there has been no leader yet, or if the <c>/initialize</c> key is missing or empty.</summary>
-    public bool IsFounding => Etcd.Find(Prefix + "initialize") is null or { Value: "" } || !_wasEverLed;
+    public bool IsBootstrapping => Etcd.Find(Prefix + "initialize") is null or { Value: "" } || !_hasHadLeader;
 
     public SimNode? Find(string name) => _byName.GetValueOrDefault(name);
 
     /// <summary>Starts all agents within two seconds, in random order.</summary>
     public void Start()
     {
-        var chance = World.Stream("start");
+        var random = World.CreateRandom("start");
         foreach (var node in Nodes)
         {
-            World.Time.After(chance.Milliseconds(0, 2000), node.StartAgent);
+            World.Time.After(random.Milliseconds(0, 2000), node.StartAgent);
         }
     }
 
@@ -145,13 +149,13 @@ internal sealed class SimCluster
     public void PowerOff(SimNode node)
     {
         node.PowerOff();
-        MemberOn(node)?.Kill();
+        FindEtcdMemberOn(node)?.Kill();
     }
 
     public void PowerOn(SimNode node)
     {
         node.PowerOn();
-        if (MemberOn(node) is { } member)
+        if (FindEtcdMemberOn(node) is { } member)
         {
             StartEtcd(member);
         }
@@ -165,20 +169,20 @@ internal sealed class SimCluster
         var before = new SimDirectory();
         before.CopyFrom(directory);
         directory.CopyFrom(snapshot.Directory);
-        directory.WentBack = directory.WasReplaced = true;
-        node.Server.Write($"is reverted from {before.WalEnd} to {directory.WalEnd} ({scope})");
+        directory.IsReverted = directory.WasReplaced = true;
+        node.Server.Log($"is reverted from {before.WalEnd} to {directory.WalEnd} ({scope})");
         if (scope == RevertScope.DataDirectory)
         {
-            directory.CopyId = Servers.NewCopyId();
+            directory.CopyId = Postgres.NewCopyId();
             return;
         }
 
-        node.Record.Saved = snapshot.Record;
+        node.RecordFile.Saved = snapshot.Record;
         WholeDiskReverted?.Invoke(node, before);
     }
 
     /// <summary>Starts the etcd member, unless it is running or its host is powered off.</summary>
-    public void StartEtcd(SimMember member)
+    public void StartEtcd(SimEtcdMember member)
     {
         if (
             member.Process.IsDead && Nodes.FirstOrDefault(node => node.Host == member.Host) is null or { IsDown: false }
@@ -188,15 +192,16 @@ internal sealed class SimCluster
         }
     }
 
-    private SimMember? MemberOn(SimNode node) => Etcd.Members.FirstOrDefault(member => member.Host == node.Host);
+    private SimEtcdMember? FindEtcdMemberOn(SimNode node) =>
+        Etcd.Members.FirstOrDefault(member => member.Host == node.Host);
 
     /// <summary>Sends <c>POST /switchover</c> to the leader's agent.</summary>
     /// <param name="candidate">The new leader, or null for any eligible member.</param>
     public void Switchover(SimNode leader, SimNode? candidate)
     {
-        Ask(
+        SendRequest(
             leader,
-            new OperatorRequest.Switchover(new(leader.Name), candidate is null ? NodeName.Nobody : new(candidate.Name))
+            new OperatorRequest.Switchover(new(leader.Name), candidate is null ? NodeName.None : new(candidate.Name))
         );
     }
 
@@ -204,30 +209,30 @@ internal sealed class SimCluster
     public int LongestTtl { get; private set; }
 
     /// <summary>True once an operator has written the leader key directly.</summary>
-    public bool LeaderWasNamedByHand { get; set; }
+    public bool WasLeaderKeySetManually { get; set; }
 
     /// <summary>The requests that the operator has sent, with the agents that received them.</summary>
-    public IReadOnlyList<(SimAgent Agent, Ticket Pending)> Asked => _asked;
+    public IReadOnlyList<(SimAgent Agent, PendingRequest Pending)> Requests => _requests;
 
     /// <summary>Queues a request at the node's agent, as its REST API does.</summary>
-    /// <param name="takesEffectAfter">For a scheduled request, the delay until it is due.</param>
-    public void Ask(SimNode node, OperatorRequest request, TimeSpan takesEffectAfter = default)
+    /// <param name="effectDelay">For a scheduled request, the delay until it is due.</param>
+    public void SendRequest(SimNode node, OperatorRequest request, TimeSpan effectDelay = default)
     {
-        LastRequestAt = World.Time.Now + takesEffectAfter;
-        if (node.Agent is { } agent && agent.Mailbox.Post(request) is { } ticket)
+        LastRequestAt = World.Time.Now + effectDelay;
+        if (node.Agent is { } agent && agent.Requests.TryEnqueue(request) is { } pending)
         {
-            _asked.Add((agent, ticket));
+            _requests.Add((agent, pending));
         }
     }
 
     /// <summary>Sends <c>POST /failover</c> to the leader's agent or, without a leader, to the candidate's.</summary>
     public void Failover(SimNode candidate)
     {
-        Ask(LeaderNode ?? candidate, new OperatorRequest.Failover(new(candidate.Name)));
+        SendRequest(LeaderNode ?? candidate, new OperatorRequest.Failover(new(candidate.Name)));
     }
 
     /// <summary>Clears a scheduled switchover, as <c>DELETE /switchover</c> does.</summary>
-    public void WithdrawSwitchover()
+    public void CancelScheduledSwitchover()
     {
         if (
             Etcd.Find(Prefix + "failover") is { Value: var value }
@@ -239,32 +244,32 @@ internal sealed class SimCluster
     }
 
     /// <summary>True if <c>/config</c> contains the <c>pause</c> setting.</summary>
-    public bool ShowsPause =>
+    public bool IsPausedInDcs =>
         Etcd.Find(Prefix + "config")?.Value.Contains("\"pause\"", StringComparison.Ordinal) == true;
 
     /// <summary>Writes <c>/config</c> as <c>haagentctl edit-config</c> does. Network faults do not affect it.</summary>
     public void PutConfig(bool pause)
     {
         LastRequestAt = World.Time.Now;
-        _paused = pause;
+        _isPauseRequested = pause;
         var document = (
             Plan with
             {
-                Ttl = Times.Ttl,
-                LoopWait = Times.LoopWait,
-                RetryTimeout = Times.RetryTimeout,
+                Ttl = Timing.Ttl,
+                LoopWait = Timing.LoopWait,
+                RetryTimeout = Timing.RetryTimeout,
                 SyncMode = Synchronous.Mode,
                 IsStrict = Synchronous.IsStrict,
-                SyncNodes = Synchronous.Nodes,
+                SyncNodeCount = Synchronous.Nodes,
                 Failsafe = IsFailsafe,
             }
-        ).Config(pause);
+        ).BuildDynamicConfig(pause);
         Etcd.Faults.Put(Prefix + "config", document);
         World.Time.After(TimeSpan.FromSeconds(2), () =>
         {
-            if (_paused == pause && Etcd.Find(Prefix + "config") is { } stored && stored.Value != document)
+            if (_isPauseRequested == pause && Etcd.Find(Prefix + "config") is { } stored && stored.Value != document)
             {
-                PutConfig(_paused); // The operator checks the result and retries if the write was lost.
+                PutConfig(_isPauseRequested); // The operator checks the result and retries if the write was lost.
             }
         });
     }
@@ -273,69 +278,69 @@ internal sealed class SimCluster
     /// Ends a pause that the operator has already canceled. A write made while etcd had no quorum can take effect much
     /// later, and an agent may restore an old configuration after the DCS has lost its data.
     /// </summary>
-    public void EndBelatedPause()
+    public void EndUnintendedPause()
     {
-        if (!_paused && ShowsPause)
+        if (!_isPauseRequested && IsPausedInDcs)
         {
             World.Count("pause took effect after it was canceled");
             PutConfig(pause: false);
         }
     }
 
-    public void ChangeTimes((int Ttl, int LoopWait, int RetryTimeout) times)
+    public void ChangeTiming((int Ttl, int LoopWait, int RetryTimeout) timing)
     {
-        Times = times;
-        LongestTtl = Math.Max(LongestTtl, times.Ttl);
-        PutConfig(_paused);
+        Timing = timing;
+        LongestTtl = Math.Max(LongestTtl, timing.Ttl);
+        PutConfig(_isPauseRequested);
     }
 
-    public void SwitchFailsafe()
+    public void ToggleFailsafe()
     {
         IsFailsafe = !IsFailsafe;
-        PutConfig(_paused);
+        PutConfig(_isPauseRequested);
     }
 
-    public void ChangeSynchronous((string Mode, bool IsStrict, int Nodes) to)
+    public void ChangeSynchronousMode((string Mode, bool IsStrict, int Nodes) settings)
     {
-        SynchronousModeEnded |= to.Mode == "off";
-        Synchronous = to;
-        PutConfig(_paused);
+        WasSynchronousModeDisabled |= settings.Mode == "off";
+        Synchronous = settings;
+        PutConfig(_isPauseRequested);
     }
 
     /// <summary>True if synchronous mode was turned off at any time, which ends the guarantee of S4.</summary>
-    public bool SynchronousModeEnded { get; private set; }
+    public bool WasSynchronousModeDisabled { get; private set; }
 
-    internal void BetweenSteps(SimNode node) => Stepped?.Invoke(node);
+    internal void OnLoopStepped(SimNode node) => LoopStepped?.Invoke(node);
 
-    internal void OnRefused(SimNode node, string key, bool deletes, Errand errand) =>
-        Refused?.Invoke(node, key, deletes, errand);
+    internal void OnWriteRefused(SimNode node, string key, bool isDelete, TrackedDcsCall call) =>
+        WriteRefused?.Invoke(node, key, isDelete, call);
 
-    internal void OnAgreed(SimNode node) => Agreed?.Invoke(node);
+    internal void OnPrePromoteSucceeded(SimNode node) => PrePromoteSucceeded?.Invoke(node);
 
-    internal void OnTold(SimNode node, Callback news)
+    internal void OnCallback(SimNode node, Callback callback)
     {
-        World.Count($"callback {news}");
-        World.Journal.Write(node.Name, $"runs callback {news}");
-        Told?.Invoke(node, news);
+        World.Count($"callback {callback}");
+        World.Log.Write(node.Name, $"runs callback {callback}");
+        CallbackRun?.Invoke(node, callback);
     }
 
-    internal void OnHappened(SimAgent agent, NodeEvent happened, NodeState after) =>
-        Happened?.Invoke(agent, happened, after);
+    internal void OnEventApplied(SimAgent agent, NodeEvent nodeEvent, NodeState state) =>
+        EventApplied?.Invoke(agent, nodeEvent, state);
 
-    internal void OnTurned(SimNode node, NodeStatus status)
+    internal void OnIterationCompleted(SimNode node, NodeStatus status)
     {
-        World.Count($"{Deed.Counted}{Deed.Of(status.Decision)}");
-        Turned?.Invoke(node, status);
+        World.Count($"{DecisionKind.CoveragePrefix}{DecisionKind.From(status.Decision)}");
+        IterationCompleted?.Invoke(node, status);
     }
 
     internal void OnAgentDied(SimNode node, SimAgent agent)
     {
-        if (agent.Broken is { } broken)
+        if (agent.UnhandledException is { } exception)
         {
-            Violations.Add("code", $"the agent of {node} threw an exception: {broken}");
+            Violations.Add("code", $"the agent of {node} threw an exception: {exception}");
         }
 
-        if (agent.ForeignPost is { } stack)
+        if (agent.ForeignPostStackTrace is { } stack)
         {
             Violations.Add("code", $"another thread posted to the event loop of {node}: {stack}");
         }

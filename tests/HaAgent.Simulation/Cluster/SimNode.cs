@@ -1,13 +1,15 @@
 using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
-using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
 using HaAgent.Core.Settings;
-using HaAgent.Guard;
+using HaAgent.Core.Status;
+using HaAgent.Guard.Deadlines;
 using HaAgent.Simulation.Agents;
 using HaAgent.Simulation.Guarding;
 using HaAgent.Simulation.Kernel;
 using HaAgent.Simulation.Postgres;
+using HaAgent.Simulation.PostgresAdapter;
 
 namespace HaAgent.Simulation.Cluster;
 
@@ -17,27 +19,27 @@ internal sealed class SimNode
     /// <summary>
     /// After a thaw, a process runs again within 100 ms. A server that it stops is killed about 20 ms later.
     /// </summary>
-    private static readonly TimeSpan FirstStep = TimeSpan.FromMilliseconds(125);
+    private static readonly TimeSpan ThawGracePeriod = TimeSpan.FromMilliseconds(125);
 
-    private static readonly TimeSpan Boot = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan BootDuration = TimeSpan.FromSeconds(20);
 
     /// <summary>systemd's <c>RestartSec</c> plus the startup time of the agent.</summary>
-    private static readonly TimeSpan Restart = TimeSpan.FromMilliseconds(400);
+    private static readonly TimeSpan AgentRestartDelay = TimeSpan.FromMilliseconds(400);
 
     private readonly SimCluster _cluster;
-    private readonly AgentSurroundings _around;
-    private bool _maskedByFault;
+    private readonly SimAgentEnvironment _agentEnvironment;
+    private bool _isRestartDisabled;
 
-    public SimNode(SimCluster cluster, SimHost host, SimServer server)
+    public SimNode(SimCluster cluster, SimHost host, SimPostgresServer server)
     {
         _cluster = cluster;
         Host = host;
         Server = server;
         MemberKey = $"{SimCluster.Prefix}members/{host.Name}";
         Guard = new(host, server) { Watchdog = CreateWatchdog() };
-        Promises = new(host);
-        Record = new(server.Faults);
-        _around = new()
+        PromiseFile = new(host);
+        RecordFile = new(server.Faults);
+        _agentEnvironment = new()
         {
             Identity = new NodeIdentity(
                 new NodeName(host.Name),
@@ -46,32 +48,32 @@ internal sealed class SimNode
                 $"http://{host}:8008/patroni",
                 null
             ),
-            Etcd = EtcdSection(cluster),
+            Etcd = BuildEtcdSection(cluster),
             ConnectToEtcd = (process, address) => cluster.Etcd.Connect(process, address),
-            AttachToServer = (process, clock) => new SimPostgres(server, process, clock),
+            AttachToServer = (process, clock) => new SimPostgresAdapter(server, process, clock),
             Guard = Guard,
-            Promises = Promises,
-            Record = Record,
-            Refused = (key, deletes, errand) => cluster.OnRefused(this, key, deletes, errand),
-            Habits = cluster.Scripts,
-            Agreed = () => cluster.OnAgreed(this),
-            Told = news => cluster.OnTold(this, news),
+            PromiseFile = PromiseFile,
+            RecordFile = RecordFile,
+            OnWriteRefused = (key, isDelete, call) => cluster.OnWriteRefused(this, key, isDelete, call),
+            ScriptBehavior = cluster.Scripts,
+            OnPrePromoteSucceeded = () => cluster.OnPrePromoteSucceeded(this),
+            OnCallback = callback => cluster.OnCallback(this, callback),
             FindAgent = name => cluster.Find(name)?.Agent,
             FindHost = name => cluster.Find(name)?.Host,
-            BootstrapConfig = cluster.Plan.Config(),
-            Directory = () => server.Directory,
-            Local = () => Local,
+            BootstrapConfig = cluster.Plan.BuildDynamicConfig(),
+            GetDirectory = () => server.Directory,
+            ReadLocalSettings = () => LocalSettings,
         };
     }
 
     public SimHost Host { get; }
-    public SimServer Server { get; }
+    public SimPostgresServer Server { get; }
     public SimGuard Guard { get; }
-    public SimPromises Promises { get; }
-    public SimRecordFile Record { get; }
+    public SimPromiseFile PromiseFile { get; }
+    public SimRecordFile RecordFile { get; }
 
     /// <summary>The agent's configuration file. The agent reads it at startup and on a reload.</summary>
-    public LocalSettings Local { get; set; } = new(null, null, HasBootstrap: true);
+    public LocalSettings LocalSettings { get; set; } = new(null, null, HasBootstrap: true);
 
     /// <summary>The agent process, or null if none is running.</summary>
     public SimAgent? Agent { get; private set; }
@@ -91,17 +93,17 @@ internal sealed class SimNode
     /// True if nothing can fence the server: the host is running without a watchdog device, and the agent and the guard
     /// are both dead or stopped.
     /// </summary>
-    public bool IsUnwatched =>
+    public bool IsUnguarded =>
         Guard.Watchdog is null
         && !Host.IsFrozen
         && Guard.Process is null or { IsFrozen: true }
         && Agent is null or { Process.IsFrozen: true };
 
     /// <summary>True just after a thaw of the host, when its guard or agent may not have run yet.</summary>
-    public bool HasJustThawed => Host.ThawedAt is { } thawed && World.Time.Now - thawed <= FirstStep;
+    public bool HasJustThawed => Host.ThawedAt is { } thawed && World.Time.Now - thawed <= ThawGracePeriod;
 
     /// <summary>True if the guard is not disarmed and its last lease has expired by the host's clock.</summary>
-    public bool IsPastLeaseEnd => Guard.State != WordState.Disarmed && Host.Boottime > Guard.LastLeaseEnd;
+    public bool IsPastLeaseEnd => Guard.State != DeadlineState.Disarmed && Host.Boottime > Guard.LastLeaseEnd;
 
     /// <summary>The reason for the last decision other than waiting for a lease request, if any.</summary>
     public ReasonId? LastReason { get; private set; }
@@ -113,19 +115,21 @@ internal sealed class SimNode
             return;
         }
 
-        _maskedByFault = false;
-        var agent = new SimAgent(Host, _around);
+        _isRestartDisabled = false;
+        var agent = new SimAgent(Host, _agentEnvironment);
         Agent = agent;
-        agent.Turned += OnTurned;
-        agent.Happened += (happened, after) => _cluster.OnHappened(agent, happened, after);
+        agent.IterationCompleted += OnIterationCompleted;
+        agent.EventApplied += (nodeEvent, state) => _cluster.OnEventApplied(agent, nodeEvent, state);
         agent.Process.Died += () => OnDied(agent);
-        agent.BetweenSteps = () => _cluster.BetweenSteps(this);
+        agent.BetweenSteps = () => _cluster.OnLoopStepped(this);
     }
 
-    /// <param name="stay">If true, systemd does not restart the agent until <see cref="StartAgent"/> is called.</param>
-    public void KillAgent(bool stay)
+    /// <param name="stayDown">
+    /// If true, systemd does not restart the agent until <see cref="StartAgent"/> is called.
+    /// </param>
+    public void KillAgent(bool stayDown)
     {
-        _maskedByFault = stay;
+        _isRestartDisabled = stayDown;
         Agent?.Process.Kill();
     }
 
@@ -148,18 +152,18 @@ internal sealed class SimNode
     /// <summary>Kills the server and deletes its data directory.</summary>
     public void LoseDirectory()
     {
-        Server.KillEverything();
-        Server.EndTools();
+        Server.KillAllProcesses();
+        Server.KillTools();
         Server.Directory.Clear();
-        World.Journal.Write($"{Name}", "its data directory is lost");
+        World.Log.Write($"{Name}", "its data directory is lost");
     }
 
     /// <summary>Stops the agent and the server and restores a backup as a standby, as an operator would.</summary>
-    public void RestoreBackupByHand(SimDirectory backup)
+    public void RestoreBackupManually(SimDirectory backup)
     {
-        KillAgent(stay: true);
-        Server.KillEverything();
-        Server.EndTools();
+        KillAgent(stayDown: true);
+        Server.KillAllProcesses();
+        Server.KillTools();
         Server.RestoreBackup(backup);
         Server.Directory.HasStandbySignal = true;
     }
@@ -168,10 +172,11 @@ internal sealed class SimNode
     public string ServerState =>
         Server switch
         {
-            { Run: null, Tool: { } tool } => $"down, {tool.Process.Name} is running",
-            { Run: null } => $"down, {Server.Directory.Content}, {Server.Directory.State}",
-            { Run: { IsInRecovery: true, Receiver.IsStreaming: true } } => $"streaming on {Server.Directory.Branch}",
-            { Run: { IsInRecovery: true } run } =>
+            { Instance: null, Tool: { } tool } => $"down, {tool.Process.Name} is running",
+            { Instance: null } => $"down, {Server.Directory.Content}, {Server.Directory.State}",
+            { Instance: { IsInRecovery: true, Receiver.IsStreaming: true } } =>
+                $"streaming on {Server.Directory.Branch}",
+            { Instance: { IsInRecovery: true } run } =>
                 $"in recovery on {Server.Directory.Branch}, not streaming: {run.Receiver.Problem}",
             { IsWritable: true } => $"accepts writes on {Server.Directory.Branch}",
             _ => $"does not accept writes on {Server.Directory.Branch}",
@@ -179,21 +184,21 @@ internal sealed class SimNode
 
     /// <summary>Returns true if the server streams from <paramref name="upstream"/> and is on its timeline.</summary>
     public bool StreamsFrom(SimNode upstream) =>
-        Server.Run is { IsInRecovery: true, Receiver.IsStreaming: true }
+        Server.Instance is { IsInRecovery: true, Receiver.IsStreaming: true }
         && Server.Directory.UpstreamUrl == upstream.Server.ConnUrl
         && Server.Directory.Branch == upstream.Server.Directory.Branch;
 
     private SimWorld World => Host.World;
 
-    private static JsonObject EtcdSection(SimCluster cluster)
+    private static JsonObject BuildEtcdSection(SimCluster cluster)
     {
         var section = new JsonObject
         {
             ["hosts"] = new JsonArray([.. cluster.EtcdHosts.Select(host => (JsonNode)$"{host}:2379")]),
         };
-        if (cluster.Plan.HasLogin)
+        if (cluster.Plan.HasEtcdAuthentication)
         {
-            (section["username"], section["password"]) = SimCluster.EtcdLogin;
+            (section["username"], section["password"]) = SimCluster.EtcdCredentials;
         }
 
         return section;
@@ -211,24 +216,22 @@ internal sealed class SimNode
         return new SimWatchdog(Host, GetMargin, ResetHost);
 
         TimeSpan GetMargin() =>
-            margin < 0 ? TimeSpan.FromSeconds(_cluster.Times.Ttl) / 2 : TimeSpan.FromSeconds(margin);
+            margin < 0 ? TimeSpan.FromSeconds(_cluster.Timing.Ttl) / 2 : TimeSpan.FromSeconds(margin);
     }
 
     private void ResetHost()
     {
         WasReset = true;
-        World.Journal.Write(Name, "its watchdog device resets the host");
+        World.Log.Write(Name, "its watchdog device resets the host");
         World.Count("a watchdog device reset its host");
         _cluster.PowerOff(this);
-        World.Time.After(Boot, () => _cluster.PowerOn(this));
+        World.Time.After(BootDuration, () => _cluster.PowerOn(this));
     }
 
-    private void OnTurned(NodeStatus status)
+    private void OnIterationCompleted(NodeStatus status)
     {
-        LastReason = status.Decision.Reason.Id is var reason and not ReasonId.LeaseRequestUnderWay
-            ? reason
-            : LastReason;
-        _cluster.OnTurned(this, status);
+        LastReason = status.Decision.Reason.Id is var reason and not ReasonId.DcsRequestPending ? reason : LastReason;
+        _cluster.OnIterationCompleted(this, status);
     }
 
     private void OnDied(SimAgent agent)
@@ -240,11 +243,11 @@ internal sealed class SimNode
 
         Agent = null;
         _cluster.OnAgentDied(this, agent);
-        if (!_maskedByFault && !IsDown)
+        if (!_isRestartDisabled && !IsDown)
         {
-            _cluster.World.Time.After(Restart, () =>
+            _cluster.World.Time.After(AgentRestartDelay, () =>
             {
-                if (!_maskedByFault)
+                if (!_isRestartDisabled)
                 {
                     StartAgent();
                 }

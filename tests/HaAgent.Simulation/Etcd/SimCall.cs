@@ -13,19 +13,19 @@ internal abstract class SimCall(SimProcess caller, IMessage request, string? tok
     public string? Token { get; } = token;
 
     /// <summary>The agent's DCS call that this gRPC call is part of, if any.</summary>
-    public Errand? Errand { get; } = Errand.Current;
+    public TrackedDcsCall? TrackedCall { get; } = TrackedDcsCall.Current;
 
     /// <summary>True once the client has stopped waiting, because of a response, a timeout or a cancellation.</summary>
-    public bool IsOver { get; protected set; }
+    public bool IsClosedByClient { get; protected set; }
 
     /// <summary>True once the server has responded to the call or dropped it.</summary>
-    public bool IsSettled { get; set; }
+    public bool IsClosedByServer { get; set; }
 
     /// <summary>The time at which the call reached the server.</summary>
     public TimeSpan ArrivedAt { get; set; }
 
     /// <summary>Delivers a response or an error to the client. The client's process must be running.</summary>
-    public abstract void Arrive(int sequence, GrpcStatus status, IMessage? message);
+    public abstract void Receive(int sequence, GrpcStatus status, IMessage? message);
 }
 
 /// <summary>A call with one request and one response.</summary>
@@ -34,51 +34,56 @@ internal sealed class SimUnaryCall<TResponse>(SimChannel channel, SimProcess cal
     where TResponse : class
 {
     // Continuations run on the caller's event loop through the synchronization context that they captured.
-    private readonly TaskCompletionSource<GrpcReply<TResponse>> _answer = new();
-    private Scheduled? _deadline;
-    private CancellationTokenRegistration _stopping;
+    private readonly TaskCompletionSource<GrpcReply<TResponse>> _response = new();
+    private ScheduledEvent? _deadline;
+    private CancellationTokenRegistration _cancellation;
 
-    public Task<GrpcReply<TResponse>> Begin(TimeSpan timeout, CancellationToken stop)
+    public Task<GrpcReply<TResponse>> Begin(TimeSpan timeout, CancellationToken cancellationToken)
     {
-        _deadline = SimDeadline.Start(Caller, timeout, status => Arrive(0, status, null));
-        if (stop.CanBeCanceled)
+        _deadline = SimDeadline.Start(Caller, timeout, status => Receive(0, status, null));
+        if (cancellationToken.CanBeCanceled)
         {
-            _stopping = stop.UnsafeRegister(static (call, token) => ((SimUnaryCall<TResponse>)call!).Stop(token), this);
+            _cancellation = cancellationToken.UnsafeRegister(
+                static (call, token) => ((SimUnaryCall<TResponse>)call!).Cancel(token),
+                this
+            );
         }
 
-        return _answer.Task;
+        return _response.Task;
     }
 
-    public override void Arrive(int sequence, GrpcStatus status, IMessage? message)
+    public override void Receive(int sequence, GrpcStatus status, IMessage? message)
     {
-        if (End())
+        if (TryClose())
         {
-            _answer.TrySetResult(
-                message is TResponse answer ? GrpcReply<TResponse>.Of(answer) : GrpcReply<TResponse>.Failed(status)
+            _response.TrySetResult(
+                message is TResponse response
+                    ? GrpcReply<TResponse>.Success(response)
+                    : GrpcReply<TResponse>.Failed(status)
             );
         }
     }
 
     // Complete asynchronously, not on the stack of the canceling code, as a real connection does.
-    private void Stop(CancellationToken stop) => Caller.After(TimeSpan.Zero, () =>
+    private void Cancel(CancellationToken cancellationToken) => Caller.After(TimeSpan.Zero, () =>
         {
-            if (End())
+            if (TryClose())
             {
-                _answer.TrySetCanceled(stop);
+                _response.TrySetCanceled(cancellationToken);
             }
         });
 
-    private bool End()
+    private bool TryClose()
     {
-        if (IsOver)
+        if (IsClosedByClient)
         {
             return false;
         }
 
-        IsOver = true;
+        IsClosedByClient = true;
         _deadline?.Cancel();
-        _stopping.Unregister();
-        channel.Forget(this);
+        _cancellation.Unregister();
+        channel.Remove(this);
         return true;
     }
 }
@@ -86,17 +91,17 @@ internal sealed class SimUnaryCall<TResponse>(SimChannel channel, SimProcess cal
 /// <summary>Schedules the timeout of a call, measured on the clock of the client's host.</summary>
 internal static class SimDeadline
 {
-    private static readonly TimeSpan Smallest = TimeSpan.FromMilliseconds(1);
+    private static readonly TimeSpan MinTimeout = TimeSpan.FromMilliseconds(1);
 
-    public static Scheduled Start(SimProcess caller, TimeSpan timeout, Action<GrpcStatus> passed)
+    public static ScheduledEvent Start(SimProcess caller, TimeSpan timeout, Action<GrpcStatus> onTimeout)
     {
-        var span = timeout > Smallest ? timeout : Smallest;
-        return caller.After(caller.Host.ToRun(span) + TimeSpan.FromTicks(1), () =>
-            passed(
+        var duration = timeout > MinTimeout ? timeout : MinTimeout;
+        return caller.After(caller.Host.ToSimulationTime(duration) + TimeSpan.FromTicks(1), () =>
+            onTimeout(
                 GrpcStatus.TimedOut(
                     string.Create(
                         System.Globalization.CultureInfo.InvariantCulture,
-                        $"no response within {span.TotalSeconds:0.0##} s"
+                        $"no response within {duration.TotalSeconds:0.0##} s"
                     )
                 )
             )

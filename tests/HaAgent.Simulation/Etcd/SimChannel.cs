@@ -6,80 +6,84 @@ using HaAgent.Simulation.Kernel;
 namespace HaAgent.Simulation.Etcd;
 
 /// <summary>A connection from a process to one etcd member. Lost messages are retransmitted, as in TCP.</summary>
-internal sealed class SimChannel(SimEtcd cluster, SimProcess caller, SimMember member) : IGrpcChannel
+internal sealed class SimChannel(SimEtcd cluster, SimProcess caller, SimEtcdMember member) : IGrpcChannel
 {
-    private static readonly GrpcStatus Closed = GrpcStatus.Broken("the connection was closed");
+    private static readonly GrpcStatus Closed = GrpcStatus.TransportError("the connection was closed");
 
-    private readonly List<SimCall> _open = [];
-    private bool _disposed;
+    private readonly List<SimCall> _openCalls = [];
+    private bool _isDisposed;
 
     public Task<GrpcReply<TResponse>> UnaryAsync<TRequest, TResponse>(
         GrpcMethod<TRequest, TResponse> method,
         TRequest request,
-        GrpcCall call,
-        CancellationToken stop
+        GrpcCallOptions call,
+        CancellationToken cancellationToken
     )
         where TRequest : class
         where TResponse : class
     {
-        if (stop.IsCancellationRequested)
+        if (cancellationToken.IsCancellationRequested)
         {
-            return Task.FromCanceled<GrpcReply<TResponse>>(stop);
+            return Task.FromCanceled<GrpcReply<TResponse>>(cancellationToken);
         }
 
-        var made = new SimUnaryCall<TResponse>(this, caller, (IMessage)request, call.Token);
-        _open.Add(made);
-        var answer = made.Begin(call.Timeout, stop);
-        Send(made);
-        return answer;
+        var started = new SimUnaryCall<TResponse>(this, caller, (IMessage)request, call.Token);
+        _openCalls.Add(started);
+        var response = started.Begin(call.Timeout, cancellationToken);
+        Send(started);
+        return response;
     }
 
-    public Task<GrpcReply<IWatchStream>> WatchAsync(WatchRequest request, GrpcCall call, CancellationToken stop)
+    public Task<GrpcReply<IWatchStream>> WatchAsync(
+        WatchRequest request,
+        GrpcCallOptions call,
+        CancellationToken cancellationToken
+    )
     {
-        if (stop.IsCancellationRequested)
+        if (cancellationToken.IsCancellationRequested)
         {
-            return Task.FromCanceled<GrpcReply<IWatchStream>>(stop);
+            return Task.FromCanceled<GrpcReply<IWatchStream>>(cancellationToken);
         }
 
-        var made = new SimStream(this, caller, request, call.Token);
-        _open.Add(made);
-        var opened = made.Begin(call.Timeout, stop);
-        Send(made);
+        var started = new SimWatchStream(this, caller, request, call.Token);
+        _openCalls.Add(started);
+        var opened = started.Begin(call.Timeout, cancellationToken);
+        Send(started);
         return opened;
     }
 
     public void Dispose()
     {
-        if (_disposed)
+        if (_isDisposed)
         {
             return;
         }
 
-        _disposed = true;
-        foreach (var call in _open.ToArray())
+        _isDisposed = true;
+        foreach (var call in _openCalls.ToArray())
         {
             Close(call);
         }
     }
 
-    public void Forget(SimCall call) => _open.Remove(call);
+    public void Remove(SimCall call) => _openCalls.Remove(call);
 
     private void Send(SimCall call)
     {
-        if (_disposed)
+        if (_isDisposed)
         {
             Close(call);
             return;
         }
 
-        cluster.Wire.Send(
+        cluster.Transport.Send(
             caller.Host,
             member.Host,
-            () => member.Server.Arrive(call),
-            () => cluster.IsWorthSending(call)
+            () => member.Server.Receive(call),
+            () => cluster.ShouldRetransmit(call)
         );
     }
 
     // Complete asynchronously, not on the stack of the code that disposes the channel.
-    private void Close(SimCall call) => caller.After(TimeSpan.Zero, () => call.Arrive(0, Closed, null));
+    private void Close(SimCall call) => caller.After(TimeSpan.Zero, () => call.Receive(0, Closed, null));
 }

@@ -5,7 +5,7 @@ using Mvccpb;
 namespace HaAgent.Simulation.Etcd;
 
 /// <summary>The cause of a change to a key.</summary>
-internal enum ChangeCause
+internal enum KeyChangeCause
 {
     /// <summary>A request from an agent.</summary>
     Client,
@@ -19,19 +19,19 @@ internal enum ChangeCause
     Rollback,
 }
 
-/// <param name="Who">The host name of the client, or empty if no client caused the change.</param>
-internal readonly record struct KeyCause(ChangeCause Kind, string Who)
+/// <param name="Client">The host name of the client, or empty if no client caused the change.</param>
+internal readonly record struct KeyChangeOrigin(KeyChangeCause Kind, string Client)
 {
-    public override string ToString() => Who.Length == 0 ? $"{Kind}" : $"{Kind} {Who}";
+    public override string ToString() => Client.Length == 0 ? $"{Kind}" : $"{Kind} {Client}";
 }
 
 /// <summary>A committed change to one key.</summary>
 /// <param name="Before">The old value, or null if the key did not exist.</param>
 /// <param name="After">The new value, or null if the key was deleted.</param>
-internal sealed record KeyChange(string Path, KeyValue? Before, KeyValue? After, long Revision, KeyCause Cause);
+internal sealed record KeyChange(string Path, KeyValue? Before, KeyValue? After, long Revision, KeyChangeOrigin Cause);
 
 /// <summary>The operations that go through the Raft log.</summary>
-internal enum CommandKind
+internal enum SimCommandKind
 {
     Transaction,
     Grant,
@@ -44,16 +44,16 @@ internal enum CommandKind
 /// <param name="Lease">The lease to grant or revoke. The member that receives a grant request chooses the id.</param>
 /// <param name="Call">The client call that waits for the result, or null if there is none.</param>
 internal sealed record SimCommand(
-    CommandKind Kind,
+    SimCommandKind Kind,
     IMessage? Request,
-    KeyCause Cause,
+    KeyChangeOrigin Cause,
     long Lease = 0,
     SimCall? Call = null
 );
 
 /// <summary>The result of applying a command.</summary>
-/// <param name="Answer">
+/// <param name="Response">
 /// The response without its header, which the responding member adds. Null if the command failed or has no response.
 /// </param>
 /// <param name="Revision">The etcd revision after the command.</param>
-internal sealed record SimResult(GrpcStatus Status, IMessage? Answer, long Revision);
+internal sealed record SimCommandResult(GrpcStatus Status, IMessage? Response, long Revision);

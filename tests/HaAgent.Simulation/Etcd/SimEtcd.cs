@@ -1,6 +1,7 @@
 using System.Globalization;
 using Etcdserverpb;
 using Google.Protobuf;
+using HaAgent.Dcs.Etcd.Client;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Records;
 using HaAgent.Simulation.Kernel;
@@ -17,19 +18,19 @@ namespace HaAgent.Simulation.Etcd;
 internal sealed class SimEtcd
 {
     /// <summary>The source name of this class's lines in the simulation log.</summary>
-    public const string JournalName = "etcd2";
+    public const string LogSource = "etcd2";
 
-    private readonly Chance _chance;
+    private readonly SimRandom _random;
 
     public SimEtcd(SimWorld world, IReadOnlyList<SimHost> hosts)
     {
         World = world;
-        _chance = world.Stream("etcd");
-        Wire = new(world);
+        _random = world.CreateRandom("etcd");
+        Transport = new(world);
         Faults = new(this);
-        ClusterId = _chance.Next();
-        State = new(this);
-        var members = new SimMember[hosts.Count];
+        ClusterId = _random.Next();
+        RaftLog = new(this);
+        var members = new SimEtcdMember[hosts.Count];
         Members = members;
         for (var i = 0; i < hosts.Count; i++)
         {
@@ -41,14 +42,14 @@ internal sealed class SimEtcd
             member.Raft.Restart();
         }
 
-        _chance.OneOf(Members).Raft.TryWin(evenIfOthersHearALeader: true);
+        _random.Pick(Members).Raft.TryWinElection(force: true);
         ScheduleTick();
     }
 
     public SimWorld World { get; }
-    public IReadOnlyList<SimMember> Members { get; }
+    public IReadOnlyList<SimEtcdMember> Members { get; }
     public ulong ClusterId { get; private set; }
-    public SimAuth Auth { get; } = new();
+    public SimEtcdAuth Auth { get; } = new();
 
     /// <summary>
     /// The version that the members report. Versions before 3.4.31 and 3.5.13 may revoke leases early.
@@ -56,45 +57,45 @@ internal sealed class SimEtcd
     public string Version { get; set; } = "3.5.17";
 
     /// <summary>Injects faults and performs operator actions.</summary>
-    public SimFaults Faults { get; }
+    public SimEtcdFaultInjector Faults { get; }
 
-    public SimState State { get; }
+    public SimRaftLog RaftLog { get; }
 
     /// <summary>The committed keys and leases. Individual members may lag behind this state.</summary>
-    public SimStore Store => State.Store;
+    public SimKeyspace Keyspace => RaftLog.Keyspace;
 
-    public SimWire Wire { get; }
+    public SimTcpTransport Transport { get; }
 
     /// <summary>Simulates an exceeded space quota: puts and lease grants fail, and all other requests work.</summary>
     public bool RefusesWrites
     {
-        get => State.RefusesWrites;
-        set => State.RefusesWrites = value;
+        get => RaftLog.RefusesWrites;
+        set => RaftLog.RefusesWrites = value;
     }
 
     /// <summary>
     /// True if a deposed Raft leader can still confirm keepalives and revoke leases that were renewed through the new
     /// leader (etcd-io/etcd#15247).
     /// </summary>
-    public bool EndsLeasesOfOthers => Dcs.Etcd.EtcdVersions.Warning(Version) is not null;
+    public bool HasStaleLeaderLeaseBug => EtcdVersions.GetWarning(Version) is not null;
 
     /// <summary>The Raft leader with the highest term, or null. It may be partitioned and not know it yet.</summary>
-    public SimMember? RaftLeader =>
+    public SimEtcdMember? RaftLeader =>
         Members.Where(member => !member.Process.IsDead && member.Raft.IsLeader).MaxBy(member => member.Raft.Term);
 
     /// <summary>The highest term that any member has seen.</summary>
     public ulong Term => Members.Max(member => member.Raft.Term);
 
     /// <summary>True if a Raft leader is running and a majority follows it.</summary>
-    public bool HasQuorum => RaftLeader is { IsUp: true } leader && leader.Raft.IsFollowed;
+    public bool HasQuorum => RaftLeader is { IsUp: true } leader && leader.Raft.HasQuorum;
 
     /// <summary>
     /// Returns the simulation time until a lease expires, or null if there is no current Raft leader or it does not
     /// know the lease. A deposed leader is ignored, because the next leader resets every lease to its full TTL.
     /// </summary>
-    public TimeSpan? LeaseLeft(long id) =>
-        RaftLeader is { } leader && leader.Raft.Term == Term && leader.Server.Lessor.Left(id) is { } left
-            ? leader.Host.ToRun(left)
+    public TimeSpan? GetRemainingLeaseTime(long id) =>
+        RaftLeader is { } leader && leader.Raft.Term == Term && leader.Server.Lessor.GetRemainingTime(id) is { } left
+            ? leader.Host.ToSimulationTime(left)
             : null;
 
     public int Majority => (Members.Count / 2) + 1;
@@ -102,15 +103,15 @@ internal sealed class SimEtcd
     /// <summary>Raised for each change of a key, at the time of the commit.</summary>
     public event Action<KeyChange>? KeyChanged
     {
-        add => State.KeyChanged += value;
-        remove => State.KeyChanged -= value;
+        add => RaftLog.KeyChanged += value;
+        remove => RaftLog.KeyChanged -= value;
     }
 
     /// <summary>Raised when a deposed Raft leader revokes leases that may have been renewed elsewhere.</summary>
-    public event Action? EndedByOthers;
+    public event Action? DeposedLeaderRevokedLeases;
 
     /// <param name="member">The zero-based index of the member.</param>
-    public Uri ClientUrl(int member) =>
+    public Uri GetClientUrl(int member) =>
         new(string.Create(CultureInfo.InvariantCulture, $"http://{Members[member].Name}:2379/"));
 
     /// <summary>Opens a gRPC channel from a process to the member at <paramref name="address"/>.</summary>
@@ -123,7 +124,7 @@ internal sealed class SimEtcd
     }
 
     /// <summary>Returns true if a client on this host could complete a linearizable read now.</summary>
-    public bool AnswersMajorityFrom(string host)
+    public bool IsQuorumReachableFrom(string host)
     {
         if (!HasQuorum)
         {
@@ -132,36 +133,38 @@ internal sealed class SimEtcd
 
         var leader = RaftLeader!;
         return Members.Any(member =>
-            member.IsUp && World.Network.ReachBoth(host, member.Name) && (member == leader || AreLinked(member, leader))
+            member.IsUp
+            && World.Network.AreConnected(host, member.Name)
+            && (member == leader || AreLinked(member, leader))
         );
     }
 
     /// <summary>Returns the committed value of the key with this full path, or null if it does not exist.</summary>
     public StoredKey? Find(string path) =>
-        Store.Find(path) is { } key
+        Keyspace.Find(path) is { } key
             ? new(path, key.Value.ToStringUtf8(), key.ModRevision, key.CreateRevision, key.Lease)
             : null;
 
     /// <summary>Returns the value of the leader key under a prefix such as <c>/service/batman/</c>, or null.</summary>
-    public string? Leader(string prefix) => Find(PathOf(prefix, DcsKeys.Leader))?.Value;
+    public string? FindLeaderName(string prefix) => Find(JoinPath(prefix, DcsKeys.Leader))?.Value;
 
     /// <summary>Returns the lease id of the leader key, or 0 if the key is missing or has no lease.</summary>
-    public long LeaderLease(string prefix) => Find(PathOf(prefix, DcsKeys.Leader))?.Lease ?? 0;
+    public long GetLeaderLeaseId(string prefix) => Find(JoinPath(prefix, DcsKeys.Leader))?.Lease ?? 0;
 
     /// <summary>Returns true if the two members can reach each other in both directions.</summary>
-    internal bool AreLinked(SimMember a, SimMember b) => Reaches(a, b) && Reaches(b, a);
+    internal bool AreLinked(SimEtcdMember a, SimEtcdMember b) => Reaches(a, b) && Reaches(b, a);
 
-    internal bool Reaches(SimMember from, SimMember to) =>
-        !from.IsIsolated && !to.IsIsolated && World.Network.Reaches(from.Name, to.Name);
+    internal bool Reaches(SimEtcdMember from, SimEtcdMember to) =>
+        !from.IsIsolated && !to.IsIsolated && World.Network.CanReach(from.Name, to.Name);
 
     /// <summary>
     /// Sends a message between members, without retransmission. It is lost if the receiver restarts in the meantime.
     /// </summary>
-    internal void SendToPeer(SimMember from, SimMember to, Action arrive)
+    internal void SendToPeer(SimEtcdMember from, SimEtcdMember to, Action onArrival)
     {
         if (from == to)
         {
-            arrive();
+            onArrival();
             return;
         }
 
@@ -170,17 +173,17 @@ internal sealed class SimEtcd
         {
             if (Reaches(from, to) && to.Process == connected)
             {
-                connected.Deliver(arrive);
+                connected.Deliver(onArrival);
             }
         });
     }
 
     /// <summary>Sends a response to the client, unless an injected fault drops or delays it.</summary>
-    internal void Answer(SimMember member, SimCall call, GrpcStatus status, IMessage? answer)
+    internal void Respond(SimEtcdMember member, SimCall call, GrpcStatus status, IMessage? response)
     {
-        if (!Faults.Takes(member, call, status, answer))
+        if (!Faults.TryIntercept(member, call, status, response))
         {
-            Tell(member, call, status, answer);
+            SendToClient(member, call, status, response);
         }
     }
 
@@ -188,18 +191,19 @@ internal sealed class SimEtcd
     /// Sends a message to the client. The error that ends a stream is not always retransmitted, which leaves the stream
     /// half-open.
     /// </summary>
-    internal void Tell(SimMember member, SimCall call, GrpcStatus status, IMessage? answer) =>
-        Wire.Send(
+    internal void SendToClient(SimEtcdMember member, SimCall call, GrpcStatus status, IMessage? response) =>
+        Transport.Send(
             member.Host,
             call.Caller.Host,
-            () => call.Caller.Deliver(() => call.Arrive(0, status, answer)),
-            () => !call.IsOver && !call.Caller.IsDead && (call is not SimStream || _chance.Happens(0.5))
+            () => call.Caller.Deliver(() => call.Receive(0, status, response)),
+            () => !call.IsClosedByClient && !call.Caller.IsDead && (call is not SimWatchStream || _random.NextBool(0.5))
         );
 
     /// <summary>A request may still be retransmitted after the client has stopped waiting for it.</summary>
-    internal bool IsWorthSending(SimCall call) => !call.Caller.IsDead && (!call.IsOver || _chance.Happens(0.5));
+    internal bool ShouldRetransmit(SimCall call) =>
+        !call.Caller.IsDead && (!call.IsClosedByClient || _random.NextBool(0.5));
 
-    internal MemberListResponse MemberList()
+    internal MemberListResponse BuildMemberList()
     {
         var list = new MemberListResponse();
         foreach (var member in Members)
@@ -209,7 +213,7 @@ internal sealed class SimEtcd
                 {
                     ID = member.Id,
                     Name = member.Name,
-                    ClientURLs = { ClientUrl(member.Index).OriginalString },
+                    ClientURLs = { GetClientUrl(member.Index).OriginalString },
                 }
             );
         }
@@ -217,11 +221,11 @@ internal sealed class SimEtcd
         return list;
     }
 
-    internal void Note(string what) => World.Journal.Write(JournalName, what);
+    internal void Log(string message) => World.Log.Write(LogSource, message);
 
-    internal void NoteElection(SimMember leader)
+    internal void OnLeaderElected(SimEtcdMember leader)
     {
-        Note(
+        Log(
             string.Create(CultureInfo.InvariantCulture, $"{leader.Name} is the Raft leader in term {leader.Raft.Term}")
         );
         if (World.Time.Now > TimeSpan.Zero)
@@ -230,41 +234,41 @@ internal sealed class SimEtcd
         }
     }
 
-    internal void NoteEndedByOthers()
+    internal void OnDeposedLeaderRevokedLeases()
     {
         World.Count("leases revoked by a deposed leader");
-        EndedByOthers?.Invoke();
+        DeposedLeaderRevokedLeases?.Invoke();
     }
 
-    internal void NoteRenewed(SimMember by, long lease)
+    internal void OnLeaseRenewed(SimEtcdMember member, long lease)
     {
-        if (by.Raft.Term < Term)
+        if (member.Raft.Term < Term)
         {
-            Note(string.Create(CultureInfo.InvariantCulture, $"{by.Name}, deposed, confirms lease {lease:x}"));
+            Log(string.Create(CultureInfo.InvariantCulture, $"{member.Name}, deposed, confirms lease {lease:x}"));
             World.Count("deposed keepalive confirmed");
         }
     }
 
     /// <summary>The number of wipes, restores and deletions of all keys.</summary>
-    public int Rollbacks { get; private set; }
+    public int RollbackCount { get; private set; }
 
-    public bool WasRolledBack => Rollbacks > 0;
+    public bool WasRolledBack => RollbackCount > 0;
 
     /// <summary>Raised before a rollback, with the highest revision whose changes remain.</summary>
     public event Action<long>? RollingBack;
 
-    internal void NoteRollback(long revision)
+    internal void OnRollingBack(long revision)
     {
-        Rollbacks++;
+        RollbackCount++;
         RollingBack?.Invoke(revision);
     }
 
     /// <summary>
     /// Restarts all members from a snapshot. The Raft term is reset, and each lease gets its full TTL.
     /// </summary>
-    internal void Restore(EtcdSnapshot snapshot, bool keepsClusterId)
+    internal void Restore(SimEtcdSnapshot snapshot, bool keepsClusterId)
     {
-        ClusterId = keepsClusterId ? ClusterId : _chance.Next();
+        ClusterId = keepsClusterId ? ClusterId : _random.Next();
         foreach (var member in Members)
         {
             member.Kill();
@@ -273,12 +277,12 @@ internal sealed class SimEtcd
             member.Server.Restore(snapshot.Revision);
         }
 
-        State.Restore(snapshot);
+        RaftLog.Restore(snapshot);
     }
 
-    private void ScheduleTick() => World.Time.After(_chance.Milliseconds(90, 110), () =>
+    private void ScheduleTick() => World.Time.After(_random.Milliseconds(90, 110), () =>
         {
-            var first = _chance.Below(Members.Count);
+            var first = _random.NextInt(Members.Count);
             for (var i = 0; i < Members.Count; i++)
             {
                 Members[(first + i) % Members.Count].Tick();
@@ -287,6 +291,6 @@ internal sealed class SimEtcd
             ScheduleTick();
         });
 
-    private static string PathOf(string prefix, string name) =>
+    private static string JoinPath(string prefix, string name) =>
         prefix.EndsWith('/') ? prefix + name : $"{prefix}/{name}";
 }

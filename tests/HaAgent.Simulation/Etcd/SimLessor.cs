@@ -5,18 +5,18 @@ namespace HaAgent.Simulation.Etcd;
 /// <summary>
 /// Tracks lease expiry, like etcd's lessor. Only the Raft leader tracks it, in memory and on its own host's clock.
 /// </summary>
-internal sealed class SimLessor(SimMember self, SimEtcd cluster, Chance chance)
+internal sealed class SimLessor(SimEtcdMember self, SimEtcd cluster, SimRandom random)
 {
-    private static readonly TimeSpan LookEvery = TimeSpan.FromSeconds(0.5);
+    private static readonly TimeSpan ExpiryCheckInterval = TimeSpan.FromSeconds(0.5);
 
     /// <summary>The delay before the revocation of an expired lease is proposed again.</summary>
-    private static readonly TimeSpan ProposeAgainAfter = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan RevokeRetryInterval = TimeSpan.FromSeconds(3);
 
-    private readonly SortedDictionary<long, Held> _leases = [];
+    private readonly SortedDictionary<long, TrackedLease> _leases = [];
 
     /// <summary>The expired leases whose revocation has not been proposed yet.</summary>
     private readonly List<long> _expired = [];
-    private TimeSpan _lookAt = chance.Seconds(0, 0.5);
+    private TimeSpan _nextCheckAt = random.Seconds(0, 0.5);
 
     /// <summary>
     /// A new Raft leader does not know of earlier renewals, so it gives each lease its full TTL plus an election
@@ -24,15 +24,15 @@ internal sealed class SimLessor(SimMember self, SimEtcd cluster, Chance chance)
     /// </summary>
     public void Promote()
     {
-        foreach (var (id, lease) in cluster.Store.Leases)
+        foreach (var (id, lease) in cluster.Keyspace.Leases)
         {
-            _leases[id] = new(lease.Ttl, EndOf(lease.Ttl) + SimRaft.ElectionTimeout.Ticks);
+            _leases[id] = new(lease.Ttl, ComputeExpiry(lease.Ttl) + SimRaft.ElectionTimeout.Ticks);
         }
     }
 
     public void Demote() => _leases.Clear();
 
-    public void Add(long id, long ttl) => _leases[id] = new(ttl, EndOf(ttl));
+    public void Add(long id, long ttl) => _leases[id] = new(ttl, ComputeExpiry(ttl));
 
     public void Remove(long id) => _leases.Remove(id);
 
@@ -47,41 +47,41 @@ internal sealed class SimLessor(SimMember self, SimEtcd cluster, Chance chance)
             return 0;
         }
 
-        if (lease.EndsAt <= self.Host.Boottime)
+        if (lease.ExpiresAt <= self.Host.Boottime)
         {
             return null;
         }
 
-        lease.EndsAt = EndOf(lease.Ttl);
+        lease.ExpiresAt = ComputeExpiry(lease.Ttl);
         return lease.Ttl;
     }
 
     /// <summary>
     /// Returns the remaining time on the host's clock, or null if this member does not track the lease.
     /// </summary>
-    public TimeSpan? Left(long id) =>
-        _leases.TryGetValue(id, out var lease) ? TimeSpan.FromTicks(lease.EndsAt - self.Host.Boottime) : null;
+    public TimeSpan? GetRemainingTime(long id) =>
+        _leases.TryGetValue(id, out var lease) ? TimeSpan.FromTicks(lease.ExpiresAt - self.Host.Boottime) : null;
 
-    public void Look()
+    public void FindExpiredLeases()
     {
-        if (cluster.World.Time.Now < _lookAt)
+        if (cluster.World.Time.Now < _nextCheckAt)
         {
             return;
         }
 
-        _lookAt = cluster.World.Time.Now + LookEvery;
+        _nextCheckAt = cluster.World.Time.Now + ExpiryCheckInterval;
         var now = self.Host.Boottime;
         foreach (var (id, lease) in _leases)
         {
-            if (lease.EndsAt <= now && lease.ProposeAt <= now)
+            if (lease.ExpiresAt <= now && lease.NextRevokeAt <= now)
             {
-                lease.ProposeAt = now + ProposeAgainAfter.Ticks;
+                lease.NextRevokeAt = now + RevokeRetryInterval.Ticks;
                 _expired.Add(id);
             }
         }
     }
 
-    public void ProposeEnds()
+    public void ProposeRevocations()
     {
         if (_expired.Count == 0 || self.Raft.Leader is null)
         {
@@ -90,16 +90,16 @@ internal sealed class SimLessor(SimMember self, SimEtcd cluster, Chance chance)
 
         // Fixed etcd versions first verify that they are still the leader. Older versions forward the revocation to the
         // new leader (etcd-io/etcd#15247).
-        if (self.Raft.IsLeader || cluster.EndsLeasesOfOthers)
+        if (self.Raft.IsLeader || cluster.HasStaleLeaderLeaseBug)
         {
             if (!self.Raft.IsLeader)
             {
-                cluster.NoteEndedByOthers();
+                cluster.OnDeposedLeaderRevokedLeases();
             }
 
             foreach (var lease in _expired)
             {
-                self.Raft.Propose(new(CommandKind.Revoke, null, new(ChangeCause.LeaseExpiry, ""), lease));
+                self.Raft.Propose(new(SimCommandKind.Revoke, null, new(KeyChangeCause.LeaseExpiry, ""), lease));
             }
         }
 
@@ -107,20 +107,20 @@ internal sealed class SimLessor(SimMember self, SimEtcd cluster, Chance chance)
     }
 
     /// <summary>Discards the in-memory state when the process dies.</summary>
-    public void Forget()
+    public void Reset()
     {
         _leases.Clear();
         _expired.Clear();
     }
 
-    private long EndOf(long ttl) => self.Host.Boottime + (ttl * TimeSpan.TicksPerSecond);
+    private long ComputeExpiry(long ttl) => self.Host.Boottime + (ttl * TimeSpan.TicksPerSecond);
 
     /// <param name="ttl">The TTL in seconds.</param>
-    /// <param name="endsAt">The expiry time in ticks of the host's clock.</param>
-    private sealed class Held(long ttl, long endsAt)
+    /// <param name="expiresAt">The expiry time in ticks of the host's clock.</param>
+    private sealed class TrackedLease(long ttl, long expiresAt)
     {
         public long Ttl { get; } = ttl;
-        public long EndsAt { get; set; } = endsAt;
-        public long ProposeAt { get; set; }
+        public long ExpiresAt { get; set; } = expiresAt;
+        public long NextRevokeAt { get; set; }
     }
 }

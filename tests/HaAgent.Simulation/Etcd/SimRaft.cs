@@ -5,17 +5,17 @@ namespace HaAgent.Simulation.Etcd;
 /// <summary>The Raft state of one member: its term, its view of the leader, and elections.</summary>
 /// <remarks>
 /// Heartbeats, elections (with pre-vote and check-quorum, as in etcd) and quorum checks are not sent as messages. They
-/// are evaluated from the network's reachability at that instant. All members share one log, <see cref="SimState"/>. A
-/// client cannot observe the difference.
+/// are evaluated from the network's reachability at that instant. All members share one log, <see cref="SimRaftLog"/>.
+/// A client cannot observe the difference.
 /// </remarks>
-internal sealed class SimRaft(SimMember self, SimEtcd cluster, Chance chance)
+internal sealed class SimRaft(SimEtcdMember self, SimEtcd cluster, SimRandom random)
 {
     public static readonly TimeSpan ElectionTimeout = TimeSpan.FromSeconds(1);
 
-    private TimeSpan _quorumDueAt;
+    private TimeSpan _nextQuorumCheckAt;
     private TimeSpan _electionDueAt;
-    private TimeSpan _heardAt;
-    private bool _wasFollowed;
+    private TimeSpan _lastHeartbeatAt;
+    private bool _hadQuorum;
 
     public ulong Term { get; private set; } = 2;
 
@@ -23,18 +23,18 @@ internal sealed class SimRaft(SimMember self, SimEtcd cluster, Chance chance)
     public bool IsLeader => Leader == self;
 
     /// <summary>The member that this member believes to be the leader, or null.</summary>
-    public SimMember? Leader { get; private set; }
+    public SimEtcdMember? Leader { get; private set; }
 
     /// <summary>The time of the last tick. After a stall it is old, unless the next tick runs first.</summary>
     public TimeSpan TickedAt { get; set; }
 
     /// <summary>True if a majority, including this member, is reachable and has no higher term.</summary>
-    public bool IsFollowed =>
+    public bool HasQuorum =>
         cluster.Members.Count(member => member == self || (IsLinked(member) && member.Raft.Term <= Term))
         >= cluster.Majority;
 
     /// <summary>True if this member is the leader or recently had a heartbeat. It then rejects vote requests.</summary>
-    private bool IsLoyal => IsLeader || (Leader is not null && Now - _heardAt < ElectionTimeout);
+    private bool HasActiveLeader => IsLeader || (Leader is not null && Now - _lastHeartbeatAt < ElectionTimeout);
 
     private TimeSpan Now => cluster.World.Time.Now;
 
@@ -50,7 +50,7 @@ internal sealed class SimRaft(SimMember self, SimEtcd cluster, Chance chance)
     {
         Leader = null;
         TickedAt = Now;
-        AwaitElection();
+        ResetElectionTimer();
     }
 
     /// <summary>Called about ten times per second.</summary>
@@ -59,11 +59,11 @@ internal sealed class SimRaft(SimMember self, SimEtcd cluster, Chance chance)
         TickedAt = Now;
         if (IsLeader)
         {
-            Heartbeat();
+            SendHeartbeats();
         }
-        else if (Now >= _electionDueAt && !TryWin(evenIfOthersHearALeader: false))
+        else if (Now >= _electionDueAt && !TryWinElection(force: false))
         {
-            AwaitElection();
+            ResetElectionTimer();
             SetLeader(null); // Calls that wait for a leader keep waiting.
         }
     }
@@ -79,8 +79,8 @@ internal sealed class SimRaft(SimMember self, SimEtcd cluster, Chance chance)
             // A deposed leader accepts the proposal, which is then lost without an error.
             if (Term == cluster.Term)
             {
-                cluster.State.Propose(command);
-                self.Process.After(chance.Milliseconds(0.3, 1.3), Decide);
+                cluster.RaftLog.Propose(command);
+                self.Process.After(random.Milliseconds(0.3, 1.3), Commit);
             }
 
             return true;
@@ -96,20 +96,18 @@ internal sealed class SimRaft(SimMember self, SimEtcd cluster, Chance chance)
     }
 
     /// <summary>Verifies with a quorum that this member is still the leader, as a linearizable read requires.</summary>
-    public void Confirm(Action<bool> told) =>
-        self.Process.After(cluster.Majority == 1 ? TimeSpan.Zero : chance.Milliseconds(0.2, 1.2), () =>
-            told(IsLeader && IsFollowed)
+    public void ConfirmLeadership(Action<bool> onResult) =>
+        self.Process.After(cluster.Majority == 1 ? TimeSpan.Zero : random.Milliseconds(0.2, 1.2), () =>
+            onResult(IsLeader && HasQuorum)
         );
 
     /// <summary>Holds an election among the members that are reachable now.</summary>
-    /// <param name="evenIfOthersHearALeader">If true, members vote even if they have an active leader.</param>
+    /// <param name="force">If true, members vote even if they have an active leader.</param>
     /// <returns>False if this member does not get a majority.</returns>
-    public bool TryWin(bool evenIfOthersHearALeader)
+    public bool TryWinElection(bool force)
     {
         var voters = cluster
-            .Members.Where(member =>
-                member == self || (IsLinked(member) && (evenIfOthersHearALeader || !member.Raft.IsLoyal))
-            )
+            .Members.Where(member => member == self || (IsLinked(member) && (force || !member.Raft.HasActiveLeader)))
             .ToArray();
         if (voters.Length < cluster.Majority)
         {
@@ -119,28 +117,28 @@ internal sealed class SimRaft(SimMember self, SimEtcd cluster, Chance chance)
         var term = voters.Max(voter => voter.Raft.Term) + 1;
         foreach (var voter in voters)
         {
-            voter.Raft.Learn(term, leader: null);
+            voter.Raft.SetTermAndLeader(term, leader: null);
         }
 
-        Lead();
+        BecomeLeader();
         return true;
     }
 
-    private bool IsLinked(SimMember other) => other.IsUp && cluster.AreLinked(self, other);
+    private bool IsLinked(SimEtcdMember other) => other.IsUp && cluster.AreLinked(self, other);
 
-    private void Lead()
+    private void BecomeLeader()
     {
-        _quorumDueAt = Now + ElectionTimeout;
+        _nextQuorumCheckAt = Now + ElectionTimeout;
         SetLeader(self);
-        cluster.NoteElection(self);
-        cluster.State.LoseSomeProposals(chance);
-        self.Server.Apply(cluster.State.Decided.Count);
+        cluster.OnLeaderElected(self);
+        cluster.RaftLog.TruncateUncommitted(random);
+        self.Server.Apply(cluster.RaftLog.Committed.Count);
         self.Server.Lessor.Promote();
-        Heartbeat();
-        TellOthers();
+        SendHeartbeats();
+        BroadcastCommitIndex();
     }
 
-    private void Heartbeat()
+    private void SendHeartbeats()
     {
         foreach (var follower in cluster.Members)
         {
@@ -151,47 +149,47 @@ internal sealed class SimRaft(SimMember self, SimEtcd cluster, Chance chance)
 
             if (follower.Raft.Term <= Term)
             {
-                follower.Raft.Hear(self, Term, self.Server.Applied);
+                follower.Raft.ReceiveHeartbeat(self, Term, self.Server.AppliedIndex);
             }
             else if (IsLinked(follower))
             {
-                Learn(follower.Raft.Term, leader: null);
+                SetTermAndLeader(follower.Raft.Term, leader: null);
                 return;
             }
         }
 
-        Decide();
-        _wasFollowed |= IsFollowed;
-        if (Now < _quorumDueAt)
+        Commit();
+        _hadQuorum |= HasQuorum;
+        if (Now < _nextQuorumCheckAt)
         {
             return;
         }
 
-        if (!_wasFollowed)
+        if (!_hadQuorum)
         {
-            cluster.Note($"{self.Name} steps down: no quorum");
-            Learn(Term, leader: null);
+            cluster.Log($"{self.Name} steps down: no quorum");
+            SetTermAndLeader(Term, leader: null);
             return;
         }
 
-        _wasFollowed = false;
-        _quorumDueAt = Now + ElectionTimeout;
+        _hadQuorum = false;
+        _nextQuorumCheckAt = Now + ElectionTimeout;
     }
 
     /// <summary>Commits the pending proposals if there is a quorum, and notifies the followers.</summary>
-    private void Decide()
+    private void Commit()
     {
-        if (!IsLeader || !IsFollowed)
+        if (!IsLeader || !HasQuorum)
         {
             return;
         }
 
-        cluster.State.Decide();
-        var decided = cluster.State.Decided.Count;
-        if (decided > self.Server.Applied)
+        cluster.RaftLog.CommitAll();
+        var commitIndex = cluster.RaftLog.Committed.Count;
+        if (commitIndex > self.Server.AppliedIndex)
         {
-            self.Server.Apply(decided);
-            TellOthers();
+            self.Server.Apply(commitIndex);
+            BroadcastCommitIndex();
         }
     }
 
@@ -199,39 +197,39 @@ internal sealed class SimRaft(SimMember self, SimEtcd cluster, Chance chance)
     /// Uses real messages, so that a stalled former leader can receive them when it resumes and step down before its
     /// next tick.
     /// </summary>
-    private void TellOthers()
+    private void BroadcastCommitIndex()
     {
-        var (term, decided) = (Term, self.Server.Applied);
+        var (term, commitIndex) = (Term, self.Server.AppliedIndex);
         foreach (var other in cluster.Members.Where(member => member != self))
         {
-            cluster.SendToPeer(self, other, () => other.Raft.Hear(self, term, decided));
+            cluster.SendToPeer(self, other, () => other.Raft.ReceiveHeartbeat(self, term, commitIndex));
         }
     }
 
-    private void Hear(SimMember leader, ulong term, int decided)
+    private void ReceiveHeartbeat(SimEtcdMember leader, ulong term, int commitIndex)
     {
         if (term < Term)
         {
             return;
         }
 
-        self.Server.Learn(decided);
-        _heardAt = Now;
-        AwaitElection();
+        self.Server.ScheduleApply(commitIndex);
+        _lastHeartbeatAt = Now;
+        ResetElectionTimer();
         if (term > Term || Leader != leader)
         {
-            Learn(term, leader);
+            SetTermAndLeader(term, leader);
         }
     }
 
-    private void Learn(ulong term, SimMember? leader)
+    private void SetTermAndLeader(ulong term, SimEtcdMember? leader)
     {
         Term = term;
-        AwaitElection();
+        ResetElectionTimer();
         SetLeader(leader);
     }
 
-    private void SetLeader(SimMember? leader)
+    private void SetLeader(SimEtcdMember? leader)
     {
         if (Leader != leader)
         {
@@ -240,5 +238,5 @@ internal sealed class SimRaft(SimMember self, SimEtcd cluster, Chance chance)
         }
     }
 
-    private void AwaitElection() => _electionDueAt = Now + chance.Between(ElectionTimeout, ElectionTimeout * 2);
+    private void ResetElectionTimer() => _electionDueAt = Now + random.Between(ElectionTimeout, ElectionTimeout * 2);
 }

@@ -10,53 +10,54 @@ namespace HaAgent.Simulation.Etcd;
 /// <summary>
 /// Applies committed commands to the keyspace. It supports only the requests that the real client sends.
 /// </summary>
-internal sealed class SimStateMachine(SimStore store, SimAuth auth)
+internal sealed class SimStateMachine(SimKeyspace keyspace, SimEtcdAuth auth)
 {
     /// <summary>etcd raises a shorter TTL to 1.5 election timeouts, rounded up to whole seconds.</summary>
-    private const long SmallestTtl = 2;
+    private const long MinTtlSeconds = 2;
 
     /// <summary>Simulates an exceeded space quota: puts and lease grants fail, and all other requests work.</summary>
     public bool RefusesWrites { get; set; }
 
-    public SimResult Apply(SimCommand command)
+    public SimCommandResult Apply(SimCommand command)
     {
         switch (command.Kind)
         {
-            case CommandKind.Transaction:
+            case SimCommandKind.Transaction:
                 return Transact((TxnRequest)command.Request!);
-            case CommandKind.Grant:
-                return Grant(command.Lease, Math.Max(((LeaseGrantRequest)command.Request!).TTL, SmallestTtl));
-            case CommandKind.Revoke:
-                return store.Revoke(command.Lease) ? Done(null) : LeaseNotFound();
-            case CommandKind.Compact:
-                store.Compact();
-                return Done(null);
+            case SimCommandKind.Grant:
+                return Grant(command.Lease, Math.Max(((LeaseGrantRequest)command.Request!).TTL, MinTtlSeconds));
+            case SimCommandKind.Revoke:
+                return keyspace.Revoke(command.Lease) ? Success(null) : LeaseNotFound();
+            case SimCommandKind.Compact:
+                keyspace.Compact();
+                return Success(null);
             default:
-                return Done(new AuthenticateResponse { Token = auth.NewToken() });
+                return Success(new AuthenticateResponse { Token = auth.NewToken() });
         }
     }
 
-    private SimResult Done(IMessage? answer) => new(GrpcStatus.Ok, answer, store.Revision);
+    private SimCommandResult Success(IMessage? response) => new(GrpcStatus.Ok, response, keyspace.Revision);
 
-    private SimResult Refused(StatusCode code, string message) =>
-        new(new(code, message, GrpcOrigin.Server), null, store.Revision);
+    private SimCommandResult Error(StatusCode code, string message) =>
+        new(new(code, message, GrpcOrigin.Server), null, keyspace.Revision);
 
-    private SimResult LeaseNotFound() => Refused(StatusCode.NotFound, "etcdserver: requested lease not found");
+    private SimCommandResult LeaseNotFound() => Error(StatusCode.NotFound, "etcdserver: requested lease not found");
 
-    private SimResult NoSpace() => Refused(StatusCode.ResourceExhausted, "etcdserver: mvcc: database space exceeded");
+    private SimCommandResult NoSpace() =>
+        Error(StatusCode.ResourceExhausted, "etcdserver: mvcc: database space exceeded");
 
-    private SimResult Grant(long id, long ttl)
+    private SimCommandResult Grant(long id, long ttl)
     {
         if (RefusesWrites)
         {
             return NoSpace();
         }
 
-        store.Leases.Add(id, new(ttl));
-        return Done(new LeaseGrantResponse { ID = id, TTL = ttl });
+        keyspace.Leases.Add(id, new(ttl));
+        return Success(new LeaseGrantResponse { ID = id, TTL = ttl });
     }
 
-    private SimResult Transact(TxnRequest transaction)
+    private SimCommandResult Transact(TxnRequest transaction)
     {
         // etcd rejects a transaction that has a put in either branch.
         if (RefusesWrites && HasPut(transaction))
@@ -64,7 +65,7 @@ internal sealed class SimStateMachine(SimStore store, SimAuth auth)
             return NoSpace();
         }
 
-        return Run(transaction, store.Revision + 1) is { } response ? Done(response) : LeaseNotFound();
+        return Run(transaction, keyspace.Revision + 1) is { } response ? Success(response) : LeaseNotFound();
     }
 
     /// <summary>
@@ -75,9 +76,11 @@ internal sealed class SimStateMachine(SimStore store, SimAuth auth)
     /// </returns>
     private TxnResponse? Run(TxnRequest transaction, long revision)
     {
-        var response = new TxnResponse { Succeeded = transaction.Compare.All(Holds) };
+        var response = new TxnResponse { Succeeded = transaction.Compare.All(Evaluate) };
         var branch = response.Succeeded ? transaction.Success : transaction.Failure;
-        if (branch.Any(request => request.RequestPut is { Lease: not 0 } put && !store.Leases.ContainsKey(put.Lease)))
+        if (
+            branch.Any(request => request.RequestPut is { Lease: not 0 } put && !keyspace.Leases.ContainsKey(put.Lease))
+        )
         {
             return null;
         }
@@ -86,7 +89,7 @@ internal sealed class SimStateMachine(SimStore store, SimAuth auth)
         {
             if (request.RequestTxn is not { } nested)
             {
-                response.Responses.Add(RunOne(request, revision));
+                response.Responses.Add(RunOperation(request, revision));
             }
             else if (Run(nested, revision) is { } inner)
             {
@@ -101,9 +104,9 @@ internal sealed class SimStateMachine(SimStore store, SimAuth auth)
         return response;
     }
 
-    private bool Holds(Compare compare)
+    private bool Evaluate(Compare compare)
     {
-        var key = store.Find(compare.Key.ToStringUtf8());
+        var key = keyspace.Find(compare.Key.ToStringUtf8());
         return compare.Target switch
         {
             CompareTarget.Create => (key?.CreateRevision ?? 0) == compare.CreateRevision,
@@ -116,18 +119,18 @@ internal sealed class SimStateMachine(SimStore store, SimAuth auth)
         };
     }
 
-    private ResponseOp RunOne(RequestOp request, long revision)
+    private ResponseOp RunOperation(RequestOp request, long revision)
     {
         switch (request.RequestCase)
         {
             case RequestOp.RequestOneofCase.RequestPut:
-                store.Put(request.RequestPut, revision);
+                keyspace.Put(request.RequestPut, revision);
                 return new() { ResponsePut = new() };
             case RequestOp.RequestOneofCase.RequestDeleteRange:
-                var deleted = store.Delete(request.RequestDeleteRange.Key.ToStringUtf8(), revision);
+                var deleted = keyspace.Delete(request.RequestDeleteRange.Key.ToStringUtf8(), revision);
                 return new() { ResponseDeleteRange = new() { Deleted = deleted } };
             default:
-                return new() { ResponseRange = store.Range(request.RequestRange) };
+                return new() { ResponseRange = keyspace.Range(request.RequestRange) };
         }
     }
 

@@ -9,16 +9,16 @@ namespace HaAgent.Simulation.Etcd;
 /// <summary>
 /// The watches at one etcd member. Each receives the changes that this member has applied, in revision order.
 /// </summary>
-internal sealed class SimWatches(SimMember self, SimEtcd cluster, Chance chance)
+internal sealed class SimWatches(SimEtcdMember self, SimEtcd cluster, SimRandom random)
 {
-    private readonly List<Watch> _watches = [];
+    private readonly List<ActiveWatch> _watches = [];
 
-    public void Begin(SimStream stream, WatchCreateRequest create)
+    public void Begin(SimWatchStream stream, WatchCreateRequest create)
     {
-        var watch = new Watch(stream, create);
+        var watch = new ActiveWatch(stream, create);
         _watches.Add(watch);
-        Send(watch, new WatchResponse { Header = self.Server.Header(self.Server.Revision), Created = true });
-        if (create.StartRevision < cluster.Store.CompactedAt)
+        Send(watch, new WatchResponse { Header = self.Server.BuildHeader(self.Server.Revision), Created = true });
+        if (create.StartRevision < cluster.Keyspace.CompactedAt)
         {
             cluster.World.Count("etcd watch compacted");
             _watches.Remove(watch);
@@ -26,24 +26,24 @@ internal sealed class SimWatches(SimMember self, SimEtcd cluster, Chance chance)
                 watch,
                 new WatchResponse
                 {
-                    Header = self.Server.Header(self.Server.Revision),
+                    Header = self.Server.BuildHeader(self.Server.Revision),
                     Canceled = true,
-                    CompactRevision = cluster.Store.CompactedAt,
+                    CompactRevision = cluster.Keyspace.CompactedAt,
                 }
             );
             return;
         }
 
-        Feed(watch);
+        SendEvents(watch);
     }
 
     /// <summary>Cancels a watch in the way that etcd does for an unauthorized client.</summary>
-    public void Refuse(SimStream stream) =>
+    public void Refuse(SimWatchStream stream) =>
         Send(
             new(stream, new()),
             new WatchResponse
             {
-                Header = self.Server.Header(self.Server.Revision),
+                Header = self.Server.BuildHeader(self.Server.Revision),
                 WatchId = -1,
                 Created = true,
                 Canceled = true,
@@ -52,50 +52,50 @@ internal sealed class SimWatches(SimMember self, SimEtcd cluster, Chance chance)
         );
 
     /// <summary>Sends the newly applied changes to all watches, and drops the watches that are closed.</summary>
-    public void Deliver()
+    public void SendPendingEvents()
     {
         for (var i = 0; i < _watches.Count; i++)
         {
-            if (_watches[i].Stream.IsOver || _watches[i].Stream.Caller.IsDead)
+            if (_watches[i].Stream.IsClosedByClient || _watches[i].Stream.Caller.IsDead)
             {
                 _watches.RemoveAt(i--);
             }
             else
             {
-                Feed(_watches[i]);
+                SendEvents(_watches[i]);
             }
         }
     }
 
-    public void End(Action<SimCall> tell)
+    public void DropAll(Action<SimCall> notify)
     {
         foreach (var watch in _watches)
         {
-            tell(watch.Stream);
+            notify(watch.Stream);
         }
 
         _watches.Clear();
     }
 
-    private void Feed(Watch watch)
+    private void SendEvents(ActiveWatch watch)
     {
-        var (history, upTo) = (cluster.Store.History, self.Server.Revision);
+        var (history, upTo) = (cluster.Keyspace.History, self.Server.Revision);
         WatchResponse? response = null;
-        while (watch.Told < history.Count && history[watch.Told].Revision <= upTo)
+        while (watch.NextHistoryIndex < history.Count && history[watch.NextHistoryIndex].Revision <= upTo)
         {
-            var change = history[watch.Told++];
-            if (!watch.Wants(change))
+            var change = history[watch.NextHistoryIndex++];
+            if (!watch.Matches(change))
             {
                 continue;
             }
 
-            if (response is not null && response.Events[^1].Kv.ModRevision != change.Revision && chance.Happens(0.5))
+            if (response is not null && response.Events[^1].Kv.ModRevision != change.Revision && random.NextBool(0.5))
             {
                 Send(watch, response);
                 response = null;
             }
 
-            if (response is not null && chance.Happens(0.1))
+            if (response is not null && random.NextBool(0.1))
             {
                 cluster.World.Count("etcd watch fragment");
                 response.Fragment = true;
@@ -103,8 +103,8 @@ internal sealed class SimWatches(SimMember self, SimEtcd cluster, Chance chance)
                 response = null;
             }
 
-            response ??= new() { Header = self.Server.Header(upTo) };
-            response.Events.Add(EventOf(change));
+            response ??= new() { Header = self.Server.BuildHeader(upTo) };
+            response.Events.Add(ToEvent(change));
         }
 
         if (response is not null)
@@ -113,7 +113,7 @@ internal sealed class SimWatches(SimMember self, SimEtcd cluster, Chance chance)
         }
     }
 
-    private static Event EventOf(KeyChange change) =>
+    private static Event ToEvent(KeyChange change) =>
         change.After is { } after
             ? new() { Type = Event.Types.EventType.Put, Kv = after }
             : new()
@@ -122,26 +122,26 @@ internal sealed class SimWatches(SimMember self, SimEtcd cluster, Chance chance)
                 Kv = new() { Key = change.Before!.Key, ModRevision = change.Revision },
             };
 
-    private void Send(Watch watch, WatchResponse response)
+    private void Send(ActiveWatch watch, WatchResponse response)
     {
-        var (stream, sequence, sends) = (watch.Stream, watch.Sent++, 0);
-        cluster.Wire.Send(
+        var (stream, sequence, retransmissions) = (watch.Stream, watch.NextSequence++, 0);
+        cluster.Transport.Send(
             self.Host,
             stream.Caller.Host,
-            () => stream.Caller.Deliver(() => stream.Arrive(sequence, GrpcStatus.Ok, response)),
-            () => !stream.IsOver && !BreaksAfter(++sends, watch)
+            () => stream.Caller.Deliver(() => stream.Receive(sequence, GrpcStatus.Ok, response)),
+            () => !stream.IsClosedByClient && !ShouldBreakConnection(++retransmissions, watch)
         );
     }
 
     /// <summary>After several failed retransmissions, the connection may time out or may survive.</summary>
-    private bool BreaksAfter(int sends, Watch watch)
+    private bool ShouldBreakConnection(int retransmissions, ActiveWatch watch)
     {
         if (watch.IsBroken)
         {
             return true;
         }
 
-        if (sends < 4 || !chance.Happens(0.2))
+        if (retransmissions < 4 || !random.NextBool(0.2))
         {
             return false;
         }
@@ -149,24 +149,24 @@ internal sealed class SimWatches(SimMember self, SimEtcd cluster, Chance chance)
         watch.IsBroken = true;
         _watches.Remove(watch);
         cluster.World.Count("etcd watch broken by a partition");
-        cluster.Tell(self, watch.Stream, GrpcStatus.Broken("connection timed out"), null);
+        cluster.SendToClient(self, watch.Stream, GrpcStatus.TransportError("connection timed out"), null);
         return true;
     }
 
-    private sealed class Watch(SimStream stream, WatchCreateRequest create)
+    private sealed class ActiveWatch(SimWatchStream stream, WatchCreateRequest create)
     {
         private readonly string _from = create.Key.ToStringUtf8();
         private readonly string _end = create.RangeEnd.ToStringUtf8();
 
-        public SimStream Stream { get; } = stream;
+        public SimWatchStream Stream { get; } = stream;
 
         /// <summary>The index of the first change in the history that was neither sent nor skipped.</summary>
-        public int Told { get; set; }
-        public int Sent { get; set; }
+        public int NextHistoryIndex { get; set; }
+        public int NextSequence { get; set; }
         public bool IsBroken { get; set; }
 
         /// <summary>The start revision may be in the future, because revisions restart after a wipe.</summary>
-        public bool Wants(KeyChange change) =>
-            change.Revision >= create.StartRevision && SimStore.IsWithin(change.Path, _from, _end);
+        public bool Matches(KeyChange change) =>
+            change.Revision >= create.StartRevision && SimKeyspace.IsWithin(change.Path, _from, _end);
     }
 }

@@ -13,8 +13,8 @@ internal static class EtcdFaults
     [
         new("etcd member killed", 4, KillMember),
         new("etcd member frozen", 4, FreezeMember),
-        new("raft leader frozen during a renewal", 10, FreezeOverRenewal),
-        new("etcd election", 4, Elect),
+        new("raft leader frozen during a renewal", 10, FreezeLeaderDuringRenewal),
+        new("etcd election", 4, ForceElection),
         new("etcd restarted member by member", 4, RollingRestart),
         new("etcd without quorum", 5, LoseQuorum),
         new("etcd refuses writes", 4, RefuseWrites),
@@ -24,36 +24,38 @@ internal static class EtcdFaults
         new("etcd wiped", 5, Wipe) { RollsBackDcs = true },
         new("lease revoked early", 4, RevokeEarly),
         new("reply lost", 8, LoseReply),
-        new("reply delayed", 5, DelayAnswer),
-        new("deposed leader confirms keepalives", 6, Depose),
+        new("reply delayed", 5, DelayReply),
+        new("deposed leader confirms keepalives", 6, PartitionRaftLeader),
     ];
 
-    private static SimMember Member(FaultScene s) =>
-        s.Etcd.RaftLeader is { } leader && s.Chance.Happens(0.6) ? leader : s.Chance.OneOf(s.Etcd.Members);
+    private static SimEtcdMember PickMember(FaultContext context) =>
+        context.Etcd.RaftLeader is { } leader && context.Random.NextBool(0.6)
+            ? leader
+            : context.Random.Pick(context.Etcd.Members);
 
-    private static FaultInAction KillMember(FaultScene s)
+    private static ActiveFault KillMember(FaultContext context)
     {
-        var member = Member(s);
+        var member = PickMember(context);
         member.Kill();
-        s.Matters("etcd member killed");
-        return new($"{member}", s.Chance.Seconds(1, 40), () => s.Cluster.StartEtcd(member));
+        context.RecordHit("etcd member killed");
+        return new($"{member}", context.Random.Seconds(1, 40), () => context.Cluster.StartEtcd(member));
     }
 
-    private static FaultInAction? ExpireTokens(FaultScene s)
+    private static ActiveFault? ExpireTokens(FaultContext context)
     {
-        if (!s.Cluster.Plan.HasLogin)
+        if (!context.Cluster.Plan.HasEtcdAuthentication)
         {
             return null;
         }
 
-        s.Etcd.Faults.ExpireTokens();
-        s.Matters("etcd tokens expired");
+        context.Etcd.Faults.ExpireTokens();
+        context.RecordHit("etcd tokens expired");
         return new("", TimeSpan.Zero);
     }
 
-    private static FaultInAction? FreezeMember(FaultScene s)
+    private static ActiveFault? FreezeMember(FaultContext context)
     {
-        var member = Member(s);
+        var member = PickMember(context);
         var process = member.Process;
         if (process.IsDead)
         {
@@ -61,12 +63,12 @@ internal static class EtcdFaults
         }
 
         process.Freeze();
-        s.Matters("etcd member frozen");
+        context.RecordHit("etcd member frozen");
 
         // In half of the cases, resume early enough that a client may still be waiting for a response.
         return new(
             $"{member}",
-            s.Chance.Happens(0.5) ? s.Chance.Seconds(1.5, 6) : s.Chance.Seconds(0.5, 30),
+            context.Random.NextBool(0.5) ? context.Random.Seconds(1.5, 6) : context.Random.Seconds(0.5, 30),
             process.Thaw
         );
     }
@@ -75,180 +77,184 @@ internal static class EtcdFaults
     /// Freezes the Raft leader so that it is deposed, and resumes it while a keepalive is still waiting. An old etcd
     /// version then confirms that keepalive.
     /// </summary>
-    private static FaultInAction? FreezeOverRenewal(FaultScene s)
+    private static ActiveFault? FreezeLeaderDuringRenewal(FaultContext context)
     {
-        if (s.Cluster.LeaderNode is not { } node || s.Etcd.Members.Count < 3)
+        if (context.Cluster.LeaderNode is not { } node || context.Etcd.Members.Count < 3)
         {
             return null;
         }
 
-        var every = TimeSpan.FromSeconds(s.Cluster.Times.LoopWait);
-        var due = node.Guard.LastSetAt + every;
-        var (ahead, behind) = (s.Chance.Seconds(2.2, 4.5), s.Chance.Seconds(0.05, 1));
-        while (due - ahead <= s.World.Time.Now)
+        var renewalInterval = TimeSpan.FromSeconds(context.Cluster.Timing.LoopWait);
+        var nextRenewalAt = node.Guard.LastSetAt + renewalInterval;
+        var (leadTime, overrun) = (context.Random.Seconds(2.2, 4.5), context.Random.Seconds(0.05, 1));
+        while (nextRenewalAt - leadTime <= context.World.Time.Now)
         {
-            due += every;
+            nextRenewalAt += renewalInterval;
         }
 
         SimProcess? process = null;
-        s.World.Time.After(due - ahead - s.World.Time.Now, () =>
+        context.World.Time.After(nextRenewalAt - leadTime - context.World.Time.Now, () =>
         {
-            if (s.Etcd.RaftLeader is { Process: { IsDead: false, IsFrozen: false } found })
+            if (context.Etcd.RaftLeader is { Process: { IsDead: false, IsFrozen: false } found })
             {
                 process = found;
                 process.Freeze();
-                s.Matters("raft leader frozen during a renewal");
+                context.RecordHit("raft leader frozen during a renewal");
             }
         });
-        return new($"from {due - ahead:ss\\.f} s on", due + behind - s.World.Time.Now, () => process?.Thaw());
+        return new(
+            $"from {nextRenewalAt - leadTime:ss\\.f} s on",
+            nextRenewalAt + overrun - context.World.Time.Now,
+            () => process?.Thaw()
+        );
     }
 
-    private static FaultInAction Elect(FaultScene s)
+    private static ActiveFault ForceElection(FaultContext context)
     {
-        s.Etcd.Faults.ForceElection();
-        s.Matters("etcd election");
+        context.Etcd.Faults.ForceElection();
+        context.RecordHit("etcd election");
         return new("", TimeSpan.Zero);
     }
 
-    private static FaultInAction RollingRestart(FaultScene s)
+    private static ActiveFault RollingRestart(FaultContext context)
     {
-        var pause = s.Chance.Seconds(1, 8);
-        s.Etcd.Faults.RollingRestart(pause);
-        s.Matters("etcd restarted member by member");
-        return new("all", s.Etcd.Members.Count * (pause + TimeSpan.FromSeconds(3)));
+        var interval = context.Random.Seconds(1, 8);
+        context.Etcd.Faults.RollingRestart(interval);
+        context.RecordHit("etcd restarted member by member");
+        return new("all", context.Etcd.Members.Count * (interval + TimeSpan.FromSeconds(3)));
     }
 
-    private static FaultInAction LoseQuorum(FaultScene s)
+    private static ActiveFault LoseQuorum(FaultContext context)
     {
-        var members = s.Etcd.Members.Count;
-        var down = s.Etcd.Members.Take((members / 2) + 1).ToArray();
+        var members = context.Etcd.Members.Count;
+        var down = context.Etcd.Members.Take((members / 2) + 1).ToArray();
         foreach (var member in down)
         {
             member.Kill();
         }
 
-        s.Matters("etcd without quorum");
-        return new($"{down.Length} of {members}", s.BeyondLease(), () =>
+        context.RecordHit("etcd without quorum");
+        return new($"{down.Length} of {members}", context.PickOutageDuration(), () =>
         {
             foreach (var member in down)
             {
-                s.Cluster.StartEtcd(member);
+                context.Cluster.StartEtcd(member);
             }
         });
     }
 
-    private static FaultInAction RefuseWrites(FaultScene s)
+    private static ActiveFault RefuseWrites(FaultContext context)
     {
-        var span = s.BeyondLease();
-        s.Exceptions.Prolong(span); // The agents cannot repair a rollback while etcd refuses writes.
-        s.Etcd.RefusesWrites = true;
-        s.Matters("etcd refuses writes");
-        return new("out of space", span, () => s.Etcd.RefusesWrites = false);
+        var duration = context.PickOutageDuration();
+        context.Exemptions.Extend(duration); // The agents cannot repair a rollback while etcd refuses writes.
+        context.Etcd.RefusesWrites = true;
+        context.RecordHit("etcd refuses writes");
+        return new("out of space", duration, () => context.Etcd.RefusesWrites = false);
     }
 
-    private static FaultInAction Compact(FaultScene s)
+    private static ActiveFault Compact(FaultContext context)
     {
-        s.Etcd.Faults.Compact();
-        s.Matters("etcd compacted");
+        context.Etcd.Faults.Compact();
+        context.RecordHit("etcd compacted");
         return new("", TimeSpan.Zero);
     }
 
-    private static FaultInAction MakeStale(FaultScene s)
+    private static ActiveFault MakeStale(FaultContext context)
     {
-        var member = s.Chance.Below(s.Etcd.Members.Count);
-        s.Etcd.Faults.MakeStale(member);
-        s.Matters("etcd member stale");
-        return new($"{s.Etcd.Members[member]}", s.Chance.Seconds(2, 30), () =>
-            s.Etcd.Faults.MakeStale(member, isStale: false)
+        var member = context.Random.NextInt(context.Etcd.Members.Count);
+        context.Etcd.Faults.MakeStale(member);
+        context.RecordHit("etcd member stale");
+        return new($"{context.Etcd.Members[member]}", context.Random.Seconds(2, 30), () =>
+            context.Etcd.Faults.MakeStale(member, isStale: false)
         );
     }
 
-    private static FaultInAction Wipe(FaultScene s)
+    private static ActiveFault Wipe(FaultContext context)
     {
-        s.Etcd.Faults.Wipe(keepsClusterId: s.Chance.Happens(0.3));
-        s.Matters("etcd wiped");
+        context.Etcd.Faults.Wipe(keepsClusterId: context.Random.NextBool(0.3));
+        context.RecordHit("etcd wiped");
         return new("", TimeSpan.Zero);
     }
 
-    private static FaultInAction? RevokeEarly(FaultScene s)
+    private static ActiveFault? RevokeEarly(FaultContext context)
     {
-        if (s.Cluster.Leader is null)
+        if (context.Cluster.Leader is null)
         {
             return null;
         }
 
-        s.Exceptions.Excuse();
-        s.Etcd.Faults.EarlyRevoke(SimCluster.Prefix + "leader");
-        s.Matters("lease revoked early");
+        context.Exemptions.AllowTwoWriters();
+        context.Etcd.Faults.RevokeLeaseEarly(SimCluster.Prefix + "leader");
+        context.RecordHit("lease revoked early");
         return new("the leader's", TimeSpan.Zero);
     }
 
-    private static FaultInAction LoseReply(FaultScene s)
+    private static ActiveFault LoseReply(FaultContext context)
     {
-        var node = s.SomeNode();
-        var request = s.Chance.OneOf([
+        var node = context.PickNode();
+        var request = context.Random.Pick([
             typeof(TxnRequest),
             typeof(TxnRequest),
             typeof(LeaseKeepAliveRequest),
             typeof(LeaseGrantRequest),
             typeof(RangeRequest),
         ]);
-        s.Etcd.Faults.LoseNextReply(node.Name, request);
+        context.Etcd.Faults.LoseNextReply(node.Name, request);
         return new($"{node}, {request.Name}", TimeSpan.Zero);
     }
 
-    private static FaultInAction DelayAnswer(FaultScene s)
+    private static ActiveFault DelayReply(FaultContext context)
     {
-        var node = s.SomeNode();
-        var request = s.Chance.OneOf([
+        var node = context.PickNode();
+        var request = context.Random.Pick([
             typeof(LeaseKeepAliveRequest),
             typeof(LeaseKeepAliveRequest),
             typeof(TxnRequest),
             typeof(RangeRequest),
         ]);
-        var by = s.Chance.Seconds(0.2, s.Cluster.Plan.RetryTimeout * 2);
-        s.Etcd.Faults.DelayNextAnswer(node.Name, request, by);
-        s.Matters("reply delayed");
-        return new($"{node}, {request.Name}, by {by.TotalSeconds:0.0} s", TimeSpan.Zero);
+        var delay = context.Random.Seconds(0.2, context.Cluster.Plan.RetryTimeout * 2);
+        context.Etcd.Faults.DelayNextReply(node.Name, request, delay);
+        context.RecordHit("reply delayed");
+        return new($"{node}, {request.Name}, by {delay.TotalSeconds:0.0} s", TimeSpan.Zero);
     }
 
     /// <summary>Partitions the Raft leader from the other members but not from the agents.</summary>
-    private static FaultInAction? Depose(FaultScene s)
+    private static ActiveFault? PartitionRaftLeader(FaultContext context)
     {
-        if (s.Etcd.RaftLeader is not { } leader || s.Etcd.Members.Count < 3)
+        if (context.Etcd.RaftLeader is not { } leader || context.Etcd.Members.Count < 3)
         {
             return null;
         }
 
         var target = leader.Host;
-        foreach (var other in s.Cluster.EtcdHosts)
+        foreach (var other in context.Cluster.EtcdHosts)
         {
             if (other != target)
             {
-                s.Network.CutBoth(target.Name, other.Name);
+                context.Network.CutBoth(target.Name, other.Name);
             }
         }
 
-        s.Matters("deposed leader confirms keepalives");
-        var lasts = s.Chance.Seconds(0.5, 30);
-        if (s.Chance.Happens(0.5))
+        context.RecordHit("deposed leader confirms keepalives");
+        var duration = context.Random.Seconds(0.5, 30);
+        if (context.Random.NextBool(0.5))
         {
             // Request a switchover, so that the lock may be acquired with a lease that only the deposed leader renewed.
-            s.World.Time.After(lasts * s.Chance.Fraction(), () =>
+            context.World.Time.After(duration * context.Random.NextDouble(), () =>
             {
-                if (s.Cluster.LeaderNode is { } holder)
+                if (context.Cluster.LeaderNode is { } holder)
                 {
-                    s.Cluster.Switchover(holder, candidate: null);
+                    context.Cluster.Switchover(holder, candidate: null);
                 }
             });
         }
 
-        return new($"{target}", lasts, () =>
+        return new($"{target}", duration, () =>
         {
-            foreach (var other in s.Cluster.EtcdHosts)
+            foreach (var other in context.Cluster.EtcdHosts)
             {
-                s.Network.Heal(target.Name, other.Name);
-                s.Network.Heal(other.Name, target.Name);
+                context.Network.Heal(target.Name, other.Name);
+                context.Network.Heal(other.Name, target.Name);
             }
         });
     }

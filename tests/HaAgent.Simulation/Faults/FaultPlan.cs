@@ -13,7 +13,7 @@ internal sealed record FaultPlan(ImmutableArray<(TimeSpan At, FaultKind Kind)> F
     [
         .. ProcessFaults.All,
         .. NetworkFaults.All,
-        .. ServerFaults.All,
+        .. PostgresFaults.All,
         .. EtcdFaults.All,
         .. OperatorFaults.All,
     ];
@@ -26,46 +26,46 @@ internal sealed record FaultPlan(ImmutableArray<(TimeSpan At, FaultKind Kind)> F
     /// </summary>
     public static bool HasRollbacks(ulong seed) => seed > 3 && seed % 4 == 3;
 
-    public static FaultPlan Of(ulong seed, TimeSpan from, TimeSpan to)
+    public static FaultPlan FromSeed(ulong seed, TimeSpan from, TimeSpan to)
     {
-        var plan = OfOrdinaryFaults(seed, from, to);
-        return HasRollbacks(seed) ? plan.WithRollbacks(Chance.Of(seed, "rollbacks"), from, to) : plan;
+        var plan = PlanOrdinaryFaults(seed, from, to);
+        return HasRollbacks(seed) ? plan.WithRollbacks(SimRandom.Create(seed, "rollbacks"), from, to) : plan;
     }
 
     /// <summary>
     /// Adds rollback faults. Other faults often suspend the invariants that a rollback tests, so half of the plans keep
     /// few or none of them.
     /// </summary>
-    private FaultPlan WithRollbacks(Chance chance, TimeSpan from, TimeSpan to)
+    private FaultPlan WithRollbacks(SimRandom random, TimeSpan from, TimeSpan to)
     {
-        var share = chance.OneOf([0, 0.25, 1, 1]);
-        var faults = Faults.Where(_ => chance.Happens(share)).ToList();
-        var count = share == 0 ? 1 + chance.Below(3) : 2 + chance.Below(4);
+        var keptFraction = random.Pick([0, 0.25, 1, 1]);
+        var faults = Faults.Where(_ => random.NextBool(keptFraction)).ToList();
+        var count = keptFraction == 0 ? 1 + random.NextInt(3) : 2 + random.NextInt(4);
         for (var i = 0; i < count; i++)
         {
-            faults.Add((chance.Between(from, to), Draw(RollbackFaults.All, chance)));
+            faults.Add((random.Between(from, to), PickKind(RollbackFaults.All, random)));
         }
 
         return new([.. faults.OrderBy(fault => fault.At)]);
     }
 
     /// <summary>Plans three faults in one history out of five, and otherwise many overlapping faults.</summary>
-    private static FaultPlan OfOrdinaryFaults(ulong seed, TimeSpan from, TimeSpan to)
+    private static FaultPlan PlanOrdinaryFaults(ulong seed, TimeSpan from, TimeSpan to)
     {
-        var chance = Chance.Of(seed, "faults");
-        var count = chance.Happens(0.2) ? 3 : 14 + chance.Below(15);
+        var random = SimRandom.Create(seed, "faults");
+        var count = random.NextBool(0.2) ? 3 : 14 + random.NextInt(15);
         var faults = new List<(TimeSpan At, FaultKind Kind)>();
         for (var i = 0; i < count; i++)
         {
-            var at = chance.Between(from, to);
+            var at = random.Between(from, to);
 
             // One fault in three closely follows another, while the cluster is still recovering.
-            if (faults.Count > 0 && chance.Happens(0.33))
+            if (faults.Count > 0 && random.NextBool(0.33))
             {
-                at = faults[chance.Below(faults.Count)].At + chance.Seconds(0, 5);
+                at = faults[random.NextInt(faults.Count)].At + random.Seconds(0, 5);
             }
 
-            faults.Add((at < to ? at : to, Draw(Ordinary, chance)));
+            faults.Add((at < to ? at : to, PickKind(Ordinary, random)));
         }
 
         return new([.. faults.OrderBy(fault => fault.At)]);
@@ -79,12 +79,12 @@ internal sealed record FaultPlan(ImmutableArray<(TimeSpan At, FaultKind Kind)> F
             )
         );
 
-    private static FaultKind Draw(ImmutableArray<FaultKind> kinds, Chance chance)
+    private static FaultKind PickKind(ImmutableArray<FaultKind> kinds, SimRandom random)
     {
-        var ticket = chance.Below(kinds.Sum(kind => kind.Weight));
+        var remainingWeight = random.NextInt(kinds.Sum(kind => kind.Weight));
         foreach (var kind in kinds)
         {
-            if ((ticket -= kind.Weight) < 0)
+            if ((remainingWeight -= kind.Weight) < 0)
             {
                 return kind;
             }

@@ -13,59 +13,65 @@ internal static class NetworkFaults
 {
     public static readonly ImmutableArray<FaultKind> All =
     [
-        new("cut from etcd", 6, s => CutFromEtcd(s, "cut from etcd", to: true, from: true)),
-        new("cut to etcd one way", 5, s => CutFromEtcd(s, "cut to etcd one way", to: true, from: false)),
-        new("cut from etcd one way", 5, s => CutFromEtcd(s, "cut from etcd one way", to: false, from: true)),
+        new("cut from etcd", 6, context => CutFromEtcd(context, "cut from etcd", to: true, from: true)),
+        new("cut to etcd one way", 5, context => CutFromEtcd(context, "cut to etcd one way", to: true, from: false)),
+        new("cut from etcd one way", 5, context =>
+            CutFromEtcd(context, "cut from etcd one way", to: false, from: true)
+        ),
         new("cut between two servers", 5, CutPair),
         new("server isolated", 5, Isolate),
         new("clients cut off", 5, CutClients),
         new("etcd member cut off", 5, CutEtcdMember),
-        new("slow and lossy links", 5, Trouble),
+        new("slow and lossy links", 5, DegradeLinks),
         // This fault applies only in failsafe mode, and only if a promise is given in time.
-        new("agent killed after a failsafe promise", 14, KillWithPromise) { Wanted = 40 },
+        new("agent killed after a failsafe promise", 14, KillAfterFailsafePromise) { MinHits = 40 },
     ];
 
-    private static FaultInAction CutFromEtcd(FaultScene s, string kind, bool to, bool from)
+    private static ActiveFault CutFromEtcd(FaultContext context, string kind, bool to, bool from)
     {
-        var node = s.SomeNode();
-        return Cut(s, node, kind, LinksToEtcd(s, node, to, from));
+        var node = context.PickNode();
+        return CutNodeLinks(context, node, kind, GetLinksToEtcd(context, node, to, from));
     }
 
     /// <summary>
     /// Partitions the leader from etcd, and kills a member's agent just after it gives a failsafe promise. The
     /// restarted agent must still honor the promise.
     /// </summary>
-    private static FaultInAction? KillWithPromise(FaultScene s)
+    private static ActiveFault? KillAfterFailsafePromise(FaultContext context)
     {
-        if (!s.Cluster.IsFailsafe || s.Cluster.LeaderNode is not { } leader || s.OtherThan(leader) is not { } member)
+        if (
+            !context.Cluster.IsFailsafe
+            || context.Cluster.LeaderNode is not { } leader
+            || context.PickOtherNode(leader) is not { } member
+        )
         {
             return null;
         }
 
-        var after = s.Chance.Milliseconds(0, 60);
-        s.Cluster.Happened += Strike;
-        return Apply(
-            s,
+        var delay = context.Random.Milliseconds(0, 60);
+        context.Cluster.EventApplied += KillOnPromise;
+        return CutLinks(
+            context,
             $"{leader} is cut from etcd, {member} is killed",
-            LinksToEtcd(s, leader, to: true, from: true),
-            s.BeyondLease()
+            GetLinksToEtcd(context, leader, to: true, from: true),
+            context.PickOutageDuration()
         );
 
-        void Strike(SimAgent agent, NodeEvent happened, NodeState known)
+        void KillOnPromise(SimAgent agent, NodeEvent nodeEvent, NodeState state)
         {
-            if (happened is PromiseGiven && agent.Process.Host == member.Host)
+            if (nodeEvent is PromiseGiven && agent.Process.Host == member.Host)
             {
-                s.Cluster.Happened -= Strike;
-                s.World.Time.After(after, () => member.KillAgent(stay: false));
-                s.Matters("agent killed after a failsafe promise");
+                context.Cluster.EventApplied -= KillOnPromise;
+                context.World.Time.After(delay, () => member.KillAgent(stayDown: false));
+                context.RecordHit("agent killed after a failsafe promise");
             }
         }
     }
 
-    private static List<(string From, string To)> LinksToEtcd(FaultScene s, SimNode node, bool to, bool from)
+    private static List<(string From, string To)> GetLinksToEtcd(FaultContext context, SimNode node, bool to, bool from)
     {
-        var pairs = new List<(string, string)>();
-        foreach (var etcd in s.Cluster.EtcdHosts)
+        var links = new List<(string, string)>();
+        foreach (var etcd in context.Cluster.EtcdHosts)
         {
             if (etcd == node.Host)
             {
@@ -74,133 +80,148 @@ internal static class NetworkFaults
 
             if (to)
             {
-                pairs.Add((node.Name, etcd.Name));
+                links.Add((node.Name, etcd.Name));
             }
 
             if (from)
             {
-                pairs.Add((etcd.Name, node.Name));
+                links.Add((etcd.Name, node.Name));
             }
         }
 
-        return pairs;
+        return links;
     }
 
-    private static FaultInAction? CutPair(FaultScene s)
+    private static ActiveFault? CutPair(FaultContext context)
     {
-        var node = s.SomeNode();
-        if (s.OtherThan(node) is not { } other)
+        var node = context.PickNode();
+        if (context.PickOtherNode(node) is not { } other)
         {
             return null;
         }
 
-        var pairs = s.Chance.Below(3) switch
+        var links = context.Random.NextInt(3) switch
         {
             0 => new List<(string, string)> { (node.Name, other.Name) },
             1 => [(other.Name, node.Name)],
             _ => [(node.Name, other.Name), (other.Name, node.Name)],
         };
-        return Cut(s, node, "cut between two servers", pairs);
+        return CutNodeLinks(context, node, "cut between two servers", links);
     }
 
-    private static FaultInAction Isolate(FaultScene s)
+    private static ActiveFault Isolate(FaultContext context)
     {
-        var node = s.SomeNode();
-        var others = s
+        var node = context.PickNode();
+        var others = context
             .Cluster.Nodes.Select(other => other.Name)
-            .Concat(s.Cluster.EtcdHosts.Select(host => host.Name))
+            .Concat(context.Cluster.EtcdHosts.Select(host => host.Name))
             .Where(name => name != node.Name)
             .Distinct();
-        return Cut(
-            s,
+        return CutNodeLinks(
+            context,
             node,
             "server isolated",
             [.. others.SelectMany(other => new[] { (node.Name, other), (other, node.Name) })]
         );
     }
 
-    private static FaultInAction CutClients(FaultScene s)
+    private static ActiveFault CutClients(FaultContext context)
     {
-        var node = s.SomeNode();
-        return Cut(s, node, "clients cut off", [(Clients.Host, node.Name), (node.Name, Clients.Host)]);
+        var node = context.PickNode();
+        return CutNodeLinks(
+            context,
+            node,
+            "clients cut off",
+            [(SimClient.Host, node.Name), (node.Name, SimClient.Host)]
+        );
     }
 
-    private static FaultInAction? CutEtcdMember(FaultScene s)
+    private static ActiveFault? CutEtcdMember(FaultContext context)
     {
-        if (s.Cluster.EtcdHosts.Length < 2)
+        if (context.Cluster.EtcdHosts.Length < 2)
         {
             return null;
         }
 
         var target =
-            s.Etcd.RaftLeader is { } leader && s.Chance.Happens(0.6)
+            context.Etcd.RaftLeader is { } leader && context.Random.NextBool(0.6)
                 ? leader.Host
-                : s.Chance.OneOf(s.Cluster.EtcdHosts);
-        var pairs = s
+                : context.Random.Pick(context.Cluster.EtcdHosts);
+        var links = context
             .Cluster.EtcdHosts.Where(host => host != target)
             .SelectMany(host => new[] { (host.Name, target.Name), (target.Name, host.Name) })
             .ToList();
-        s.Matters("etcd member cut off");
-        return Apply(s, $"{target}", pairs, s.Chance.Seconds(1, 30));
+        context.RecordHit("etcd member cut off");
+        return CutLinks(context, $"{target}", links, context.Random.Seconds(1, 30));
     }
 
-    private static FaultInAction Trouble(FaultScene s)
+    private static ActiveFault DegradeLinks(FaultContext context)
     {
-        var names = s
+        var names = context
             .Cluster.Nodes.Select(node => node.Name)
-            .Concat(s.Cluster.EtcdHosts.Select(host => host.Name))
+            .Concat(context.Cluster.EtcdHosts.Select(host => host.Name))
             .Distinct()
             .ToArray();
-        var node = s.SomeNode();
-        var trouble = new LinkTrouble(s.Chance.Milliseconds(1, 1500), s.Chance.Fraction() * 0.3);
+        var node = context.PickNode();
+        var degradation = new LinkDegradation(context.Random.Milliseconds(1, 1500), context.Random.NextDouble() * 0.3);
         foreach (var other in names.Where(name => name != node.Name))
         {
-            s.Network.Trouble(node.Name, other, trouble);
-            s.Network.Trouble(other, node.Name, trouble);
+            context.Network.Degrade(node.Name, other, degradation);
+            context.Network.Degrade(other, node.Name, degradation);
         }
 
-        if (s.IsLeader(node))
+        if (context.IsLeader(node))
         {
-            s.Matters("slow and lossy links");
+            context.RecordHit("slow and lossy links");
         }
 
         return new(
-            $"{node}: up to {trouble.Delay.TotalMilliseconds:0} ms, {trouble.Loss:0.00} lost",
-            s.Chance.Seconds(5, 40),
+            $"{node}: up to {degradation.Delay.TotalMilliseconds:0} ms, {degradation.Loss:0.00} lost",
+            context.Random.Seconds(5, 40),
             () =>
             {
                 foreach (var other in names)
                 {
-                    s.Network.Calm(node.Name, other);
-                    s.Network.Calm(other, node.Name);
+                    context.Network.RemoveDegradation(node.Name, other);
+                    context.Network.RemoveDegradation(other, node.Name);
                 }
             }
         );
     }
 
-    private static FaultInAction Cut(FaultScene s, SimNode node, string kind, List<(string From, string To)> pairs)
+    private static ActiveFault CutNodeLinks(
+        FaultContext context,
+        SimNode node,
+        string kind,
+        List<(string From, string To)> links
+    )
     {
-        var lasts = s.BeyondLease();
-        if (s.IsLeader(node))
+        var duration = context.PickOutageDuration();
+        if (context.IsLeader(node))
         {
-            s.Matters(kind);
+            context.RecordHit(kind);
         }
 
-        return Apply(s, $"{node}", pairs, lasts);
+        return CutLinks(context, $"{node}", links, duration);
     }
 
-    private static FaultInAction Apply(FaultScene s, string what, List<(string From, string To)> pairs, TimeSpan lasts)
+    private static ActiveFault CutLinks(
+        FaultContext context,
+        string target,
+        List<(string From, string To)> links,
+        TimeSpan duration
+    )
     {
-        foreach (var (from, to) in pairs)
+        foreach (var (from, to) in links)
         {
-            s.Network.Cut(from, to);
+            context.Network.Cut(from, to);
         }
 
-        return new(what, lasts, () =>
+        return new(target, duration, () =>
         {
-            foreach (var (from, to) in pairs)
+            foreach (var (from, to) in links)
             {
-                s.Network.Heal(from, to);
+                context.Network.Heal(from, to);
             }
         });
     }

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Model;
-using HaAgent.Core.Node;
+using HaAgent.Core.Requests;
 using HaAgent.Simulation.Cluster;
 
 namespace HaAgent.Simulation.Faults;
@@ -13,224 +13,251 @@ internal static class OperatorFaults
         new("switchover", 8, Switchover),
         new("manual failover", 4, Failover),
         new("switchover scheduled", 5, ScheduleSwitchover),
-        new("scheduled switchover canceled", 5, WithdrawSwitchover),
+        new("scheduled switchover canceled", 5, CancelScheduledSwitchover),
         new("reload requested", 4, Reload),
         new("restart requested", 6, Restart),
         new("restart scheduled", 5, ScheduleRestart),
         new("reinitialize requested", 6, Reinitialize),
         new("pause and resume", 4, Pause),
-        new("leader key deleted manually", 4, DeleteLeader),
-        new("leader key put manually", 4, PutLeader),
+        new("leader key deleted manually", 4, DeleteLeaderKey),
+        new("leader key put manually", 4, PutLeaderKey),
         new("configuration changed", 4, ChangeConfig),
-        new("synchronous mode changed", 5, ChangeSynchronous),
-        new("failsafe mode switched", 5, SwitchFailsafe),
+        new("synchronous mode changed", 5, ChangeSynchronousMode),
+        new("failsafe mode switched", 5, ToggleFailsafe),
     ];
 
-    private static FaultInAction? Switchover(FaultScene s)
+    private static ActiveFault? Switchover(FaultContext context)
     {
-        if (s.Cluster.LeaderNode is not { } leader)
+        if (context.Cluster.LeaderNode is not { } leader)
         {
             return null;
         }
 
-        var candidate = s.Chance.Happens(0.7) ? s.OtherThan(leader) : null;
-        s.Cluster.Switchover(leader, candidate);
-        s.Matters("switchover");
-        if (candidate is not null && s.Chance.Happens(0.2))
+        var candidate = context.Random.NextBool(0.7) ? context.PickOtherNode(leader) : null;
+        context.Cluster.Switchover(leader, candidate);
+        context.RecordHit("switchover");
+        if (candidate is not null && context.Random.NextBool(0.2))
         {
-            s.World.Time.After(s.Chance.Milliseconds(0, 600), () =>
+            context.World.Time.After(context.Random.Milliseconds(0, 600), () =>
             {
-                candidate.KillAgent(stay: true);
-                candidate.Server.Kill();
+                candidate.KillAgent(stayDown: true);
+                candidate.Server.KillPostmaster();
             });
-            return new($"{leader} to {candidate}, which dies meanwhile", s.Chance.Seconds(5, 30), candidate.StartAgent);
+            return new(
+                $"{leader} to {candidate}, which dies meanwhile",
+                context.Random.Seconds(5, 30),
+                candidate.StartAgent
+            );
         }
 
         return new($"{leader} to {candidate?.Name ?? "any member"}", TimeSpan.Zero);
     }
 
-    private static FaultInAction SwitchFailsafe(FaultScene s)
+    private static ActiveFault ToggleFailsafe(FaultContext context)
     {
-        s.Cluster.SwitchFailsafe();
-        s.Matters("failsafe mode switched");
-        return new(s.Cluster.IsFailsafe ? "on" : "off", TimeSpan.Zero);
+        context.Cluster.ToggleFailsafe();
+        context.RecordHit("failsafe mode switched");
+        return new(context.Cluster.IsFailsafe ? "on" : "off", TimeSpan.Zero);
     }
 
-    private static FaultInAction? Failover(FaultScene s)
+    private static ActiveFault? Failover(FaultContext context)
     {
-        var leader = s.Cluster.LeaderNode;
-        if (s.OtherThan(leader ?? s.Cluster.Nodes[0]) is not { } candidate)
+        var leader = context.Cluster.LeaderNode;
+        if (context.PickOtherNode(leader ?? context.Cluster.Nodes[0]) is not { } candidate)
         {
             return null;
         }
 
-        s.Cluster.Failover(candidate);
-        s.Matters("manual failover");
+        context.Cluster.Failover(candidate);
+        context.RecordHit("manual failover");
         return new($"to {candidate}", TimeSpan.Zero);
     }
 
-    private static FaultInAction? ScheduleSwitchover(FaultScene s)
+    private static ActiveFault? ScheduleSwitchover(FaultContext context)
     {
-        if (s.Cluster.LeaderNode is not { Agent: { } agent } leader)
+        if (context.Cluster.LeaderNode is not { Agent: { } agent } leader)
         {
             return null;
         }
 
-        var (candidate, after) = (s.Chance.Happens(0.7) ? s.OtherThan(leader) : null, s.Chance.Seconds(0, 20));
-        s.Cluster.Ask(
-            leader,
-            new OperatorRequest.Switchover(new(leader.Name), new(candidate?.Name ?? ""), agent.UtcNow + after),
-            after
+        var (candidate, delay) = (
+            context.Random.NextBool(0.7) ? context.PickOtherNode(leader) : null,
+            context.Random.Seconds(0, 20)
         );
-        s.Matters("switchover scheduled");
-        return new($"{leader} to {candidate?.Name ?? "any member"} in {after.TotalSeconds:0.0} s", after);
+        context.Cluster.SendRequest(
+            leader,
+            new OperatorRequest.Switchover(new(leader.Name), new(candidate?.Name ?? ""), agent.UtcNow + delay),
+            delay
+        );
+        context.RecordHit("switchover scheduled");
+        return new($"{leader} to {candidate?.Name ?? "any member"} in {delay.TotalSeconds:0.0} s", delay);
     }
 
     /// <summary>
     /// Cancels a scheduled switchover just before it is due, when the leader may already have started it.
     /// </summary>
-    private static FaultInAction? WithdrawSwitchover(FaultScene s)
+    private static ActiveFault? CancelScheduledSwitchover(FaultContext context)
     {
-        if (ScheduleSwitchover(s) is not { } scheduled)
+        if (ScheduleSwitchover(context) is not { } scheduled)
         {
             return null;
         }
 
-        var after = scheduled.Lasts - s.Chance.Milliseconds(0, 500);
-        s.Matters("scheduled switchover canceled");
-        return new(scheduled.What, after > TimeSpan.Zero ? after : TimeSpan.Zero, s.Cluster.WithdrawSwitchover);
-    }
-
-    private static FaultInAction? Reload(FaultScene s)
-    {
-        var node = s.SomeNode();
-        if (node.Agent is null)
-        {
-            return null;
-        }
-
-        s.Cluster.Ask(node, new OperatorRequest.Reload());
-        s.Matters("reload requested");
-        return new($"{node}", TimeSpan.Zero);
-    }
-
-    private static FaultInAction? Restart(FaultScene s)
-    {
-        var node = s.SomeNode();
-        if (node.Agent is null)
-        {
-            return null;
-        }
-
-        s.Cluster.Ask(
-            node,
-            new OperatorRequest.Restart(Filter(s), s.Chance.Happens(0.3) ? s.Chance.Seconds(1, 30) : null)
+        var delay = scheduled.Duration - context.Random.Milliseconds(0, 500);
+        context.RecordHit("scheduled switchover canceled");
+        return new(
+            scheduled.Target,
+            delay > TimeSpan.Zero ? delay : TimeSpan.Zero,
+            context.Cluster.CancelScheduledSwitchover
         );
-        s.Matters("restart requested");
+    }
+
+    private static ActiveFault? Reload(FaultContext context)
+    {
+        var node = context.PickNode();
+        if (node.Agent is null)
+        {
+            return null;
+        }
+
+        context.Cluster.SendRequest(node, new OperatorRequest.Reload());
+        context.RecordHit("reload requested");
         return new($"{node}", TimeSpan.Zero);
     }
 
-    private static FaultInAction? ScheduleRestart(FaultScene s)
+    private static ActiveFault? Restart(FaultContext context)
     {
-        var node = s.SomeNode();
+        var node = context.PickNode();
+        if (node.Agent is null)
+        {
+            return null;
+        }
+
+        context.Cluster.SendRequest(
+            node,
+            new OperatorRequest.Restart(
+                PickRestartFilter(context),
+                context.Random.NextBool(0.3) ? context.Random.Seconds(1, 30) : null
+            )
+        );
+        context.RecordHit("restart requested");
+        return new($"{node}", TimeSpan.Zero);
+    }
+
+    private static ActiveFault? ScheduleRestart(FaultContext context)
+    {
+        var node = context.PickNode();
         if (node.Agent is not { } agent)
         {
             return null;
         }
 
-        var after = s.Chance.Seconds(0, 20);
-        s.Cluster.Ask(
+        var delay = context.Random.Seconds(0, 20);
+        context.Cluster.SendRequest(
             node,
-            new OperatorRequest.ScheduleRestart(new(agent.UtcNow + after, Filter(s), null, "{}")),
-            after
+            new OperatorRequest.ScheduleRestart(new(agent.UtcNow + delay, PickRestartFilter(context), null, "{}")),
+            delay
         );
-        s.Matters("restart scheduled");
-        return s.Chance.Happens(0.2)
-            ? new($"{node}, canceled", after / 2, () => s.Cluster.Ask(node, new OperatorRequest.CancelRestart()))
-            : new($"{node} in {after.TotalSeconds:0.0} s", after);
+        context.RecordHit("restart scheduled");
+        return context.Random.NextBool(0.2)
+            ? new($"{node}, canceled", delay / 2, () =>
+                context.Cluster.SendRequest(node, new OperatorRequest.CancelRestart())
+            )
+            : new($"{node} in {delay.TotalSeconds:0.0} s", delay);
     }
 
     /// <summary>One restart in four applies to one role only. The role may change before the restart is due.</summary>
-    private static RestartFilter Filter(FaultScene s) =>
-        s.Chance.Happens(0.25)
-            ? new(s.Chance.OneOf<PostgresRole?>([PostgresRole.Primary, PostgresRole.Replica]), 0, Pending: false)
+    private static RestartFilter PickRestartFilter(FaultContext context) =>
+        context.Random.NextBool(0.25)
+            ? new(
+                context.Random.Pick<PostgresRole?>([PostgresRole.Primary, PostgresRole.Replica]),
+                0,
+                RequiresPendingRestart: false
+            )
             : default;
 
-    private static FaultInAction? Reinitialize(FaultScene s)
+    private static ActiveFault? Reinitialize(FaultContext context)
     {
         var node =
-            s.Cluster.LeaderNode is { } leader && s.Chance.Happens(0.9)
-                ? s.OtherThan(leader)
-                : s.Chance.OneOf(s.Cluster.Nodes);
+            context.Cluster.LeaderNode is { } leader && context.Random.NextBool(0.9)
+                ? context.PickOtherNode(leader)
+                : context.Random.Pick(context.Cluster.Nodes);
         if (node?.Agent is null)
         {
             return null;
         }
 
-        s.Cluster.Ask(
+        context.Cluster.SendRequest(
             node,
-            new OperatorRequest.Reinitialize(Force: s.Chance.Happens(0.3), FromLeader: s.Chance.Happens(0.3))
+            new OperatorRequest.Reinitialize(
+                Force: context.Random.NextBool(0.3),
+                FromLeader: context.Random.NextBool(0.3)
+            )
         );
-        s.Matters("reinitialize requested");
+        context.RecordHit("reinitialize requested");
         return new($"{node}", TimeSpan.Zero);
     }
 
-    private static FaultInAction Pause(FaultScene s)
+    private static ActiveFault Pause(FaultContext context)
     {
-        s.Exceptions.BeginPause();
-        s.Cluster.PutConfig(pause: true);
-        s.Matters("pause and resume");
-        return new("", s.Chance.Seconds(5, 60), () =>
+        context.Exemptions.BeginPause();
+        context.Cluster.PutConfig(pause: true);
+        context.RecordHit("pause and resume");
+        return new("", context.Random.Seconds(5, 60), () =>
         {
-            s.Cluster.PutConfig(pause: false);
-            s.Exceptions.EndPause();
+            context.Cluster.PutConfig(pause: false);
+            context.Exemptions.EndPause();
         });
     }
 
-    private static FaultInAction? DeleteLeader(FaultScene s)
+    private static ActiveFault? DeleteLeaderKey(FaultContext context)
     {
-        if (s.Cluster.Leader is null)
+        if (context.Cluster.Leader is null)
         {
             return null;
         }
 
-        s.Exceptions.NoteLeaderKeyEdit();
-        s.Etcd.Faults.Delete(SimCluster.Prefix + "leader");
-        s.Matters("leader key deleted manually");
+        context.Exemptions.OnLeaderKeyEdit();
+        context.Etcd.Faults.Delete(SimCluster.Prefix + "leader");
+        context.RecordHit("leader key deleted manually");
         return new("", TimeSpan.Zero);
     }
 
-    private static FaultInAction PutLeader(FaultScene s)
+    private static ActiveFault PutLeaderKey(FaultContext context)
     {
-        s.Exceptions.NoteLeaderKeyEdit();
-        var name = s.Chance.OneOf(s.Cluster.Nodes).Name;
-        s.Etcd.Faults.Put(SimCluster.Prefix + "leader", name);
-        s.Cluster.LeaderWasNamedByHand = true;
-        s.Matters("leader key put manually");
-        return new($"{name}, without a lease", s.Chance.Seconds(5, 30), () =>
+        context.Exemptions.OnLeaderKeyEdit();
+        var name = context.Random.Pick(context.Cluster.Nodes).Name;
+        context.Etcd.Faults.Put(SimCluster.Prefix + "leader", name);
+        context.Cluster.WasLeaderKeySetManually = true;
+        context.RecordHit("leader key put manually");
+        return new($"{name}, without a lease", context.Random.Seconds(5, 30), () =>
         {
             // A key without a lease never expires, so the operator must delete it.
-            s.Exceptions.NoteLeaderKeyEdit();
-            if (s.Etcd.LeaderLease(SimCluster.Prefix) == 0)
+            context.Exemptions.OnLeaderKeyEdit();
+            if (context.Etcd.GetLeaderLeaseId(SimCluster.Prefix) == 0)
             {
-                s.Etcd.Faults.Delete(SimCluster.Prefix + "leader");
+                context.Etcd.Faults.Delete(SimCluster.Prefix + "leader");
             }
         });
     }
 
-    private static FaultInAction ChangeSynchronous(FaultScene s)
+    private static ActiveFault ChangeSynchronousMode(FaultContext context)
     {
-        s.Cluster.ChangeSynchronous(
-            (s.Chance.OneOf(["on", "quorum", "quorum", "on", "off"]), s.Chance.Happens(0.3), s.Chance.OneOf([1, 2]))
+        context.Cluster.ChangeSynchronousMode(
+            (
+                context.Random.Pick(["on", "quorum", "quorum", "on", "off"]),
+                context.Random.NextBool(0.3),
+                context.Random.Pick([1, 2])
+            )
         );
-        s.Matters("synchronous mode changed");
-        return new($"{s.Cluster.Synchronous}", TimeSpan.Zero);
+        context.RecordHit("synchronous mode changed");
+        return new($"{context.Cluster.Synchronous}", TimeSpan.Zero);
     }
 
-    private static FaultInAction ChangeConfig(FaultScene s)
+    private static ActiveFault ChangeConfig(FaultContext context)
     {
-        s.Cluster.ChangeTimes(s.Chance.OneOf<(int, int, int)>([(30, 10, 10), (20, 5, 5), (40, 10, 10)]));
-        s.Matters("configuration changed");
-        return new($"ttl {s.Cluster.Times.Ttl}", TimeSpan.Zero);
+        context.Cluster.ChangeTiming(context.Random.Pick<(int, int, int)>([(30, 10, 10), (20, 5, 5), (40, 10, 10)]));
+        context.RecordHit("configuration changed");
+        return new($"ttl {context.Cluster.Timing.Ttl}", TimeSpan.Zero);
     }
 }

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using HaAgent.Core.Node;
+using HaAgent.Core.Requests;
 using HaAgent.Simulation.Cluster;
 using HaAgent.Simulation.Postgres;
 
@@ -17,179 +17,190 @@ internal static class RollbackFaults
     private const string LeaderReverted = "leader's disk reverted";
     private const string StandbyReverted = "standby's disk reverted";
     private const string RebuiltByReinit = "standby rebuilt from a backup by reinit";
-    private const string RebuiltByHand = "standby rebuilt from a backup manually";
+    private const string RebuiltManually = "standby rebuilt from a backup manually";
 
     private const long RevisionBump = 1_000_000_000;
 
     public static readonly ImmutableArray<FaultKind> All =
     [
-        new(Restored, 5, Restore) { Wanted = 50, RollsBackDcs = true },
-        new(RestoredWhileDown, 3, RestoreWhileLeaderIsDown) { Wanted = 15 },
-        new(KeysDeleted, 3, DeleteAllKeys) { Wanted = 30, RollsBackDcs = true },
-        new(LeaderReverted, 5, RevertLeader) { Wanted = 40 },
-        new(StandbyReverted, 4, RevertStandby) { Wanted = 30 },
-        new(RebuiltByReinit, 3, RebuildByReinit) { Wanted = 10 },
-        new(RebuiltByHand, 3, RebuildByHand) { Wanted = 20 },
+        new(Restored, 5, Restore) { MinHits = 50, RollsBackDcs = true },
+        new(RestoredWhileDown, 3, RestoreWhileLeaderIsDown) { MinHits = 15 },
+        new(KeysDeleted, 3, DeleteAllKeys) { MinHits = 30, RollsBackDcs = true },
+        new(LeaderReverted, 5, RevertLeader) { MinHits = 40 },
+        new(StandbyReverted, 4, RevertStandby) { MinHits = 30 },
+        new(RebuiltByReinit, 3, RebuildByReinit) { MinHits = 10 },
+        new(RebuiltManually, 3, RebuildManually) { MinHits = 20 },
     ];
 
-    private static FaultInAction? Restore(FaultScene s)
+    private static ActiveFault? Restore(FaultContext context)
     {
         // The checkers assume the operator's latest settings, and only a running primary can write those back.
-        var config = s.Etcd.Find(SimCluster.Prefix + "config")?.Value;
-        var isHealthy = s.Cluster.IsHealthy;
-        var snapshots = s
-            .Backups.OfEtcd.Where(taken => isHealthy || taken.Snapshot.ValueOf(SimCluster.Prefix + "config") == config)
+        var config = context.Etcd.Find(SimCluster.Prefix + "config")?.Value;
+        var isHealthy = context.Cluster.IsHealthy;
+        var snapshots = context
+            .Snapshots.EtcdSnapshots.Where(taken =>
+                isHealthy || taken.Snapshot.FindValue(SimCluster.Prefix + "config") == config
+            )
             .ToArray();
         if (snapshots.Length == 0)
         {
             return null;
         }
 
-        var (takenAt, snapshot) = s.Chance.OneOf(snapshots);
-        var bump = s.Chance.Happens(0.3) ? RevisionBump : 0;
-        s.Etcd.Faults.Restore(snapshot, keepsClusterId: s.Chance.Happens(0.5), bump);
-        s.Matters(Restored);
+        var (takenAt, snapshot) = context.Random.Pick(snapshots);
+        var bump = context.Random.NextBool(0.3) ? RevisionBump : 0;
+        context.Etcd.Faults.Restore(snapshot, keepsClusterId: context.Random.NextBool(0.5), bump);
+        context.RecordHit(Restored);
         return new($"to {takenAt.TotalSeconds:0.0} s", TimeSpan.Zero);
     }
 
     /// <summary>
     /// Restores etcd so that the old leader, which never saw its successor, finds its own name in the leader key.
     /// </summary>
-    private static FaultInAction? RestoreWhileLeaderIsDown(FaultScene s)
+    private static ActiveFault? RestoreWhileLeaderIsDown(FaultContext context)
     {
         if (
-            s.Cluster.LeaderNode is not { IsDown: false } leader
-            || s.Cluster.ShowsPause
-            || s.Etcd.LeaderLease(SimCluster.Prefix) == 0
+            context.Cluster.LeaderNode is not { IsDown: false } leader
+            || context.Cluster.IsPausedInDcs
+            || context.Etcd.GetLeaderLeaseId(SimCluster.Prefix) == 0
         )
         {
             return null;
         }
 
-        var snapshot = s.Etcd.Store.Snapshot();
-        var rollbacks = s.Etcd.Rollbacks;
-        s.Cluster.PowerOff(leader);
-        return new($"{leader}", TimeSpan.FromSeconds(s.Cluster.Times.Ttl) + s.Chance.Seconds(5, 25), () =>
+        var snapshot = context.Etcd.Keyspace.TakeSnapshot();
+        var rollbacks = context.Etcd.RollbackCount;
+        context.Cluster.PowerOff(leader);
+        return new($"{leader}", TimeSpan.FromSeconds(context.Cluster.Timing.Ttl) + context.Random.Seconds(5, 25), () =>
         {
             var config = SimCluster.Prefix + "config";
-            if (s.Etcd.Rollbacks == rollbacks && snapshot.ValueOf(config) == s.Etcd.Find(config)?.Value)
+            if (
+                context.Etcd.RollbackCount == rollbacks
+                && snapshot.FindValue(config) == context.Etcd.Find(config)?.Value
+            )
             {
-                s.Etcd.Faults.Restore(snapshot, keepsClusterId: s.Chance.Happens(0.5));
-                s.Matters(RestoredWhileDown);
+                context.Etcd.Faults.Restore(snapshot, keepsClusterId: context.Random.NextBool(0.5));
+                context.RecordHit(RestoredWhileDown);
             }
 
-            s.Cluster.PowerOn(leader);
+            context.Cluster.PowerOn(leader);
         });
     }
 
-    private static FaultInAction? DeleteAllKeys(FaultScene s)
+    private static ActiveFault? DeleteAllKeys(FaultContext context)
     {
-        if (!s.Etcd.Faults.DeleteAllKeys())
+        if (!context.Etcd.Faults.DeleteAllKeys())
         {
             return null;
         }
 
-        s.Matters(KeysDeleted);
+        context.RecordHit(KeysDeleted);
         return new("", TimeSpan.Zero);
     }
 
-    private static FaultInAction? RevertLeader(FaultScene s) =>
-        s.Cluster.LeaderNode is { } leader ? Revert(s, leader, LeaderReverted) : null;
+    private static ActiveFault? RevertLeader(FaultContext context) =>
+        context.Cluster.LeaderNode is { } leader ? Revert(context, leader, LeaderReverted) : null;
 
-    private static FaultInAction? RevertStandby(FaultScene s)
+    private static ActiveFault? RevertStandby(FaultContext context)
     {
-        if (SomeStandby(s) is not { } standby || Revert(s, standby, StandbyReverted) is not { } fault)
+        if (PickStandby(context) is not { } standby || Revert(context, standby, StandbyReverted) is not { } fault)
         {
             return null;
         }
 
-        s.World.Time.After(fault.Lasts * s.Chance.Fraction(), () => MaybeLoseLeader(s));
+        context.World.Time.After(fault.Duration * context.Random.NextDouble(), () => MaybeLoseLeader(context));
         return fault;
     }
 
-    private static FaultInAction? Revert(FaultScene s, SimNode node, string kind)
+    private static ActiveFault? Revert(FaultContext context, SimNode node, string kind)
     {
-        var snapshots = s.Backups.Of(node);
+        var snapshots = context.Snapshots.GetDiskSnapshots(node);
         if (snapshots.Length == 0 || node.IsDown || node.Server.IsUnmounted)
         {
             return null;
         }
 
         // Prefer the latest snapshot, because that revert is the hardest to detect.
-        var snapshot = s.Chance.Happens(0.4) ? snapshots[^1] : s.Chance.OneOf(snapshots);
-        var scope = s.Chance.OneOf([RevertScope.DataDirectory, RevertScope.WholeDisk]);
-        s.Cluster.RevertDisk(node, snapshot, scope);
-        s.Matters(kind);
-        var downFor = s.Chance.Happens(0.7) ? s.Chance.Seconds(1, s.Cluster.Times.Ttl / 2.0) : s.BeyondLease();
-        var what = $"{node}, {scope}, to {snapshot.TakenAt.TotalSeconds:0.0} s";
-        return new(what, downFor, () => s.Cluster.PowerOn(node));
+        var snapshot = context.Random.NextBool(0.4) ? snapshots[^1] : context.Random.Pick(snapshots);
+        var scope = context.Random.Pick([RevertScope.DataDirectory, RevertScope.WholeDisk]);
+        context.Cluster.RevertDisk(node, snapshot, scope);
+        context.RecordHit(kind);
+        var downFor = context.Random.NextBool(0.7)
+            ? context.Random.Seconds(1, context.Cluster.Timing.Ttl / 2.0)
+            : context.PickOutageDuration();
+        var target = $"{node}, {scope}, to {snapshot.TakenAt.TotalSeconds:0.0} s";
+        return new(target, downFor, () => context.Cluster.PowerOn(node));
     }
 
-    private static FaultInAction? RebuildByReinit(FaultScene s)
+    private static ActiveFault? RebuildByReinit(FaultContext context)
     {
-        if (SomeStandby(s) is not { Agent: not null } standby || SomeBackup(s, standby) is not { } backup)
+        if (PickStandby(context) is not { Agent: not null } standby || PickBackup(context, standby) is not { } backup)
         {
             return null;
         }
 
-        standby.Server.Faults.NextCloneRestores = backup.Directory;
-        s.Cluster.Servers.BackupRestored += OnRestored;
-        s.Cluster.Ask(standby, new OperatorRequest.Reinitialize(Force: true, FromLeader: false));
+        standby.Server.Faults.BackupForNextClone = backup.Directory;
+        context.Cluster.Postgres.BackupRestored += OnRestored;
+        context.Cluster.SendRequest(standby, new OperatorRequest.Reinitialize(Force: true, FromLeader: false));
         return new($"{standby}, to {backup.TakenAt.TotalSeconds:0.0} s", TimeSpan.FromSeconds(30), () =>
         {
-            s.Cluster.Servers.BackupRestored -= OnRestored;
-            standby.Server.Faults.NextCloneRestores = null;
+            context.Cluster.Postgres.BackupRestored -= OnRestored;
+            standby.Server.Faults.BackupForNextClone = null;
         });
 
-        void OnRestored(SimServer server)
+        void OnRestored(SimPostgresServer server)
         {
             if (server == standby.Server)
             {
-                s.Matters(RebuiltByReinit);
-                s.World.Time.After(TimeSpan.Zero, () => MaybeLoseLeader(s));
+                context.RecordHit(RebuiltByReinit);
+                context.World.Time.After(TimeSpan.Zero, () => MaybeLoseLeader(context));
             }
         }
     }
 
-    private static FaultInAction? RebuildByHand(FaultScene s)
+    private static ActiveFault? RebuildManually(FaultContext context)
     {
         if (
-            SomeStandby(s) is not { IsDown: false, Server: { IsUnmounted: false, Faults.DiskHangs: false } } standby
-            || SomeBackup(s, standby) is not { } backup
+            PickStandby(context)
+                is not { IsDown: false, Server: { IsUnmounted: false, Faults.IsDiskHung: false } } standby
+            || PickBackup(context, standby) is not { } backup
         )
         {
             return null;
         }
 
-        standby.RestoreBackupByHand(backup.Directory);
-        s.Matters(RebuiltByHand);
-        var downFor = s.Chance.Seconds(1, 10);
-        s.World.Time.After(downFor * s.Chance.Fraction(), () => MaybeLoseLeader(s));
+        standby.RestoreBackupManually(backup.Directory);
+        context.RecordHit(RebuiltManually);
+        var downFor = context.Random.Seconds(1, 10);
+        context.World.Time.After(downFor * context.Random.NextDouble(), () => MaybeLoseLeader(context));
         return new($"{standby}, to {backup.TakenAt.TotalSeconds:0.0} s", downFor, standby.StartAgent);
     }
 
-    private static SimNode? SomeStandby(FaultScene s) =>
-        s.Cluster.LeaderNode is { } leader ? s.OtherThan(leader) : null;
+    private static SimNode? PickStandby(FaultContext context) =>
+        context.Cluster.LeaderNode is { } leader ? context.PickOtherNode(leader) : null;
 
-    private static DiskSnapshot? SomeBackup(FaultScene s, SimNode standby)
+    private static DiskSnapshot? PickBackup(FaultContext context, SimNode standby)
     {
-        var system = standby.Server.Directory.SystemIdentifier;
-        var backups = s.Backups.OfPrimaries().Where(backup => backup.Directory.SystemIdentifier == system).ToArray();
-        return backups.Length == 0 ? null : s.Chance.OneOf(backups);
+        var systemIdentifier = standby.Server.Directory.SystemIdentifier;
+        var backups = context
+            .Snapshots.GetPrimarySnapshots()
+            .Where(backup => backup.Directory.SystemIdentifier == systemIdentifier)
+            .ToArray();
+        return backups.Length == 0 ? null : context.Random.Pick(backups);
     }
 
     /// <summary>Old data on a standby does harm only if the primary fails before the standby has caught up.</summary>
-    private static void MaybeLoseLeader(FaultScene s)
+    private static void MaybeLoseLeader(FaultContext context)
     {
-        if (s.Chance.Happens(0.6) && s.Cluster.LeaderNode is { IsDown: false } leader)
+        if (context.Random.NextBool(0.6) && context.Cluster.LeaderNode is { IsDown: false } leader)
         {
-            s.FollowUp(new("host lost before a standby has caught up", 0, _ => LoseHost(s, leader)));
+            context.InjectFollowUp(new("host lost before a standby has caught up", 0, _ => LoseHost(context, leader)));
         }
     }
 
-    private static FaultInAction LoseHost(FaultScene s, SimNode node)
+    private static ActiveFault LoseHost(FaultContext context, SimNode node)
     {
-        s.Cluster.PowerOff(node);
-        return new($"{node}", s.BeyondLease(), () => s.Cluster.PowerOn(node));
+        context.Cluster.PowerOff(node);
+        return new($"{node}", context.PickOutageDuration(), () => context.Cluster.PowerOn(node));
     }
 }

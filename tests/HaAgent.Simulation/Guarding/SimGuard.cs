@@ -1,19 +1,19 @@
-using HaAgent.Guard;
+using HaAgent.Guard.Deadlines;
 using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Guarding;
 
 /// <summary>The operations that the lease guard performs on a PostgreSQL server.</summary>
-internal interface IGuarded
+internal interface IGuardedServer
 {
     /// <summary>True if the postmaster or any backend is alive.</summary>
-    bool AnyProcess { get; }
+    bool HasProcesses { get; }
 
     /// <summary>Sends SIGQUIT to the postmaster.</summary>
     void Quit();
 
     /// <summary>Sends SIGKILL to all processes of the server.</summary>
-    void KillEverything();
+    void KillAllProcesses();
 }
 
 /// <summary>
@@ -21,26 +21,26 @@ internal interface IGuarded
 /// but not a reboot.
 /// </summary>
 /// <remarks>
-/// The state transitions use the real <see cref="WordRules"/>. <see cref="IGuarded"/> replaces the real guard's use of
-/// /proc and signals.
+/// The state transitions use the real <see cref="DeadlineTransitions"/>. <see cref="IGuardedServer"/> replaces the real
+/// guard's use of /proc and signals.
 /// </remarks>
-internal sealed class SimGuard(SimHost host, IGuarded server)
+internal sealed class SimGuard(SimHost host, IGuardedServer server)
 {
     private const int NanosecondsPerTick = 100;
 
-    private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(250);
-    private static readonly TimeSpan FiredLookEvery = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan FiredPollInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>A guard without an agent exits after it has been idle for this long.</summary>
-    private static readonly TimeSpan Alone = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan IdleExitDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>The maximum delay between the expiry of the guard's timer and the moment the guard runs.</summary>
-    private static readonly TimeSpan LongestWake = TimeSpan.FromMilliseconds(30);
+    private static readonly TimeSpan MaxWakeUpLatency = TimeSpan.FromMilliseconds(30);
 
-    private readonly Chance _chance = host.World.Stream($"guard {host}");
-    private long _word;
-    private Scheduled? _next;
-    private bool _quit;
+    private readonly SimRandom _random = host.World.CreateRandom($"guard {host}");
+    private long _record;
+    private ScheduledEvent? _nextCheck;
+    private bool _hasSentQuit;
 
     /// <summary>The guard process, or null if none is running.</summary>
     public SimProcess? Process { get; private set; }
@@ -48,10 +48,10 @@ internal sealed class SimGuard(SimHost host, IGuarded server)
     /// <summary>The agent that maintains the deadline record.</summary>
     public SimProcess? Agent { get; set; }
 
-    public WordState State => WordRules.StateOf(_word);
+    public DeadlineState State => DeadlineTransitions.GetState(_record);
 
     /// <summary>The deadline in ticks of the host's clock, or null if the guard is not armed.</summary>
-    public long? Deadline => State == WordState.Armed ? _word / NanosecondsPerTick : null;
+    public long? Deadline => State == DeadlineState.Armed ? _record / NanosecondsPerTick : null;
 
     /// <summary>The last deadline that was ever set, in ticks of the host's clock.</summary>
     public long LastDeadline { get; private set; }
@@ -65,7 +65,7 @@ internal sealed class SimGuard(SimHost host, IGuarded server)
     /// <summary>The time between the deadline and the lease expiry.</summary>
     public TimeSpan Margin { get; private set; }
 
-    public bool ServerIsGone => !server.AnyProcess;
+    public bool IsServerStopped => !server.HasProcesses;
 
     /// <summary>The simulation time at which a deadline was last set. A primary sets one after each renewal.</summary>
     public TimeSpan LastSetAt { get; private set; }
@@ -76,9 +76,9 @@ internal sealed class SimGuard(SimHost host, IGuarded server)
     public event Action<long, long>? DeadlineSet;
 
     /// <summary>Raised when an agent writes the deadline record, with the old and the new state.</summary>
-    public event Action<WordState, WordState>? Written;
+    public event Action<DeadlineState, DeadlineState>? RecordWritten;
 
-    public event Action? Ended;
+    public event Action? Exited;
 
     /// <summary>Raised when the guard fires, before it sends the first signal.</summary>
     public event Action? Fired;
@@ -91,7 +91,7 @@ internal sealed class SimGuard(SimHost host, IGuarded server)
     /// </summary>
     public bool CannotStart { get; set; }
 
-    public void LoseForGood()
+    public void KillAndPreventRestart()
     {
         CannotStart = true;
         Process?.Kill();
@@ -107,7 +107,7 @@ internal sealed class SimGuard(SimHost host, IGuarded server)
             if (Process == process)
             {
                 Process = null;
-                Ended?.Invoke();
+                Exited?.Invoke();
             }
         };
         Schedule(TimeSpan.Zero);
@@ -116,10 +116,10 @@ internal sealed class SimGuard(SimHost host, IGuarded server)
     /// <param name="leaseEndTicks">The lease expiry from which the deadline was computed.</param>
     public bool TryArm(long deadlineTicks, TimeSpan margin, long leaseEndTicks, long leaseId)
     {
-        Interrupt();
-        var was = State;
+        MaybeFireFirst();
+        var previousState = State;
         var isEarlier = Deadline is not { } before || deadlineTicks < before;
-        if (!WordRules.TrySet(ref _word, Math.Max(1, deadlineTicks * NanosecondsPerTick)))
+        if (!DeadlineTransitions.TrySet(ref _record, Math.Max(1, deadlineTicks * NanosecondsPerTick)))
         {
             return false;
         }
@@ -128,9 +128,9 @@ internal sealed class SimGuard(SimHost host, IGuarded server)
         LastDeadline = deadlineTicks;
         LastLeaseEnd = leaseId != 0 ? leaseEndTicks : Math.Max(LastLeaseEnd, deadlineTicks + margin.Ticks);
         LastSetAt = host.World.Time.Now;
-        Written?.Invoke(was, State);
+        RecordWritten?.Invoke(previousState, State);
         DeadlineSet?.Invoke(leaseEndTicks, leaseId);
-        if (isEarlier || _next is not { IsPending: true })
+        if (isEarlier || _nextCheck is not { IsPending: true })
         {
             Schedule(TimeSpan.Zero);
         }
@@ -140,26 +140,26 @@ internal sealed class SimGuard(SimHost host, IGuarded server)
 
     public bool TryDisarm()
     {
-        Interrupt();
-        var was = State;
-        var done = WordRules.TrySet(ref _word, WordRules.Disarmed);
-        if (done)
+        MaybeFireFirst();
+        var previousState = State;
+        var succeeded = DeadlineTransitions.TrySet(ref _record, DeadlineTransitions.Disarmed);
+        if (succeeded)
         {
-            Written?.Invoke(was, State);
+            RecordWritten?.Invoke(previousState, State);
         }
 
-        return done;
+        return succeeded;
     }
 
-    public void Reset() => WordRules.Reset(ref _word);
+    public void Reset() => DeadlineTransitions.Reset(ref _record);
 
     /// <summary>Simulates a reboot, which clears the deadline record.</summary>
     public void Reboot()
     {
-        _word = WordRules.Disarmed;
+        _record = DeadlineTransitions.Disarmed;
         Watchdog?.Stop();
         LastDeadline = LastLeaseEnd = 0;
-        _quit = false;
+        _hasSentQuit = false;
         Process?.Kill();
     }
 
@@ -167,95 +167,95 @@ internal sealed class SimGuard(SimHost host, IGuarded server)
     /// Simulates the race between an agent that writes the record and a guard whose deadline has just passed. The guard
     /// runs first in half of the cases.
     /// </summary>
-    private void Interrupt()
+    private void MaybeFireFirst()
     {
         var isDue = Deadline is { } deadline && deadline <= host.Boottime;
-        if (isDue && Process is { IsFrozen: false } && _chance.Happens(0.5))
+        if (isDue && Process is { IsFrozen: false } && _random.NextBool(0.5))
         {
-            Look();
+            Check();
         }
     }
 
-    private void Schedule(TimeSpan after)
+    private void Schedule(TimeSpan delay)
     {
-        _next?.Cancel();
-        _next = Process?.After(host.ToRun(after), Look);
+        _nextCheck?.Cancel();
+        _nextCheck = Process?.After(host.ToSimulationTime(delay), Check);
     }
 
-    private void Look()
+    private void Check()
     {
         switch (State)
         {
-            case WordState.Armed:
-                Armed();
+            case DeadlineState.Armed:
+                CheckDeadline();
                 break;
-            case WordState.Fired:
-                End();
+            case DeadlineState.Fired:
+                StopServer();
                 break;
             default:
-                _quit = false;
-                GoUnless(() => State != WordState.Disarmed);
+                _hasSentQuit = false;
+                ExitWhenIdle(() => State != DeadlineState.Disarmed);
                 break;
         }
     }
 
-    private void Armed()
+    private void CheckDeadline()
     {
-        var left = TimeSpan.FromTicks((_word / NanosecondsPerTick) - host.Boottime);
-        if (left > TimeSpan.Zero)
+        var remaining = TimeSpan.FromTicks((_record / NanosecondsPerTick) - host.Boottime);
+        if (remaining > TimeSpan.Zero)
         {
-            Schedule(left + TimeSpan.FromTicks(1) + _chance.Between(TimeSpan.Zero, LongestWake));
+            Schedule(remaining + TimeSpan.FromTicks(1) + _random.Between(TimeSpan.Zero, MaxWakeUpLatency));
             return;
         }
 
-        if (!WordRules.TryFire(ref _word, _word))
+        if (!DeadlineTransitions.TryFire(ref _record, _record))
         {
             Schedule(TimeSpan.Zero);
             return;
         }
 
-        host.World.Journal.Write($"guard {host}", $"fired, {-left.TotalMilliseconds:0} ms after the deadline");
+        host.World.Log.Write($"guard {host}", $"fired, {-remaining.TotalMilliseconds:0} ms after the deadline");
         host.World.Count("guard fired");
-        _quit = false;
+        _hasSentQuit = false;
         Fired?.Invoke();
-        End();
+        StopServer();
     }
 
-    private void End()
+    private void StopServer()
     {
-        if (server.AnyProcess)
+        if (server.HasProcesses)
         {
-            if (!_quit)
+            if (!_hasSentQuit)
             {
-                _quit = true;
+                _hasSentQuit = true;
                 server.Quit();
                 Schedule(host.Boottime - LastDeadline >= Margin.Ticks ? TimeSpan.Zero : Margin / 4);
                 return;
             }
 
-            server.KillEverything();
+            server.KillAllProcesses();
         }
         else
         {
-            _quit = false;
-            GoUnless(() => server.AnyProcess);
+            _hasSentQuit = false;
+            ExitWhenIdle(() => server.HasProcesses);
         }
 
-        Schedule(Agent is { IsDead: false } ? FiredLookEvery : LookEvery);
+        Schedule(Agent is { IsDead: false } ? FiredPollInterval : PollInterval);
     }
 
     /// <summary>
     /// If the agent is dead and the guard is still not needed after a delay, resets the record and exits. While the
     /// agent is alive, the guard waits for a wake-up instead.
     /// </summary>
-    private void GoUnless(Func<bool> isNeeded)
+    private void ExitWhenIdle(Func<bool> isNeeded)
     {
         if (Agent is { IsDead: false })
         {
             return;
         }
 
-        Process?.After(Alone, () =>
+        Process?.After(IdleExitDelay, () =>
         {
             if (!isNeeded() && Agent is not { IsDead: false })
             {

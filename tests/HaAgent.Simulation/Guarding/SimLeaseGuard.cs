@@ -1,6 +1,6 @@
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
-using HaAgent.Guard;
+using HaAgent.Guard.Deadlines;
 using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Guarding;
@@ -10,81 +10,81 @@ namespace HaAgent.Simulation.Guarding;
 /// </summary>
 internal sealed class SimLeaseGuard : ILeaseGuard
 {
-    private static readonly TimeSpan SmallestMargin = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan HangsAfter = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan BetweenStarts = TimeSpan.FromSeconds(0.5);
+    private static readonly TimeSpan MinMargin = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan HangTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan RestartInterval = TimeSpan.FromSeconds(0.5);
 
     private readonly SimGuard _guard;
     private readonly SimProcess _agent;
-    private readonly Chance _chance;
+    private readonly SimRandom _random;
     private Instant? _missingSince;
 
     public SimLeaseGuard(SimGuard guard, SimProcess agent)
     {
         _guard = guard;
         _agent = agent;
-        _chance = agent.Host.World.Stream($"keeper {agent} {agent.Host.World.Time.Now.Ticks}");
-        Predecessor = guard.Deadline is { } ticks ? new Instant(ticks) : null;
+        _random = agent.Host.World.CreateRandom($"keeper {agent} {agent.Host.World.Time.Now.Ticks}");
+        InheritedDeadline = guard.Deadline is { } ticks ? new Instant(ticks) : null;
         guard.Agent = agent;
 
         // The previous agent is dead. If its server has stopped too, its deadline is no longer needed.
         Reset();
         TryDisarm(onlyIfNothingRuns: true);
-        guard.Ended += () => agent.Deliver(OnEnded);
+        guard.Exited += () => agent.Deliver(OnGuardExited);
         if (guard.Process is null)
         {
-            OnEnded();
+            OnGuardExited();
         }
 
-        Watch();
+        MonitorGuard();
     }
 
     public event Action? Changed;
 
-    public Instant? Predecessor { get; }
+    public Instant? InheritedDeadline { get; }
 
     public GuardReading Latest
     {
         get
         {
-            var fired = _guard.State == WordState.Fired;
-            return new(fired, NothingRuns: fired && _guard.ServerIsGone, _missingSince);
+            var fired = _guard.State == DeadlineState.Fired;
+            return new(fired, IsServerGone: fired && _guard.IsServerStopped, _missingSince);
         }
     }
 
     public bool TryArm(Instant deadline, Instant leaseEnd, long leaseId)
     {
         var margin = leaseEnd - deadline;
-        if (!_guard.TryArm(deadline.Ticks, margin > SmallestMargin ? margin : SmallestMargin, leaseEnd.Ticks, leaseId))
+        if (!_guard.TryArm(deadline.Ticks, margin > MinMargin ? margin : MinMargin, leaseEnd.Ticks, leaseId))
         {
             return false;
         }
 
-        _guard.Watchdog?.Watch(_agent, leaseEnd.Ticks);
+        _guard.Watchdog?.Arm(_agent, leaseEnd.Ticks);
         return true;
     }
 
     public bool TryDisarm(bool onlyIfNothingRuns)
     {
-        if (_guard.State != WordState.Disarmed && onlyIfNothingRuns && !_guard.ServerIsGone)
+        if (_guard.State != DeadlineState.Disarmed && onlyIfNothingRuns && !_guard.IsServerStopped)
         {
             return false;
         }
 
         _guard.Watchdog?.Stop();
-        return _guard.State == WordState.Disarmed || _guard.TryDisarm();
+        return _guard.State == DeadlineState.Disarmed || _guard.TryDisarm();
     }
 
     public void Reset()
     {
-        if (_guard.ServerIsGone)
+        if (_guard.IsServerStopped)
         {
             _guard.Reset();
             _guard.Watchdog?.Stop();
         }
     }
 
-    private void OnEnded()
+    private void OnGuardExited()
     {
         if (_guard.Agent != _agent || _missingSince is not null)
         {
@@ -93,10 +93,10 @@ internal sealed class SimLeaseGuard : ILeaseGuard
 
         _missingSince = new(_agent.Host.Boottime);
         Changed?.Invoke();
-        _agent.After(_chance.Milliseconds(20, 80), Replace);
+        _agent.After(_random.Milliseconds(20, 80), RestartGuard);
     }
 
-    private void Replace()
+    private void RestartGuard()
     {
         if (_guard.Agent != _agent)
         {
@@ -105,7 +105,7 @@ internal sealed class SimLeaseGuard : ILeaseGuard
 
         if (_guard.CannotStart)
         {
-            _agent.After(BetweenStarts, Replace);
+            _agent.After(RestartInterval, RestartGuard);
             return;
         }
 
@@ -114,24 +114,24 @@ internal sealed class SimLeaseGuard : ILeaseGuard
         Changed?.Invoke();
     }
 
-    /// <summary>Replaces a guard that has been frozen for <see cref="HangsAfter"/>.</summary>
-    private void Watch()
+    /// <summary>Replaces a guard that has been frozen for <see cref="HangTimeout"/>.</summary>
+    private void MonitorGuard()
     {
         if (_guard.Process is { IsFrozen: true } frozen && !_agent.Host.IsFrozen)
         {
-            _agent.After(HangsAfter, () =>
+            _agent.After(HangTimeout, () =>
             {
                 if (_guard.Agent == _agent && _guard.Process == frozen && frozen.IsFrozen)
                 {
-                    Replace();
+                    RestartGuard();
                 }
 
-                Watch();
+                MonitorGuard();
             });
         }
         else
         {
-            _agent.After(TimeSpan.FromSeconds(2), Watch);
+            _agent.After(TimeSpan.FromSeconds(2), MonitorGuard);
         }
     }
 }

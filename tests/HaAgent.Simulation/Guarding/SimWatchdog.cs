@@ -7,17 +7,17 @@ namespace HaAgent.Simulation.Guarding;
 /// A host's watchdog device and the agent thread that feeds it. The timeouts come from the real
 /// <see cref="WatchdogTimes"/>.
 /// </summary>
-/// <param name="margin">Returns the time by which the reset must precede the lease expiry.</param>
-/// <param name="reset">Called when the device is not fed in time.</param>
-internal sealed class SimWatchdog(SimHost host, Func<TimeSpan> margin, Action reset)
+/// <param name="getMargin">Returns the time by which the reset must precede the lease expiry.</param>
+/// <param name="resetHost">Called when the device is not fed in time.</param>
+internal sealed class SimWatchdog(SimHost host, Func<TimeSpan> getMargin, Action resetHost)
 {
     private SimProcess? _agent;
-    private Scheduled? _reset;
+    private ScheduledEvent? _pendingReset;
     private long _leaseEnd;
-    private TimeSpan _time;
+    private TimeSpan _timeout;
 
     /// <param name="leaseEnd">The lease expiry in ticks of the host's clock.</param>
-    public void Watch(SimProcess agent, long leaseEnd)
+    public void Arm(SimProcess agent, long leaseEnd)
     {
         _leaseEnd = leaseEnd;
         if (_agent == agent)
@@ -31,7 +31,7 @@ internal sealed class SimWatchdog(SimHost host, Func<TimeSpan> margin, Action re
             if (_agent == agent)
             {
                 _agent = null;
-                Count(); // The kernel feeds the device once more when the process dies.
+                RestartTimer(); // The kernel feeds the device once more when the process dies.
             }
         };
         Feed(agent);
@@ -40,8 +40,8 @@ internal sealed class SimWatchdog(SimHost host, Func<TimeSpan> margin, Action re
     public void Stop()
     {
         _agent = null;
-        _reset?.Cancel();
-        _reset = null;
+        _pendingReset?.Cancel();
+        _pendingReset = null;
     }
 
     private void Feed(SimProcess agent)
@@ -51,23 +51,23 @@ internal sealed class SimWatchdog(SimHost host, Func<TimeSpan> margin, Action re
             return;
         }
 
-        var seconds = WatchdogTimes.Seconds(TimeSpan.FromTicks(_leaseEnd - host.Boottime), margin());
+        var seconds = WatchdogTimes.GetTimeoutSeconds(TimeSpan.FromTicks(_leaseEnd - host.Boottime), getMargin());
         if (seconds >= 1)
         {
-            _time = TimeSpan.FromSeconds(seconds);
-            Count();
+            _timeout = TimeSpan.FromSeconds(seconds);
+            RestartTimer();
         }
 
-        agent.After(host.ToRun(WatchdogTimes.BetweenFeeds), () => Feed(agent));
+        agent.After(host.ToSimulationTime(WatchdogTimes.KeepaliveInterval), () => Feed(agent));
     }
 
-    private void Count()
+    private void RestartTimer()
     {
-        _reset?.Cancel();
-        _reset = host.World.Time.After(host.ToRun(_time), () =>
+        _pendingReset?.Cancel();
+        _pendingReset = host.World.Time.After(host.ToSimulationTime(_timeout), () =>
         {
             Stop();
-            reset();
+            resetHost();
         });
     }
 }

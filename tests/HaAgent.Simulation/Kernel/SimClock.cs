@@ -9,7 +9,7 @@ internal sealed class SimClock(SimProcess process) : TimeProvider
 
     public override long GetTimestamp() => process.Host.Boottime;
 
-    public override DateTimeOffset GetUtcNow() => Epoch + process.Host.World.Time.Now + process.Host.WallOffset;
+    public override DateTimeOffset GetUtcNow() => Epoch + process.Host.World.Time.Now + process.Host.WallClockOffset;
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
@@ -20,7 +20,7 @@ internal sealed class SimClock(SimProcess process) : TimeProvider
 
     private sealed class SimTimer(SimProcess process, TimerCallback callback, object? state) : ITimer
     {
-        private Scheduled? _next;
+        private ScheduledEvent? _next;
         private TimeSpan _period;
         private long _generation;
 
@@ -51,7 +51,7 @@ internal sealed class SimClock(SimProcess process) : TimeProvider
             var generation = _generation;
 
             // Round up, so that the timer never fires early by the host's clock.
-            var delay = process.Host.ToRun(due) + TimeSpan.FromTicks(1);
+            var delay = process.Host.ToSimulationTime(due) + TimeSpan.FromTicks(1);
             _next = process.Host.World.Time.After(delay, () => process.Deliver(() => Fire(generation)));
         }
 

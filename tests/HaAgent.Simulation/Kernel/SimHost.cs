@@ -5,7 +5,8 @@ namespace HaAgent.Simulation.Kernel;
 internal sealed class SimHost(SimWorld world, string name, double rate = 1)
 {
     private readonly List<SimProcess> _processes = [];
-    private readonly TimeSpan _upFor = TimeSpan.FromHours(1) + world.Stream($"boot of {name}").Seconds(0, 100_000);
+    private readonly TimeSpan _initialUptime =
+        TimeSpan.FromHours(1) + world.CreateRandom($"boot of {name}").Seconds(0, 100_000);
 
     public SimWorld World { get; } = world;
     public string Name { get; } = name;
@@ -18,18 +19,18 @@ internal sealed class SimHost(SimWorld world, string name, double rate = 1)
     public TimeSpan? ThawedAt { get; private set; }
 
     /// <summary>The error of the host's wall clock.</summary>
-    public TimeSpan WallOffset { get; set; }
+    public TimeSpan WallClockOffset { get; set; }
 
     /// <summary>If true, the certificate of the REST API has expired, and requests from other members fail.</summary>
-    public bool HasOldCertificate { get; set; }
+    public bool HasExpiredCertificate { get; set; }
 
     /// <summary><c>CLOCK_BOOTTIME</c> in ticks of 100 ns. Values from different hosts are not comparable.</summary>
-    public long Boottime => _upFor.Ticks + (long)(World.Time.Now.Ticks * Rate);
+    public long Boottime => _initialUptime.Ticks + (long)(World.Time.Now.Ticks * Rate);
 
     public IReadOnlyList<SimProcess> Processes => _processes;
 
     /// <summary>Converts a duration on this host's clock to simulation time.</summary>
-    public TimeSpan ToRun(TimeSpan own) => own / Rate;
+    public TimeSpan ToSimulationTime(TimeSpan hostDuration) => hostDuration / Rate;
 
     public SimProcess Start(string process)
     {
@@ -52,7 +53,7 @@ internal sealed class SimHost(SimWorld world, string name, double rate = 1)
         ThawedAt = World.Time.Now;
         foreach (var process in _processes.ToArray())
         {
-            process.ReleaseHeld();
+            process.RunDeferred();
         }
     }
 

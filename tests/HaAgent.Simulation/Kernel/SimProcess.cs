@@ -4,18 +4,18 @@ namespace HaAgent.Simulation.Kernel;
 internal sealed class SimProcess(SimHost host, string name)
 {
     /// <summary>The maximum delay until the scheduler runs a thawed process.</summary>
-    private static readonly TimeSpan LongestWake = TimeSpan.FromMilliseconds(90);
+    private static readonly TimeSpan MaxWakeUpLatency = TimeSpan.FromMilliseconds(90);
 
-    private readonly List<Action> _held = [];
-    private readonly Chance _chance = host.World.Stream($"process {name} at {host.World.Time.Now.Ticks}");
-    private bool _frozen;
+    private readonly List<Action> _deferred = [];
+    private readonly SimRandom _random = host.World.CreateRandom($"process {name} at {host.World.Time.Now.Ticks}");
+    private bool _isStopped;
 
     public SimHost Host { get; } = host;
     public string Name { get; } = name;
     public bool IsDead { get; private set; }
 
     /// <summary>True if the process was stopped with SIGSTOP or its host is frozen.</summary>
-    public bool IsFrozen => _frozen || Host.IsFrozen;
+    public bool IsFrozen => _isStopped || Host.IsFrozen;
 
     /// <summary>Raised once, when the process is killed.</summary>
     public event Action? Died;
@@ -32,7 +32,7 @@ internal sealed class SimProcess(SimHost host, string name)
 
         if (IsFrozen)
         {
-            _held.Add(action);
+            _deferred.Add(action);
         }
         else
         {
@@ -41,14 +41,14 @@ internal sealed class SimProcess(SimHost host, string name)
     }
 
     /// <summary>Delivers an action to the process after a delay in simulation time.</summary>
-    public Scheduled After(TimeSpan delay, Action action) => Host.World.Time.After(delay, () => Deliver(action));
+    public ScheduledEvent After(TimeSpan delay, Action action) => Host.World.Time.After(delay, () => Deliver(action));
 
-    public void Freeze() => _frozen = true;
+    public void Freeze() => _isStopped = true;
 
     public void Thaw()
     {
-        _frozen = false;
-        ReleaseHeld();
+        _isStopped = false;
+        RunDeferred();
     }
 
     public void Kill()
@@ -59,25 +59,25 @@ internal sealed class SimProcess(SimHost host, string name)
         }
 
         IsDead = true;
-        _held.Clear();
+        _deferred.Clear();
         Died?.Invoke();
     }
 
     /// <summary>Runs the actions that arrived during a freeze, in random order.</summary>
-    internal void ReleaseHeld()
+    internal void RunDeferred()
     {
-        if (IsFrozen || _held.Count == 0)
+        if (IsFrozen || _deferred.Count == 0)
         {
             return;
         }
 
-        var held = _held.ToArray();
-        _held.Clear();
-        _chance.Shuffle(held);
-        var wake = _chance.Between(TimeSpan.Zero, LongestWake);
-        foreach (var action in held)
+        var deferred = _deferred.ToArray();
+        _deferred.Clear();
+        _random.Shuffle(deferred);
+        var latency = _random.Between(TimeSpan.Zero, MaxWakeUpLatency);
+        foreach (var action in deferred)
         {
-            Host.World.Time.After(wake, () => Deliver(action));
+            Host.World.Time.After(latency, () => Deliver(action));
         }
     }
 

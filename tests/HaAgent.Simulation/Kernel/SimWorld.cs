@@ -6,23 +6,23 @@ internal sealed class SimWorld
     public SimWorld(ulong seed)
     {
         Seed = seed;
-        Network = new(Time, Stream("network"));
-        Journal = new(this);
+        Network = new(Time, CreateRandom("network"));
+        Log = new(this);
     }
 
     public ulong Seed { get; }
     public VirtualTime Time { get; } = new();
     public SimNetwork Network { get; }
-    public Journal Journal { get; }
+    public SimLog Log { get; }
 
     /// <summary>The coverage counters, by name.</summary>
     public SortedDictionary<string, int> Coverage { get; } = new(StringComparer.Ordinal);
 
     /// <summary>The thread that executes this run. No other thread may schedule work.</summary>
-    public int Thread { get; } = Environment.CurrentManagedThreadId;
+    public int ThreadId { get; } = Environment.CurrentManagedThreadId;
 
     /// <summary>Creates an independent random stream. The name is part of its seed.</summary>
-    public Chance Stream(string name) => Chance.Of(Seed, name);
+    public SimRandom CreateRandom(string name) => SimRandom.Create(Seed, name);
 
-    public void Count(string what) => Coverage[what] = Coverage.GetValueOrDefault(what) + 1;
+    public void Count(string counter) => Coverage[counter] = Coverage.GetValueOrDefault(counter) + 1;
 }

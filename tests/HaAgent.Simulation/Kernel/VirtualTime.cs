@@ -7,30 +7,30 @@ namespace HaAgent.Simulation.Kernel;
 /// </remarks>
 internal sealed class VirtualTime
 {
-    private readonly PriorityQueue<Scheduled, (long At, long Order)> _queue = new(new ByTime());
-    private readonly int _thread = Environment.CurrentManagedThreadId;
+    private readonly PriorityQueue<ScheduledEvent, (long At, long Order)> _queue = new(new EventOrderComparer());
+    private readonly int _threadId = Environment.CurrentManagedThreadId;
     private long _order;
 
     /// <summary>The time since the start of the run.</summary>
     public TimeSpan Now { get; private set; }
 
     /// <summary>The number of events that have run.</summary>
-    public long Happened { get; private set; }
+    public long EventCount { get; private set; }
 
-    public Scheduled After(TimeSpan delay, Action action)
+    public ScheduledEvent After(TimeSpan delay, Action action)
     {
-        if (Environment.CurrentManagedThreadId != _thread)
+        if (Environment.CurrentManagedThreadId != _threadId)
         {
             throw new InvalidOperationException("Another thread scheduled an event, so the run is not deterministic.");
         }
 
-        var scheduled = new Scheduled(action);
+        var scheduled = new ScheduledEvent(action);
         var at = delay > TimeSpan.Zero ? Now + delay : Now;
         _queue.Enqueue(scheduled, (at.Ticks, _order++));
         return scheduled;
     }
 
-    public Scheduled At(TimeSpan at, Action action) => After(at - Now, action);
+    public ScheduledEvent At(TimeSpan at, Action action) => After(at - Now, action);
 
     /// <summary>
     /// Runs the next event if it is due by <paramref name="until"/>; otherwise advances the time to that point.
@@ -47,7 +47,7 @@ internal sealed class VirtualTime
             }
 
             Now = new(when.At);
-            Happened++;
+            EventCount++;
             action();
             return true;
         }
@@ -57,7 +57,7 @@ internal sealed class VirtualTime
     }
 
     /// <summary>Faster than the default tuple comparer. Comparisons dominate the cost of the queue.</summary>
-    private sealed class ByTime : IComparer<(long At, long Order)>
+    private sealed class EventOrderComparer : IComparer<(long At, long Order)>
     {
         public int Compare((long At, long Order) x, (long At, long Order) y) =>
             x.At != y.At ? x.At.CompareTo(y.At) : x.Order.CompareTo(y.Order);
@@ -65,7 +65,7 @@ internal sealed class VirtualTime
 }
 
 /// <summary>An event in the queue that can be canceled.</summary>
-internal sealed class Scheduled(Action action)
+internal sealed class ScheduledEvent(Action action)
 {
     private Action? _action = action;
 

@@ -12,7 +12,7 @@ internal sealed class SimDirectory
     public ulong Inode { get; init; } = 1;
 
     /// <summary>Called when the cluster state in pg_control is written.</summary>
-    public Action? ControlWritten { get; set; }
+    public Action? OnControlFileWritten { get; set; }
 
     public DirectoryContent Content { get; set; }
     public string SystemIdentifier { get; set; } = "";
@@ -28,27 +28,27 @@ internal sealed class SimDirectory
         set
         {
             _state = value;
-            ControlWritten?.Invoke();
+            OnControlFileWritten?.Invoke();
         }
     }
 
     /// <summary>The latest checkpoint in pg_control, or null if there is no control file.</summary>
-    public CheckpointRecord? Checkpoint { get; set; }
+    public SimCheckpoint? Checkpoint { get; set; }
 
     /// <summary>
     /// The minimum recovery point, which recovery must reach to be consistent. Null if there is none.
     /// </summary>
-    public (Branch Branch, Lsn At)? MinimumRecoveryEnd { get; set; }
+    public (WalBranch Branch, Lsn At)? MinimumRecoveryEnd { get; set; }
 
     public bool HasStandbySignal { get; set; }
     public bool HasBackupLabel { get; set; }
     public bool HasPromoteFile { get; set; }
 
     /// <summary>True after an interrupted pg_rewind. The server cannot start from such a directory.</summary>
-    public bool IsBroken { get; set; }
+    public bool IsPartiallyRewound { get; set; }
 
     /// <summary>The branch on which the WAL ends, or null if the directory is empty.</summary>
-    public Branch? Branch { get; set; }
+    public WalBranch? Branch { get; set; }
 
     /// <summary>The end of the WAL that has been flushed to disk and survives any crash.</summary>
     public Lsn Flushed { get; set; }
@@ -56,18 +56,18 @@ internal sealed class SimDirectory
     /// <summary>The end of the written WAL. The unflushed part survives a process crash but not a power loss.</summary>
     public Lsn Written { get; set; }
 
-    public WalPosition WalEnd => Branch is null ? WalPosition.Unknown : new(Branch.Number, Written);
+    public WalPosition WalEnd => Branch is null ? WalPosition.Unknown : new(Branch.TimelineId, Written);
 
     /// <summary>The oldest LSN that has not been recycled.</summary>
-    public Lsn Oldest { get; set; }
+    public Lsn OldestLsn { get; set; }
 
     /// <summary>The highest timeline for which the directory has a history file.</summary>
-    public Timeline HighestKnown { get; set; }
+    public Timeline HighestKnownTimeline { get; set; }
 
     /// <summary>
     /// Placeholder history files make a promotion skip the timeline IDs up to this one. The next start removes them.
     /// </summary>
-    public Timeline PassedOver { get; set; }
+    public Timeline HighestSkippedTimeline { get; set; }
 
     /// <summary>
     /// The contents of <c>patroni.dynamic.json</c>, which the agent uses until it has read the DCS. Null if the file
@@ -85,20 +85,20 @@ internal sealed class SimDirectory
     public string? SlotName { get; set; }
 
     /// <summary><c>synchronous_standby_names</c> in the configuration files.</summary>
-    public string CommitNames { get; set; } = "";
+    public string SynchronousStandbyNames { get; set; } = "";
 
     public SortedDictionary<string, SimSlot> Slots { get; } = new(StringComparer.Ordinal);
 
     /// <summary>
     /// True if the agent's marker file exists, which means that the creation of the directory is incomplete.
     /// </summary>
-    public bool IsMarked { get; set; }
+    public bool HasCreationMarker { get; set; }
 
     /// <summary>True if the marker file records that a server has accepted connections in this directory.</summary>
-    public bool HasServed { get; set; }
+    public bool HasAcceptedConnections { get; set; }
 
     /// <summary>True if the volume was unmounted and later mounted again with its old contents.</summary>
-    public bool CameBack { get; set; }
+    public bool WasRemounted { get; set; }
 
     /// <summary>
     /// True if the directory was moved while the server was running. The server keeps using its open files.
@@ -108,12 +108,12 @@ internal sealed class SimDirectory
     /// <summary>
     /// True from a revert or a restore until the server has caught up with the latest acknowledged commit.
     /// </summary>
-    public bool WentBack { get; set; }
+    public bool IsReverted { get; set; }
 
     /// <summary>True if this node's data was ever lost, replaced, reverted or rewound.</summary>
     public bool WasReplaced { get; set; }
 
-    public bool Contains(Ack ack) => Branch is { } branch && branch.Includes(ack.Branch, ack.Lsn, Written);
+    public bool Contains(CommitAck ack) => Branch is { } branch && branch.Includes(ack.Branch, ack.Lsn, Written);
 
     /// <summary>Copies the flushed contents of another directory, as a block-level snapshot would.</summary>
     public void CopyFrom(SimDirectory other)
@@ -122,12 +122,16 @@ internal sealed class SimDirectory
         (Content, SystemIdentifier, CopyId) = (other.Content, other.SystemIdentifier, other.CopyId);
         (_state, Checkpoint, MinimumRecoveryEnd) = (other.State, other.Checkpoint, other.MinimumRecoveryEnd);
         (HasStandbySignal, HasBackupLabel) = (other.HasStandbySignal, other.HasBackupLabel);
-        (HasPromoteFile, IsBroken) = (other.HasPromoteFile, other.IsBroken);
-        (Branch, Flushed, Written, Oldest) = (other.Branch, other.Flushed, other.Flushed, other.Oldest);
-        (HighestKnown, PassedOver) = (other.HighestKnown, other.PassedOver);
+        (HasPromoteFile, IsPartiallyRewound) = (other.HasPromoteFile, other.IsPartiallyRewound);
+        (Branch, Flushed, Written, OldestLsn) = (other.Branch, other.Flushed, other.Flushed, other.OldestLsn);
+        (HighestKnownTimeline, HighestSkippedTimeline) = (other.HighestKnownTimeline, other.HighestSkippedTimeline);
         (DynamicConfig, IsSynchronous) = (other.DynamicConfig, other.IsSynchronous);
-        (UpstreamUrl, SlotName, CommitNames) = (other.UpstreamUrl, other.SlotName, other.CommitNames);
-        (IsMarked, HasServed) = (other.IsMarked, other.HasServed);
+        (UpstreamUrl, SlotName, SynchronousStandbyNames) = (
+            other.UpstreamUrl,
+            other.SlotName,
+            other.SynchronousStandbyNames
+        );
+        (HasCreationMarker, HasAcceptedConnections) = (other.HasCreationMarker, other.HasAcceptedConnections);
         foreach (var (name, slot) in other.Slots)
         {
             Slots.Add(name, slot.Copy());
@@ -137,19 +141,19 @@ internal sealed class SimDirectory
     public void Clear()
     {
         WasReplaced |= Branch is not null;
-        CameBack = IsMovedAway = WentBack = false;
+        WasRemounted = IsMovedAway = IsReverted = false;
         Content = DirectoryContent.Empty;
         SystemIdentifier = CopyId = "";
         _state = ControlState.StartingUp;
         Checkpoint = null;
         MinimumRecoveryEnd = null;
-        HasStandbySignal = HasBackupLabel = HasPromoteFile = IsBroken = false;
+        HasStandbySignal = HasBackupLabel = HasPromoteFile = IsPartiallyRewound = false;
         Branch = null;
-        Flushed = Written = Oldest = Lsn.Unknown;
-        HighestKnown = PassedOver = Timeline.Unknown;
+        Flushed = Written = OldestLsn = Lsn.Unknown;
+        HighestKnownTimeline = HighestSkippedTimeline = Timeline.Unknown;
         UpstreamUrl = SlotName = DynamicConfig = null;
         IsSynchronous = null;
-        CommitNames = "";
+        SynchronousStandbyNames = "";
         Slots.Clear();
     }
 
@@ -160,7 +164,7 @@ internal sealed class SimDirectory
         {
             _ when IsMovedAway => new DataDirectory.Empty(),
             DirectoryContent.Unreadable => new DataDirectory.Unreadable("Input/output error"),
-            DirectoryContent.Partial when !IsMarked => new DataDirectory.Foreign("no control file"),
+            DirectoryContent.Partial when !HasCreationMarker => new DataDirectory.Foreign("no control file"),
             DirectoryContent.Initialized when Checkpoint is null => new DataDirectory.Foreign("no checkpoint"),
             DirectoryContent.Initialized => new DataDirectory.Initialized(
                 SystemIdentifier,
@@ -168,11 +172,11 @@ internal sealed class SimDirectory
                 Checkpoint.Position,
                 HasStandbySignal,
                 HasBackupLabel,
-                IsMarked,
+                HasCreationMarker,
                 new(1, Inode)
             )
             {
-                Damaged = IsBroken,
+                IsDamaged = IsPartiallyRewound,
                 CopyId = CopyId,
                 WalEnd = withWalEnd ? WalEnd : null,
             },
@@ -211,7 +215,7 @@ internal sealed class SimSlot(string name, string? database = null, string? plug
     public bool IsLost { get; set; }
 
     /// <summary>The replication connection that uses the slot, or null.</summary>
-    public WalStream? User { get; set; }
+    public SimReplicationStream? ActiveStream { get; set; }
 
     public SimSlot Copy() =>
         new(Name, Database, Plugin)

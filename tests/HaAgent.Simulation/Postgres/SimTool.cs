@@ -10,16 +10,16 @@ namespace HaAgent.Simulation.Postgres;
 /// </remarks>
 internal sealed class SimTool
 {
-    private readonly SimServer _target;
-    private readonly Action<string?> _ended;
+    private readonly SimPostgresServer _target;
+    private readonly Action<string?> _onExit;
 
-    public SimTool(SimServer target, string name, Action<string?> ended)
+    public SimTool(SimPostgresServer target, string name, Action<string?> onExit)
     {
         _target = target;
-        _ended = ended;
+        _onExit = onExit;
         if (target.Tool is { } other)
         {
-            target.Write($"{name} starts concurrently with {other.Process.Name}");
+            target.Log($"{name} starts concurrently with {other.Process.Name}");
             target.World.Count("two tools at once");
             other.Process.Kill();
         }
@@ -30,7 +30,7 @@ internal sealed class SimTool
 
     public SimProcess Process { get; }
 
-    public void End(string? complaint)
+    public void Exit(string? errorMessage)
     {
         if (Process.IsDead)
         {
@@ -43,65 +43,68 @@ internal sealed class SimTool
             _target.Tool = null;
         }
 
-        _ended(complaint);
+        _onExit(errorMessage);
     }
 }
 
 /// <summary>
 /// Simulates copying files from another server, and fails if that server stops or becomes unreachable.
 /// </summary>
-internal sealed class SourceWatch(SimServer target, SimServer source, SimTool tool)
+internal sealed class SimFileTransfer(SimPostgresServer target, SimPostgresServer source, SimTool tool)
 {
-    private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
     /// <summary>How long the connection survives a network partition or a frozen source.</summary>
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan ConnectionTimeout = TimeSpan.FromSeconds(20);
 
-    private readonly ServerRun? _run = source.Run;
-    private readonly int _generation = source.Run?.Commits.Generation ?? -1;
-    private readonly bool _wasInRecovery = source.Run?.IsInRecovery ?? false;
-    private TimeSpan _silent;
+    private readonly SimServerInstance? _sourceInstance = source.Instance;
+    private readonly int _generation = source.Instance?.Transactions.Generation ?? -1;
+    private readonly bool _wasInRecovery = source.Instance?.IsInRecovery ?? false;
+    private TimeSpan _stalledFor;
 
     /// <summary>
     /// Calls back with null when the transfer time has elapsed, or earlier with an error. Time during which the
     /// transfer is stalled does not count.
     /// </summary>
-    public void Work(TimeSpan left, Action<string?> done)
+    public void Run(TimeSpan remaining, Action<string?> onCompleted)
     {
-        var step = left < LookEvery ? left : LookEvery;
+        var step = remaining < PollInterval ? remaining : PollInterval;
         tool.Process.After(step, () =>
         {
-            if (!IsSourceUnchanged(_run))
+            if (!IsSourceUnchanged(_sourceInstance))
             {
-                done("the source closed the connection");
+                onCompleted("the source closed the connection");
             }
-            else if (!target.World.Network.ReachBoth(target.Host.Name, source.Host.Name) || _run.Backends.IsFrozen)
+            else if (
+                !target.World.Network.AreConnected(target.Host.Name, source.Host.Name)
+                || _sourceInstance.Backends.IsFrozen
+            )
             {
-                _silent += step;
-                if (_silent >= Patience)
+                _stalledFor += step;
+                if (_stalledFor >= ConnectionTimeout)
                 {
-                    done("the connection to the source is lost");
+                    onCompleted("the connection to the source is lost");
                 }
                 else
                 {
-                    Work(left, done);
+                    Run(remaining, onCompleted);
                 }
             }
-            else if (left > step)
+            else if (remaining > step)
             {
-                _silent = TimeSpan.Zero;
-                Work(left - step, done);
+                _stalledFor = TimeSpan.Zero;
+                Run(remaining - step, onCompleted);
             }
             else
             {
-                done(null);
+                onCompleted(null);
             }
         });
     }
 
-    private bool IsSourceUnchanged([System.Diagnostics.CodeAnalysis.NotNullWhen(true)] ServerRun? instance) =>
+    private bool IsSourceUnchanged([System.Diagnostics.CodeAnalysis.NotNullWhen(true)] SimServerInstance? instance) =>
         instance is not null
-        && source.Run == instance
-        && instance.Commits.Generation == _generation
+        && source.Instance == instance
+        && instance.Transactions.Generation == _generation
         && instance.IsInRecovery == _wasInRecovery;
 }

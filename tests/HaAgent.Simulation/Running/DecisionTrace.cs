@@ -1,5 +1,5 @@
 using System.Globalization;
-using HaAgent.Core.Node;
+using HaAgent.Core.Status;
 using HaAgent.Simulation.Agents;
 
 namespace HaAgent.Simulation.Running;
@@ -20,13 +20,13 @@ internal sealed class DecisionTrace
 
     public void Add(TimeSpan time, string member, NodeStatus status)
     {
-        var decision = Deed.Of(status.Decision);
-        _kinds.TryAdd(decision.Does, _kinds.Count);
+        var decision = DecisionKind.From(status.Decision);
+        _kinds.TryAdd(decision.DecisionType, _kinds.Count);
         Mix(time.Ticks);
         Mix(member);
         Mix(status.RuleId);
-        Mix(_kinds[decision.Does]);
-        Mix((int)decision.Why);
+        Mix(_kinds[decision.DecisionType]);
+        Mix((int)decision.Reason);
         _count++;
     }
 

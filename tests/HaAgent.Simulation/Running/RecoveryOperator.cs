@@ -1,5 +1,5 @@
 using HaAgent.Core.Model;
-using HaAgent.Core.Node;
+using HaAgent.Core.Requests;
 using HaAgent.Simulation.Cluster;
 
 namespace HaAgent.Simulation.Running;
@@ -12,12 +12,12 @@ namespace HaAgent.Simulation.Running;
 internal sealed class RecoveryOperator(SimCluster cluster)
 {
     /// <summary>The prefix of the coverage counters for the operator's actions.</summary>
-    public const string Counted = "the operator acted";
+    public const string CoveragePrefix = "the operator acted";
 
     /// <summary>
     /// Several attempts are allowed, because a <c>pre_promote</c> script sometimes times out even without faults.
     /// </summary>
-    private const int MostFailovers = 4;
+    private const int MaxFailovers = 4;
 
     private readonly HashSet<SimNode> _reinitialized = [];
     private TimeSpan? _leaderlessSince;
@@ -30,7 +30,7 @@ internal sealed class RecoveryOperator(SimCluster cluster)
 
     /// <summary>Called once a second while the cluster has not recovered.</summary>
     /// <returns>Whether the operator did anything.</returns>
-    public bool Act()
+    public bool TryIntervene()
     {
         if (cluster.LeaderNode is { Server.IsWritable: true } leader)
         {
@@ -50,53 +50,55 @@ internal sealed class RecoveryOperator(SimCluster cluster)
             return false;
         }
 
-        Note("reinit", newer);
-        cluster.Ask(newer, new OperatorRequest.Reinitialize(Force: true, FromLeader: false));
+        RecordAction("reinit", newer);
+        cluster.SendRequest(newer, new OperatorRequest.Reinitialize(Force: true, FromLeader: false));
         return true;
     }
 
     private static bool ReportsNewerHistory(SimNode node) =>
-        node.Agent?.Board.Latest?.Trouble?.Contains("newer than the leader", StringComparison.Ordinal) == true;
+        node.Agent?.StatusBoard.Latest?.Problem?.Contains("newer than the leader", StringComparison.Ordinal) == true;
 
     private static bool HasDiverged(SimNode node, SimNode leader)
     {
         if (
-            node.Server.Directory is not { Branch: { } own } directory
-            || leader.Server.Directory.Branch is not { } theirs
+            node.Server.Directory is not { Branch: { } branch } directory
+            || leader.Server.Directory.Branch is not { } leaderBranch
         )
         {
             return false;
         }
 
-        return !theirs.Includes(own, directory.Flushed, leader.Server.Directory.Flushed);
+        return !leaderBranch.Includes(branch, directory.Flushed, leader.Server.Directory.Flushed);
     }
 
     private bool FailOver()
     {
         var mayLackCommits = cluster.Etcd.WasRolledBack || cluster.Nodes.Any(node => node.Server.Directory.WasReplaced);
         var isReported = cluster.Nodes.Any(node =>
-            node.Agent?.Board.Latest is { MayNotLead: not null } or { Trouble: not null }
+            node.Agent?.StatusBoard.Latest is { IneligibilityReason: not null } or { Problem: not null }
         );
         var running = cluster
-            .Nodes.Where(node => node.Agent?.Board.Latest is { Postgres.IsRunning: true, MayNotLead: null })
+            .Nodes.Where(node =>
+                node.Agent?.StatusBoard.Latest is { Postgres.IsRunning: true, IneligibilityReason: null }
+            )
             .ToList();
         var isJustified = mayLackCommits && isReported;
-        if (_failovers == MostFailovers || !isJustified || running.Count == 0)
+        if (_failovers == MaxFailovers || !isJustified || running.Count == 0)
         {
             return false;
         }
 
-        var most = running.Select(node => node.Server.Directory.WalEnd).Aggregate(WalPosition.Max);
-        var candidate = running.First(node => node.Server.Directory.WalEnd == most);
+        var highestPosition = running.Select(node => node.Server.Directory.WalEnd).Aggregate(WalPosition.Max);
+        var candidate = running.First(node => node.Server.Directory.WalEnd == highestPosition);
         (_failovers, _leaderlessSince) = (_failovers + 1, null);
-        Note("failover", candidate);
+        RecordAction("failover", candidate);
         cluster.Failover(candidate);
         return true;
     }
 
-    private void Note(string command, SimNode node)
+    private void RecordAction(string command, SimNode node)
     {
-        cluster.World.Journal.Write("operator", $"{command} {node}");
-        cluster.World.Count($"{Counted}: {command}");
+        cluster.World.Log.Write("operator", $"{command} {node}");
+        cluster.World.Count($"{CoveragePrefix}: {command}");
     }
 }

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
-using HaAgent.Testing.Processes;
 
 namespace HaAgent.Testing.Cluster;
 
@@ -13,7 +12,7 @@ namespace HaAgent.Testing.Cluster;
 public static class AgentBinaries
 {
     private static readonly Lazy<string> AgentFile = new(() =>
-        FromEnvironment("HAAGENT_BIN") is { } native ? ForServiceUser(native) : BuiltAgent
+        FindInEnvironment("HAAGENT_BIN") is { } native ? MakeAccessible(native) : BuiltAgent
     );
 
     private static readonly Lazy<string> BuiltAgentFile = new(() => PrepareManaged("src/HaAgent", "haagent"));
@@ -23,19 +22,19 @@ public static class AgentBinaries
     private static readonly Lazy<string> RuntimeRoot = new(FindAccessibleRuntime);
 
     private static readonly Lazy<string> StartupHookFile = new(() =>
-        ForServiceUser(FindBuilt("tests/HaAgent.Testing.StartupHook", "HaAgent.Testing.StartupHook.dll"))
+        MakeAccessible(FindBuilt("tests/HaAgent.Testing.StartupHook", "HaAgent.Testing.StartupHook.dll"))
     );
 
-    private static readonly Lazy<TempFolder> Copies = new(() =>
+    private static readonly Lazy<TempDirectory> Copies = new(() =>
     {
-        var folder = TempFolder.Create("bin");
-        AppDomain.CurrentDomain.ProcessExit += (_, _) => folder.Dispose();
-        return folder;
+        var directory = TempDirectory.Create("bin");
+        AppDomain.CurrentDomain.ProcessExit += (_, _) => directory.Dispose();
+        return directory;
     });
 
     public static string Agent => AgentFile.Value;
 
-    public static string Ctl => FromEnvironment("HAAGENTCTL_BIN") ?? FindBuilt("src/HaAgent.Ctl", "haagentctl");
+    public static string Ctl => FindInEnvironment("HAAGENTCTL_BIN") ?? FindBuilt("src/HaAgent.Ctl", "haagentctl");
 
     /// <summary>Whether <see cref="Agent"/> is a native program, which needs no .NET runtime.</summary>
     public static bool AreNative => !IsManaged(Agent);
@@ -43,27 +42,27 @@ public static class AgentBinaries
     /// <summary>The agent of the ordinary build. Unlike the native one, it loads startup hooks.</summary>
     public static string BuiltAgent => BuiltAgentFile.Value;
 
-    /// <summary>The assembly that <see cref="AgentHold"/> loads into the agent.</summary>
+    /// <summary>The assembly that <see cref="AgentBlocker"/> loads into the agent.</summary>
     public static string StartupHook => StartupHookFile.Value;
 
     /// <summary>The demo, from the ordinary build.</summary>
     public static string Demo => DemoFile.Value;
 
     /// <summary>The directory with <c>HaAgent.sln</c> above the running program, or null.</summary>
-    public static string? RepositoryFolder { get; } = FindRepository();
+    public static string? RepositoryDirectory { get; } = FindRepository();
 
     /// <summary>
     /// Returns the files that a program needs: its whole directory if it is managed, otherwise the executable and, for
     /// the agent, the executable of the lease guard.
     /// </summary>
-    public static IEnumerable<string> FilesOfProgram(string file) =>
+    public static IEnumerable<string> GetProgramFiles(string file) =>
         IsManaged(file)
             ? Directory.EnumerateFiles(Path.GetDirectoryName(file)!)
             : new[] { file, file + "-guard" }.Where(File.Exists);
 
     private static bool IsManaged(string program) => File.Exists(program + ".dll");
 
-    private static string? FromEnvironment(string variable) =>
+    private static string? FindInEnvironment(string variable) =>
         Environment.GetEnvironmentVariable(variable) switch
         {
             null or "" => null,
@@ -73,7 +72,7 @@ public static class AgentBinaries
 
     private static string FindBuilt(string project, string name)
     {
-        var repository = RepositoryFolder
+        var repository = RepositoryDirectory
             ?? throw new InvalidOperationException("Outside of a checkout, set HAAGENT_BIN and HAAGENTCTL_BIN.");
 
         // The running program is in PROJECT/bin/CONFIGURATION/FRAMEWORK too.
@@ -98,21 +97,21 @@ public static class AgentBinaries
 
         // A process that is killed would leave its debugger pipes in /tmp.
         Environment.SetEnvironmentVariable("DOTNET_EnableDiagnostics", "0");
-        return ForServiceUser(FindBuilt(project, name));
+        return MakeAccessible(FindBuilt(project, name));
     }
 
     /// <summary>
     /// Returns <paramref name="file"/>, or a temporary copy of the program if the service user cannot access it.
     /// </summary>
-    private static string ForServiceUser(string file)
+    private static string MakeAccessible(string file)
     {
         if (IsAccessible(file))
         {
             return file;
         }
 
-        var copy = Copies.Value.Subfolder(Path.GetRandomFileName());
-        foreach (var source in FilesOfProgram(file))
+        var copy = Copies.Value.CreateSubdirectory(Path.GetRandomFileName());
+        foreach (var source in GetProgramFiles(file))
         {
             File.Copy(source, Path.Join(copy, Path.GetFileName(source)));
         }
@@ -130,7 +129,7 @@ public static class AgentBinaries
             return root;
         }
 
-        var copy = Copies.Value.Subfolder("dotnet");
+        var copy = Copies.Value.CreateSubdirectory("dotnet");
         using var cp = Process.Start("cp", ["-a", Path.Join(root, "host"), Path.Join(root, "shared"), copy]);
         cp.WaitForExit();
         return cp.ExitCode == 0 ? copy : throw new IOException($"Could not copy the .NET runtime to {copy}.");
@@ -152,11 +151,15 @@ public static class AgentBinaries
 
     private static string? FindRepository()
     {
-        for (var folder = AppContext.BaseDirectory; folder is not null; folder = Path.GetDirectoryName(folder))
+        for (
+            var directory = AppContext.BaseDirectory;
+            directory is not null;
+            directory = Path.GetDirectoryName(directory)
+        )
         {
-            if (File.Exists(Path.Combine(folder, "HaAgent.sln")))
+            if (File.Exists(Path.Combine(directory, "HaAgent.sln")))
             {
-                return folder;
+                return directory;
             }
         }
 

@@ -17,7 +17,7 @@ public sealed record AgentConfiguration
     public required string DataDirectory { get; init; }
 
     /// <summary>The directory for the Unix socket, the password file and the agent's other runtime files.</summary>
-    public required string RunFolder { get; init; }
+    public required string RunDirectory { get; init; }
 
     /// <summary>The network namespace in which the agent runs, or null for the machine's own network.</summary>
     public TestHost? Host { get; init; }
@@ -25,9 +25,9 @@ public sealed record AgentConfiguration
     public string Address => Host?.Address ?? "127.0.0.1";
 
     /// <summary>The address range, in CIDR notation, from which <c>pg_hba.conf</c> accepts TCP connections.</summary>
-    public string Clients { get; init; } = "127.0.0.1/32";
+    public string AllowedClients { get; init; } = "127.0.0.1/32";
 
-    public string BinFolder { get; init; } = PostgresInstallation.BinDirectory;
+    public string BinDirectory { get; init; } = PostgresInstallation.BinDirectory;
     public string SuperuserPassword { get; init; } = "super secret: \"it's\" 100% ü\\";
     public string ReplicationPassword { get; init; } = "repl # secret";
     public string RewindPassword { get; init; } = "rewind:secret";
@@ -39,10 +39,10 @@ public sealed record AgentConfiguration
     public TestCertificates? Certificates { get; init; }
 
     /// <summary>Cluster-wide settings that are merged into <c>bootstrap.dcs</c>.</summary>
-    public JsonObject MoreDcs { get; init; } = [];
+    public JsonObject DcsOverrides { get; init; } = [];
 
     /// <summary>Settings of this node that are merged into the whole document. A null value removes a key.</summary>
-    public JsonObject MoreLocal { get; init; } = [];
+    public JsonObject LocalOverrides { get; init; } = [];
 
     public const string Superuser = "postgres";
 
@@ -54,17 +54,17 @@ public sealed record AgentConfiguration
     /// </summary>
     public string Render()
     {
-        var document = Document();
+        var document = BuildDocument();
         if (Certificates is { } certificates)
         {
-            Merge(document, Tls(certificates));
+            Merge(document, BuildTlsSettings(certificates));
         }
 
-        Merge(document, MoreLocal);
-        return string.Concat(document.Select(section => Section(section.Key, section.Value)));
+        Merge(document, LocalOverrides);
+        return string.Concat(document.Select(section => FormatSection(section.Key, section.Value)));
     }
 
-    private JsonObject Document() =>
+    private JsonObject BuildDocument() =>
         new()
         {
             ["scope"] = Scope,
@@ -74,15 +74,15 @@ public sealed record AgentConfiguration
             {
                 ["listen"] = $"{Address}:{RestPort}",
                 ["connect_address"] = $"{Address}:{RestPort}",
-                ["authentication"] = User(RestClient.Username, RestClient.Password),
+                ["authentication"] = BuildCredentials(RestClient.Username, RestClient.Password),
             },
             ["etcd3"] = new JsonObject { ["hosts"] = new JsonArray([.. EtcdHosts.Select(host => (JsonNode)host)]) },
             ["bootstrap"] = new JsonObject
             {
-                ["dcs"] = Dcs(),
+                ["dcs"] = BuildDcsSection(),
                 ["initdb"] = new JsonArray(new JsonObject { ["encoding"] = "UTF8" }, "data-checksums"),
             },
-            ["postgresql"] = Postgresql(),
+            ["postgresql"] = BuildPostgresqlSection(),
             ["tags"] = new JsonObject
             {
                 ["nofailover"] = false,
@@ -91,7 +91,7 @@ public sealed record AgentConfiguration
             },
         };
 
-    private JsonObject Dcs()
+    private JsonObject BuildDcsSection()
     {
         var dcs = new JsonObject
         {
@@ -106,57 +106,58 @@ public sealed record AgentConfiguration
                 ["parameters"] = new JsonObject { ["max_connections"] = 100, ["wal_log_hints"] = "on" },
             },
         };
-        Merge(dcs, MoreDcs);
+        Merge(dcs, DcsOverrides);
         return dcs;
     }
 
-    private JsonObject Postgresql() =>
+    private JsonObject BuildPostgresqlSection() =>
         new()
         {
             ["listen"] = $"{Address}:{PostgresPort}",
             ["connect_address"] = $"{Address}:{PostgresPort}",
             ["data_dir"] = DataDirectory,
-            ["bin_dir"] = BinFolder,
-            ["pgpass"] = Path.Combine(RunFolder, "pgpass"),
+            ["bin_dir"] = BinDirectory,
+            ["pgpass"] = Path.Combine(RunDirectory, "pgpass"),
             ["authentication"] = new JsonObject
             {
-                ["superuser"] = User(Superuser, SuperuserPassword),
-                ["replication"] = User("replicator", ReplicationPassword),
-                ["rewind"] = User("rewind_user", RewindPassword),
+                ["superuser"] = BuildCredentials(Superuser, SuperuserPassword),
+                ["replication"] = BuildCredentials("replicator", ReplicationPassword),
+                ["rewind"] = BuildCredentials("rewind_user", RewindPassword),
             },
-            ["parameters"] = new JsonObject { ["unix_socket_directories"] = RunFolder },
+            ["parameters"] = new JsonObject { ["unix_socket_directories"] = RunDirectory },
             ["pg_hba"] = new JsonArray(
                 "local all all trust",
-                $"host replication replicator {Clients} scram-sha-256",
-                $"host all all {Clients} scram-sha-256"
+                $"host replication replicator {AllowedClients} scram-sha-256",
+                $"host all all {AllowedClients} scram-sha-256"
             ),
         };
 
-    private static JsonObject Tls(TestCertificates files) =>
+    private static JsonObject BuildTlsSettings(TestCertificates files) =>
         new()
         {
             ["restapi"] = new JsonObject
             {
                 ["certfile"] = files.ServerCertificate,
                 ["keyfile"] = files.ServerKey,
-                ["cafile"] = files.Authority,
+                ["cafile"] = files.CaCertificate,
                 ["verify_client"] = "required",
             },
             ["ctl"] = new JsonObject { ["certfile"] = files.ClientCertificate, ["keyfile"] = files.ClientKey },
         };
 
-    private static JsonObject User(string name, string password) =>
+    private static JsonObject BuildCredentials(string name, string password) =>
         new() { ["username"] = name, ["password"] = password };
 
     /// <summary>Formats a top-level section in YAML block style, with one line for each key.</summary>
-    private static string Section(string key, JsonNode? value) =>
+    private static string FormatSection(string key, JsonNode? value) =>
         value is JsonObject map
-            ? string.Create(CultureInfo.InvariantCulture, $"{key}:\n{string.Concat(map.Select(Line))}")
-            : $"{key}: {Inline(value)}\n";
+            ? string.Create(CultureInfo.InvariantCulture, $"{key}:\n{string.Concat(map.Select(FormatEntry))}")
+            : $"{key}: {FormatValue(value)}\n";
 
-    private static string Line(KeyValuePair<string, JsonNode?> entry) => $"  {entry.Key}: {Inline(entry.Value)}\n";
+    private static string FormatEntry(KeyValuePair<string, JsonNode?> entry) =>
+        $"  {entry.Key}: {FormatValue(entry.Value)}\n";
 
-    private static string Inline(JsonNode? value) => value?.ToJsonString() ?? "null";
+    private static string FormatValue(JsonNode? value) => value?.ToJsonString() ?? "null";
 
     private static void Merge(JsonObject target, JsonObject change)
     {

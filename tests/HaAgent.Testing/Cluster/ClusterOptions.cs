@@ -20,7 +20,7 @@ public sealed record ClusterOptions
     /// An etcd cluster that is shared with other test clusters, each under its own scope. The caller disposes it. If
     /// null, the test cluster starts its own etcd.
     /// </summary>
-    public EtcdServers? Store { get; init; }
+    public EtcdServers? SharedEtcd { get; init; }
 
     /// <summary>
     /// A network with one host for each node name. The caller disposes it. If null, all nodes and etcd use the loopback
@@ -28,19 +28,19 @@ public sealed record ClusterOptions
     /// </summary>
     public TestNetwork? Network { get; init; }
 
-    public bool HaProxy { get; init; }
+    public bool UseHaProxy { get; init; }
 
     /// <summary>Whether to keep all files under a path that contains a space and a quote.</summary>
-    public bool WithSpace { get; init; }
+    public bool UseSpaceInPaths { get; init; }
 
     /// <summary>Whether to run a <see cref="WriterWitness"/>, which detects a second writable server.</summary>
-    public bool Witness { get; init; } = true;
+    public bool UseWitness { get; init; } = true;
 
     /// <summary>The executable of another agent, such as Patroni, or null for HaAgent.</summary>
     public string? AgentProgram { get; init; }
 
-    /// <summary>Whether the agents can be blocked with <see cref="AgentHold"/>.</summary>
-    public bool CanBeHeld { get; init; }
+    /// <summary>Whether the agents can be blocked with <see cref="AgentBlocker"/>.</summary>
+    public bool CanBlockAgents { get; init; }
 
     /// <summary>
     /// The size of the <see cref="SmallVolume"/> on which each node keeps its files, so that a test can fill the disk.
@@ -56,16 +56,16 @@ public sealed record ClusterOptions
     public TestCertificates? Certificates { get; init; }
 
     /// <summary>Settings that are merged into <c>bootstrap.dcs</c>.</summary>
-    public JsonObject MoreDcs { get; init; } = [];
+    public JsonObject DcsOverrides { get; init; } = [];
 
     /// <summary>Settings that are merged into the configuration file of every node.</summary>
-    public JsonObject MoreLocal { get; init; } = [];
+    public JsonObject LocalOverrides { get; init; } = [];
 
     /// <summary>The superuser's password. If null, a password with many special characters is used.</summary>
     public string? Password { get; init; }
 
     /// <summary>The ports to use if they are free.</summary>
-    public PreferredPorts Prefer { get; init; } = new();
+    public PreferredPorts PreferredPorts { get; init; } = new();
 }
 
 /// <summary>Ports to use if they are free. Null means any port.</summary>

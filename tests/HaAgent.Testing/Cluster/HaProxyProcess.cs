@@ -24,29 +24,32 @@ public sealed class HaProxyProcess : IAsyncDisposable
 
     public string StatsUrl => $"http://127.0.0.1:{StatsPort}/";
 
-    public static HaProxyProcess Start(string folder, IReadOnlyList<AgentProcess> nodes, HaProxyPorts preferred)
+    public static HaProxyProcess Start(string directory, IReadOnlyList<TestNode> nodes, HaProxyPorts preferred)
     {
-        ServiceUser.CreateFolder(folder, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        ServiceUser.CreateDirectory(
+            directory,
+            UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
+        );
         var (write, read, stats) = (
             Ports.Lease(preferred.Write),
             Ports.Lease(preferred.Read),
             Ports.Lease(preferred.Stats)
         );
-        var file = Path.Combine(folder, "haproxy.cfg");
-        File.WriteAllText(file, Configuration(nodes, write, read, stats));
-        ServiceUser.Own(file);
+        var file = Path.Combine(directory, "haproxy.cfg");
+        File.WriteAllText(file, BuildConfiguration(nodes, write, read, stats));
+        ServiceUser.TakeOwnership(file);
         var process = ChildProcess.Start(
             new ChildProcessSpec(InstalledPrograms.HaProxy, ["-db", "-f", file])
             {
-                LogFile = Path.Combine(folder, "haproxy.log"),
-                WorkingFolder = folder,
+                LogFile = Path.Combine(directory, "haproxy.log"),
+                WorkingDirectory = directory,
             }
         );
         return new HaProxyProcess(process, write, read, stats);
     }
 
     /// <summary>Returns the names of the servers to which HAProxy routes the write port or the read port.</summary>
-    public async Task<IReadOnlyList<string>> UpServersAsync(bool write)
+    public async Task<IReadOnlyList<string>> GetUpServersAsync(bool write)
     {
         // See the HAProxy management guide, section 9.1, "CSV format".
         const int ProxyColumn = 0;
@@ -76,7 +79,7 @@ public sealed class HaProxyProcess : IAsyncDisposable
         _http.Dispose();
     }
 
-    private static string Configuration(IReadOnlyList<AgentProcess> nodes, int write, int read, int stats) =>
+    private static string BuildConfiguration(IReadOnlyList<TestNode> nodes, int write, int read, int stats) =>
         $"""
             global
                 maxconn 2000
@@ -95,14 +98,14 @@ public sealed class HaProxyProcess : IAsyncDisposable
                 bind 127.0.0.1:{write}
                 option httpchk OPTIONS /primary
                 http-check expect status 200
-            {Servers(nodes)}
+            {FormatServers(nodes)}
 
             listen read
                 bind 127.0.0.1:{read}
                 balance roundrobin
                 option httpchk OPTIONS /replica
                 http-check expect status 200
-            {Servers(nodes)}
+            {FormatServers(nodes)}
 
             listen stats
                 mode http
@@ -113,7 +116,7 @@ public sealed class HaProxyProcess : IAsyncDisposable
 
             """;
 
-    private static string Servers(IReadOnlyList<AgentProcess> nodes) =>
+    private static string FormatServers(IReadOnlyList<TestNode> nodes) =>
         string.Join(
             '\n',
             nodes.Select(node =>

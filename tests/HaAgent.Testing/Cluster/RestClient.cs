@@ -7,9 +7,9 @@ using HaAgent.Testing.Etcd;
 namespace HaAgent.Testing.Cluster;
 
 /// <summary>A response from an agent's REST API.</summary>
-/// <param name="Code">The HTTP status code, or 0 if the request failed without a response.</param>
+/// <param name="StatusCode">The HTTP status code, or 0 if the request failed without a response.</param>
 /// <param name="Body">The response body, or the error message if there was no response.</param>
-public sealed record RestAnswer(int Code, string Body)
+public sealed record AgentResponse(int StatusCode, string Body)
 {
     public JsonNode Json =>
         JsonNode.Parse(Body) ?? throw new InvalidOperationException($"The body is not a JSON document: {Body}");
@@ -30,7 +30,7 @@ public sealed class RestClient : IDisposable
         var handler = new SocketsHttpHandler { UseProxy = false };
         if (certificates is not null)
         {
-            handler.SslOptions = certificates.ForClient();
+            handler.SslOptions = certificates.CreateClientOptions();
         }
 
         _http = new HttpClient(handler)
@@ -42,39 +42,47 @@ public sealed class RestClient : IDisposable
 
     /// <summary>Sends an OPTIONS request with a short timeout, as a load balancer does.</summary>
     /// <returns>The HTTP status code, or 0 if there was no response.</returns>
-    public async Task<int> CheckAsync(string path)
+    public async Task<int> CheckHealthAsync(string path)
     {
         using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(2));
-        return (await SendAsync(HttpMethod.Options, path, body: null, deadline.Token)).Code;
+        return (await SendAsync(HttpMethod.Options, path, body: null, deadline.Token)).StatusCode;
     }
 
-    public async Task<RestAnswer> GetAsync(string path)
+    public async Task<AgentResponse> GetAsync(string path)
     {
         using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(12));
         return await SendAsync(HttpMethod.Get, path, body: null, deadline.Token);
     }
 
     /// <summary>Returns the body of <c>GET /patroni</c>, or null if there was no response.</summary>
-    public async Task<JsonObject?> StatusAsync()
+    public async Task<JsonObject?> GetStatusAsync()
     {
-        var answer = await GetAsync("/patroni");
-        return answer.Code == 0 ? null : answer.Json.AsObject();
+        var response = await GetAsync("/patroni");
+        return response.StatusCode == 0 ? null : response.Json.AsObject();
     }
 
     /// <summary>Sends a POST request with the operator's credentials.</summary>
-    public Task<RestAnswer> PostAsync(string path, JsonObject body) => SendAsync(HttpMethod.Post, path, body, default);
+    public Task<AgentResponse> PostAsync(string path, JsonObject body) =>
+        SendAsync(HttpMethod.Post, path, body, default);
 
-    public Task<RestAnswer> DeleteAsync(string path) => SendAsync(HttpMethod.Delete, path, new JsonObject(), default);
+    public Task<AgentResponse> DeleteAsync(string path) =>
+        SendAsync(HttpMethod.Delete, path, new JsonObject(), default);
 
-    public Task<RestAnswer> PatchConfigAsync(JsonObject change) =>
+    public Task<AgentResponse> PatchConfigAsync(JsonObject change) =>
         SendAsync(HttpMethod.Patch, "/config", change, default);
 
     /// <summary>Replaces the dynamic configuration. The API rejects a document that is not a JSON object.</summary>
-    public Task<RestAnswer> PutConfigAsync(JsonNode whole) => SendAsync(HttpMethod.Put, "/config", whole, default);
+    public Task<AgentResponse> PutConfigAsync(JsonNode document) =>
+        SendAsync(HttpMethod.Put, "/config", document, default);
 
     public void Dispose() => _http.Dispose();
 
-    private async Task<RestAnswer> SendAsync(HttpMethod method, string path, JsonNode? body, CancellationToken stop)
+    private async Task<AgentResponse> SendAsync(
+        HttpMethod method,
+        string path,
+        JsonNode? body,
+        CancellationToken cancellationToken
+    )
     {
         using var request = new HttpRequestMessage(method, path);
         if (body is not null)
@@ -88,12 +96,15 @@ public sealed class RestClient : IDisposable
 
         try
         {
-            using var response = await _http.SendAsync(request, stop);
-            return new RestAnswer((int)response.StatusCode, await response.Content.ReadAsStringAsync(stop));
+            using var response = await _http.SendAsync(request, cancellationToken);
+            return new AgentResponse(
+                (int)response.StatusCode,
+                await response.Content.ReadAsStringAsync(cancellationToken)
+            );
         }
         catch (Exception e) when (e is HttpRequestException or OperationCanceledException or IOException)
         {
-            return new RestAnswer(0, e.Message);
+            return new AgentResponse(0, e.Message);
         }
     }
 }

@@ -18,44 +18,45 @@ public sealed class TestCluster : IAsyncDisposable
     /// </summary>
     private static readonly SemaphoreSlim ManagedStarts = new(Math.Max(1, Environment.ProcessorCount / 2));
 
-    private readonly TempFolder _folder;
+    private readonly TempDirectory _directory;
     private readonly ClusterOptions _options;
-    private readonly List<AgentProcess> _nodes = [];
+    private readonly List<TestNode> _nodes = [];
     private readonly Dictionary<string, SmallVolume> _volumes = [];
 
-    private TestCluster(ClusterOptions options, TempFolder folder) => (_options, _folder) = (options, folder);
+    private TestCluster(ClusterOptions options, TempDirectory directory) =>
+        (_options, _directory) = (options, directory);
 
-    public IReadOnlyList<AgentProcess> Nodes => _nodes;
+    public IReadOnlyList<TestNode> Nodes => _nodes;
 
-    public EtcdServers Store { get; private set; } = null!; // set by PrepareAsync
+    public EtcdServers Etcd { get; private set; } = null!; // set by PrepareAsync
 
     public HaProxyProcess? HaProxy { get; private set; }
 
     /// <summary>The witness, or null if it is disabled or the agents have not been started.</summary>
     public WriterWitness? Witness { get; private set; }
 
-    public string Folder => _folder.Path;
+    public string RootDirectory => _directory.Path;
 
     public string Scope => _options.Scope;
 
-    public CtlRunner Ctl => new(_nodes[0].Configuration, _nodes[0].ConfigurationFile);
+    public CtlProcessRunner Ctl => new(_nodes[0].Configuration, _nodes[0].ConfigurationFile);
 
-    public AgentProcess this[string name] => _nodes.Single(n => n.Name == name);
+    public TestNode this[string name] => _nodes.Single(n => n.Name == name);
 
     /// <summary>Starts etcd and writes the configuration files. No agent is started.</summary>
     public static async Task<TestCluster> PrepareAsync(ClusterOptions options)
     {
-        var cluster = new TestCluster(options, TempFolder.Create("c", options.WithSpace));
+        var cluster = new TestCluster(options, TempDirectory.Create("c", options.UseSpaceInPaths));
         try
         {
-            cluster.Store = options.Store
+            cluster.Etcd = options.SharedEtcd
                 ?? await EtcdServers.StartAsync(
                     new EtcdSetup
                     {
                         Members = options.EtcdMembers,
-                        Folder = cluster.Folder,
-                        FirstPort = options.Prefer.Etcd,
-                        Address = options.Network?.StoreAddress ?? "127.0.0.1",
+                        RootDirectory = cluster.RootDirectory,
+                        FirstPort = options.PreferredPorts.Etcd,
+                        Address = options.Network?.EtcdAddress ?? "127.0.0.1",
                     }
                 );
             foreach (var name in options.Names.Take(options.Nodes))
@@ -77,17 +78,20 @@ public sealed class TestCluster : IAsyncDisposable
     /// stream from it.
     /// </summary>
     /// <exception cref="OperationCanceledException">The start was canceled. No process is left running.</exception>
-    public static async Task<TestCluster> StartAsync(ClusterOptions options, CancellationToken stop = default)
+    public static async Task<TestCluster> StartAsync(
+        ClusterOptions options,
+        CancellationToken cancellationToken = default
+    )
     {
         var cluster = await PrepareAsync(options);
         try
         {
-            await cluster.StartAgentsAsync(stop);
+            await cluster.StartAgentsAsync(cancellationToken);
             return cluster;
         }
         catch (TimeoutException e)
         {
-            var report = cluster.Report();
+            var report = cluster.FormatLogs();
             await cluster.DisposeAsync();
             throw new TimeoutException($"{e.Message}\n{report}", e);
         }
@@ -102,18 +106,18 @@ public sealed class TestCluster : IAsyncDisposable
     /// Starts the agents that are not running yet, as well as HAProxy and the witness if they are enabled, and waits
     /// until the cluster is healthy.
     /// </summary>
-    public async Task StartAgentsAsync(CancellationToken stop = default)
+    public async Task StartAgentsAsync(CancellationToken cancellationToken = default)
     {
         if (AgentBinaries.AreNative)
         {
-            await BootstrapAsync(stop);
+            await BootstrapAsync(cancellationToken);
             return;
         }
 
-        await ManagedStarts.WaitAsync(stop);
+        await ManagedStarts.WaitAsync(cancellationToken);
         try
         {
-            await BootstrapAsync(stop);
+            await BootstrapAsync(cancellationToken);
         }
         finally
         {
@@ -121,28 +125,28 @@ public sealed class TestCluster : IAsyncDisposable
         }
     }
 
-    private async Task BootstrapAsync(CancellationToken stop)
+    private async Task BootstrapAsync(CancellationToken cancellationToken)
     {
         foreach (var node in _nodes.Where(n => !n.IsRunning))
         {
             node.Start();
         }
 
-        if (_options.HaProxy)
+        if (_options.UseHaProxy)
         {
             HaProxy = HaProxyProcess.Start(
-                Path.Combine(Folder, "haproxy"),
+                Path.Combine(RootDirectory, "haproxy"),
                 _nodes,
-                _options.Prefer.HaProxy ?? new HaProxyPorts()
+                _options.PreferredPorts.HaProxy ?? new HaProxyPorts()
             );
         }
 
-        var leader = await WaitForLeaderAsync(TimeSpan.FromSeconds(60), stop: stop);
-        await WaitForReplicasAsync(_nodes.Count - 1, TimeSpan.FromSeconds(60), stop);
+        var leader = await WaitForLeaderAsync(TimeSpan.FromSeconds(60), cancellationToken: cancellationToken);
+        await WaitForReplicasAsync(_nodes.Count - 1, TimeSpan.FromSeconds(60), cancellationToken);
         await leader.QueryAsync($"CREATE TABLE {WriterClient.Table} (id bigint PRIMARY KEY)");
-        if (_options.Witness)
+        if (_options.UseWitness)
         {
-            await leader.QueryAsync(WriterWitness.CreateTable);
+            await leader.QueryAsync(WriterWitness.CreateTableSql);
             Witness = WriterWitness.Start(_nodes);
         }
 
@@ -153,11 +157,11 @@ public sealed class TestCluster : IAsyncDisposable
     /// Returns the node whose agent reports it as the primary and whose server accepts writes, or null if there is
     /// none.
     /// </summary>
-    public async Task<AgentProcess?> LeaderAsync()
+    public async Task<TestNode?> FindLeaderAsync()
     {
         foreach (var node in _nodes.Where(n => n.IsRunning))
         {
-            if (await node.Rest.CheckAsync("/primary") == 200 && await node.IsWritableAsync())
+            if (await node.Rest.CheckHealthAsync("/primary") == 200 && await node.IsWritableAsync())
             {
                 return node;
             }
@@ -168,53 +172,49 @@ public sealed class TestCluster : IAsyncDisposable
 
     /// <summary>Waits for a leader that accepts writes.</summary>
     /// <param name="otherThan">A node that does not count as the leader.</param>
-    public Task<AgentProcess> WaitForLeaderAsync(
-        TimeSpan within,
-        AgentProcess? otherThan = null,
-        CancellationToken stop = default
+    public Task<TestNode> WaitForLeaderAsync(
+        TimeSpan timeout,
+        TestNode? otherThan = null,
+        CancellationToken cancellationToken = default
     ) =>
-        Eventually.YieldsAsync(
+        Eventually.FindAsync(
             otherThan is null
                 ? "some node is the leader and accepts writes"
                 : $"a node other than {otherThan.Name} is the leader and accepts writes",
-            within,
-            async () => await LeaderAsync() is { } leader && leader != otherThan ? leader : null,
-            stop
+            timeout,
+            async () => await FindLeaderAsync() is { } leader && leader != otherThan ? leader : null,
+            cancellationToken
         );
 
-    public Task WaitForLeaderAsync(AgentProcess expected, TimeSpan within) =>
-        Eventually.HoldsAsync($"{expected.Name} is the leader and accepts writes", within, async () =>
-            await LeaderAsync() == expected
+    public Task WaitForLeaderAsync(TestNode expected, TimeSpan timeout) =>
+        Eventually.HoldsAsync($"{expected.Name} is the leader and accepts writes", timeout, async () =>
+            await FindLeaderAsync() == expected
         );
 
     /// <summary>
     /// Waits until <paramref name="count"/> replicas stream from the leader and pass their health check.
     /// </summary>
-    public Task WaitForReplicasAsync(int count, TimeSpan within, CancellationToken stop = default) =>
+    public Task WaitForReplicasAsync(int count, TimeSpan timeout, CancellationToken cancellationToken = default) =>
         Eventually.HoldsAsync(
             $"{count} replicas stream from the leader",
-            within,
-            async () => (await StreamingAsync()).Count >= count,
-            stop
+            timeout,
+            async () => (await GetStreamingReplicasAsync()).Count >= count,
+            cancellationToken
         );
 
-    public Task WaitUntilStreamingAsync(AgentProcess node, TimeSpan within) =>
-        Eventually.HoldsAsync($"{node.Name} streams from the leader", within, async () =>
-            (await StreamingAsync()).Contains(node.Name)
+    public Task WaitUntilStreamingAsync(TestNode node, TimeSpan timeout) =>
+        Eventually.HoldsAsync($"{node.Name} streams from the leader", timeout, async () =>
+            (await GetStreamingReplicasAsync()).Contains(node.Name)
         );
 
     /// <summary>Waits until the replicas have replayed the WAL that the leader has flushed so far.</summary>
-    public static async Task WaitUntilCaughtUpAsync(
-        AgentProcess leader,
-        IEnumerable<AgentProcess> replicas,
-        TimeSpan within
-    )
+    public static async Task WaitUntilCaughtUpAsync(TestNode leader, IEnumerable<TestNode> replicas, TimeSpan timeout)
     {
-        var position = await leader.QueryAsync("SELECT pg_current_wal_flush_lsn()");
+        var lsn = await leader.QueryAsync("SELECT pg_current_wal_flush_lsn()");
         foreach (var replica in replicas)
         {
-            await Eventually.HoldsAsync($"{replica.Name} has replayed {position}", within, async () =>
-                await replica.QueryAsync($"SELECT pg_last_wal_replay_lsn() >= '{position}'") == "t"
+            await Eventually.HoldsAsync($"{replica.Name} has replayed {lsn}", timeout, async () =>
+                await replica.QueryAsync($"SELECT pg_last_wal_replay_lsn() >= '{lsn}'") == "t"
             );
         }
     }
@@ -223,10 +223,10 @@ public sealed class TestCluster : IAsyncDisposable
     /// Returns the names of the nodes that are streaming according to the leader's <c>pg_stat_replication</c> and that
     /// pass the <c>/replica</c> health check.
     /// </summary>
-    public async Task<IReadOnlySet<string>> StreamingAsync()
+    public async Task<IReadOnlySet<string>> GetStreamingReplicasAsync()
     {
         var streaming = new HashSet<string>();
-        if (await LeaderAsync() is not { } leader)
+        if (await FindLeaderAsync() is not { } leader)
         {
             return streaming;
         }
@@ -236,7 +236,7 @@ public sealed class TestCluster : IAsyncDisposable
         );
         foreach (var node in _nodes.Where(n => (names ?? "").Split(',').Contains(n.Name)))
         {
-            if (await node.Rest.CheckAsync("/replica") == 200)
+            if (await node.Rest.CheckHealthAsync("/replica") == 200)
             {
                 streaming.Add(node.Name);
             }
@@ -250,30 +250,30 @@ public sealed class TestCluster : IAsyncDisposable
     /// This sets <c>synchronous_standby_names</c> in the dynamic configuration. It does not use
     /// <c>synchronous_mode</c>.
     /// </remarks>
-    public async Task RequireOneReplicaAsync()
+    public async Task EnableQuorumCommitAsync()
     {
-        const string Wanted = "ANY 1 (*)";
+        const string StandbyNames = "ANY 1 (*)";
         var leader = await WaitForLeaderAsync(TimeSpan.FromSeconds(30));
-        var answer = await leader.Rest.PatchConfigAsync(
+        var response = await leader.Rest.PatchConfigAsync(
             new JsonObject
             {
                 ["postgresql"] = new JsonObject
                 {
-                    ["parameters"] = new JsonObject { ["synchronous_standby_names"] = Wanted },
+                    ["parameters"] = new JsonObject { ["synchronous_standby_names"] = StandbyNames },
                 },
             }
         );
-        if (answer.Code != 200)
+        if (response.StatusCode != 200)
         {
-            throw new InvalidOperationException($"PATCH /config returned {answer.Code}: {answer.Body}");
+            throw new InvalidOperationException($"PATCH /config returned {response.StatusCode}: {response.Body}");
         }
 
         foreach (var node in _nodes)
         {
             await Eventually.HoldsAsync(
-                $"{node.Name} has synchronous_standby_names = {Wanted}",
+                $"{node.Name} has synchronous_standby_names = {StandbyNames}",
                 TimeSpan.FromSeconds(30),
-                async () => await node.QueryAsync("SHOW synchronous_standby_names") == Wanted
+                async () => await node.QueryAsync("SHOW synchronous_standby_names") == StandbyNames
             );
         }
     }
@@ -281,28 +281,28 @@ public sealed class TestCluster : IAsyncDisposable
     /// <summary>
     /// Returns the volume of a node. It exists only if <see cref="ClusterOptions.VolumeMebibytes"/> is set.
     /// </summary>
-    public SmallVolume VolumeOf(AgentProcess node) => _volumes[node.Name];
+    public SmallVolume GetVolume(TestNode node) => _volumes[node.Name];
 
     /// <summary>Returns the names of the nodes that accept writes now. More than one means split-brain.</summary>
-    public async Task<IReadOnlyList<string>> WritableAsync()
+    public async Task<IReadOnlyList<string>> GetWritableNodesAsync()
     {
-        var answers = await Task.WhenAll(_nodes.Select(async n => (n.Name, Writable: await n.IsWritableAsync())));
-        return [.. answers.Where(a => a.Writable).Select(a => a.Name)];
+        var results = await Task.WhenAll(_nodes.Select(async n => (n.Name, Writable: await n.IsWritableAsync())));
+        return [.. results.Where(a => a.Writable).Select(a => a.Name)];
     }
 
     /// <summary>Starts a client that writes to whichever node accepts writes.</summary>
-    public WriterClient StartWriter(TimeSpan pace) =>
-        WriterClient.Start([.. _nodes.Select(n => n.ConnectionString)], pace);
+    public WriterClient StartWriter(TimeSpan interval) =>
+        WriterClient.Start([.. _nodes.Select(n => n.ConnectionString)], interval);
 
     /// <summary>Starts a client that writes through the write port of HAProxy.</summary>
-    public WriterClient StartWriterThroughHaProxy(TimeSpan pace) =>
-        WriterClient.Start([ThroughHaProxy(HaProxy!.WritePort)], pace);
+    public WriterClient StartWriterThroughHaProxy(TimeSpan interval) =>
+        WriterClient.Start([GetHaProxyConnectionString(HaProxy!.WritePort)], interval);
 
-    public string ThroughHaProxy(int port) => AgentProcess.Npgsql(_nodes[0].Configuration, port);
+    public string GetHaProxyConnectionString(int port) => TestNode.BuildConnectionString(_nodes[0].Configuration, port);
 
     /// <summary>Reads a key of this cluster from etcd. Returns null if the key does not exist.</summary>
     /// <param name="key">The key without the cluster's prefix, such as <c>leader</c> or <c>members/a</c>.</param>
-    public Task<StoredValue?> ReadStoreAsync(string key) => Store.ReadAsync($"/service/{Scope}/{key}");
+    public Task<EtcdTestValue?> ReadDcsKeyAsync(string key) => Etcd.ReadAsync($"/service/{Scope}/{key}");
 
     /// <summary>
     /// Waits until every running agent has completed <paramref name="count"/> more HA cycles. The DCS must be
@@ -311,17 +311,17 @@ public sealed class TestCluster : IAsyncDisposable
     /// <remarks>
     /// An agent reports the time of its last DCS read in whole seconds, so cycles within one second count once.
     /// </remarks>
-    public Task WaitForCyclesAsync(int count, TimeSpan within) =>
-        Task.WhenAll(_nodes.Where(n => n.IsRunning).Select(node => WaitForCyclesAsync(node, count, within)));
+    public Task WaitForCyclesAsync(int count, TimeSpan timeout) =>
+        Task.WhenAll(_nodes.Where(n => n.IsRunning).Select(node => WaitForCyclesAsync(node, count, timeout)));
 
     /// <summary>Waits until one agent has completed <paramref name="count"/> more HA cycles.</summary>
-    public static Task WaitForCyclesAsync(AgentProcess node, int count, TimeSpan within)
+    public static Task WaitForCyclesAsync(TestNode node, int count, TimeSpan timeout)
     {
-        var looks = new HashSet<long>();
-        return Eventually.HoldsAsync($"{node.Name} has read the DCS {count} more times", within, async () =>
+        var readTimes = new HashSet<long>();
+        return Eventually.HoldsAsync($"{node.Name} has read the DCS {count} more times", timeout, async () =>
         {
-            looks.Add((long?)(await node.Rest.StatusAsync())?["dcs_last_seen"] ?? looks.FirstOrDefault());
-            return looks.Count > count; // the first value is from before this call
+            readTimes.Add((long?)(await node.Rest.GetStatusAsync())?["dcs_last_seen"] ?? readTimes.FirstOrDefault());
+            return readTimes.Count > count; // the first value is from before this call
         });
     }
 
@@ -329,40 +329,40 @@ public sealed class TestCluster : IAsyncDisposable
     /// Kills a host and revokes its lease at once. This saves waiting for the TTL in a test whose subject is not the
     /// lease. Agents accept a TTL below 20 s only after 200 s, so a test cannot simply configure a short one.
     /// </summary>
-    public async Task LoseHostAndLeaseAsync(AgentProcess node)
+    public async Task KillHostAndRevokeLeaseAsync(TestNode node)
     {
-        await node.LoseHostAsync();
+        await node.KillHostAsync();
 
         // The leader key, if the node holds it, is attached to the same lease as its member key.
-        var member = await ReadStoreAsync($"members/{node.Name}")
+        var member = await ReadDcsKeyAsync($"members/{node.Name}")
             ?? throw new InvalidOperationException($"{node.Name} has no member key.");
-        await Store.EndLeaseAsync(member);
+        await Etcd.RevokeLeaseAsync(member);
     }
 
     /// <summary>Reads the leader key.</summary>
     /// <exception cref="InvalidOperationException">The key does not exist.</exception>
-    public async Task<StoredValue> LeaderKeyAsync() =>
-        await ReadStoreAsync("leader") ?? throw new InvalidOperationException("The leader key does not exist.");
+    public async Task<EtcdTestValue> ReadLeaderKeyAsync() =>
+        await ReadDcsKeyAsync("leader") ?? throw new InvalidOperationException("The leader key does not exist.");
 
     /// <summary>
     /// Stops the witness and returns one message for each sign of a second writable server. The list is empty only if
     /// the witness has written at least once and found no violation.
     /// </summary>
-    public async Task<IReadOnlyList<string>> SecondWriterAsync()
+    public async Task<IReadOnlyList<string>> StopWitnessAndGetViolationsAsync()
     {
         var witness = Witness ?? throw new InvalidOperationException("This cluster was started without a witness.");
         await witness.StopAsync();
         return witness.Writes.Count > 0
-            ? witness.Violations()
+            ? witness.GetViolations()
             : ["The witness never wrote to any node, so it could not detect a second writer."];
     }
 
     /// <summary>Returns the last lines of every agent's log, for the message of a failed test.</summary>
-    public string Report(int lines = 25) =>
+    public string FormatLogs(int lines = 25) =>
         string.Join(
             '\n',
             _nodes.Select(n =>
-                string.Create(CultureInfo.InvariantCulture, $"--- {n.Name} ({n.Condition})\n{n.LastLog(lines)}")
+                string.Create(CultureInfo.InvariantCulture, $"--- {n.Name} ({n.ProcessStatus})\n{n.ReadLogTail(lines)}")
             )
         );
 
@@ -386,9 +386,9 @@ public sealed class TestCluster : IAsyncDisposable
             Ports.Release(node.Configuration.PostgresPort);
         }
 
-        if (Store is not null && Store != _options.Store)
+        if (Etcd is not null && Etcd != _options.SharedEtcd)
         {
-            await Store.DisposeAsync();
+            await Etcd.DisposeAsync();
         }
 
         foreach (var volume in _volumes.Values)
@@ -396,17 +396,17 @@ public sealed class TestCluster : IAsyncDisposable
             volume.Dispose();
         }
 
-        _folder.Dispose();
+        _directory.Dispose();
     }
 
-    private async Task<AgentProcess> CreateNodeAsync(string name)
+    private async Task<TestNode> CreateNodeAsync(string name)
     {
-        const UnixFileMode Owner = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+        const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
         var offset = _nodes.Count;
-        var folder = _folder.Subfolder(name);
+        var directory = _directory.CreateSubdirectory(name);
         if (_options.VolumeMebibytes is { } size)
         {
-            _volumes.Add(name, await SmallVolume.MountAsync(folder, size));
+            _volumes.Add(name, await SmallVolume.MountAsync(directory, size));
         }
 
         var configuration = new AgentConfiguration
@@ -414,23 +414,23 @@ public sealed class TestCluster : IAsyncDisposable
             Scope = _options.Scope,
             Name = name,
             Host = _options.Network?[name],
-            Clients = _options.Network?.Subnet ?? "127.0.0.1/32",
-            RestPort = Ports.Lease(_options.Prefer.Rest + offset),
-            PostgresPort = Ports.Lease(_options.Prefer.Postgres + offset),
-            EtcdHosts = Store.Endpoints,
-            DataDirectory = Path.Combine(folder, "data"),
-            RunFolder = ServiceUser.CreateFolder(Path.Combine(folder, "run"), Owner),
+            AllowedClients = _options.Network?.Subnet ?? "127.0.0.1/32",
+            RestPort = Ports.Lease(_options.PreferredPorts.Rest + offset),
+            PostgresPort = Ports.Lease(_options.PreferredPorts.Postgres + offset),
+            EtcdHosts = Etcd.Endpoints,
+            DataDirectory = Path.Combine(directory, "data"),
+            RunDirectory = ServiceUser.CreateDirectory(Path.Combine(directory, "run"), OwnerOnly),
             TtlSeconds = _options.TtlSeconds,
             LoopWaitSeconds = _options.LoopWaitSeconds,
             RetryTimeoutSeconds = _options.RetryTimeoutSeconds,
             Certificates = _options.Certificates,
-            MoreDcs = _options.MoreDcs,
-            MoreLocal = _options.MoreLocal,
+            DcsOverrides = _options.DcsOverrides,
+            LocalOverrides = _options.LocalOverrides,
         };
-        return new AgentProcess(
+        return new TestNode(
             _options.Password is { } password ? configuration with { SuperuserPassword = password } : configuration,
-            folder,
-            _options.CanBeHeld,
+            directory,
+            _options.CanBlockAgents,
             _options.AgentProgram
         );
     }

@@ -11,24 +11,25 @@ public sealed class WriterClient : IAsyncDisposable
 
     private readonly IReadOnlyList<string> _targets;
     private readonly CancellationTokenSource _stop = new();
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly List<AcknowledgedRow> _rows = [];
-    private readonly TimeSpan _pace;
-    private Task _work = Task.CompletedTask;
+    private readonly TimeSpan _interval;
+    private Task _writeLoop = Task.CompletedTask;
     private string _lastFailure = "";
-    private string _disturbance = "";
+    private string _firstFailure = "";
 
-    private WriterClient(IReadOnlyList<string> targets, TimeSpan pace) => (_targets, _pace) = (targets, pace);
+    private WriterClient(IReadOnlyList<string> targets, TimeSpan interval) =>
+        (_targets, _interval) = (targets, interval);
 
     public const string Table = "ledger";
 
     /// <summary>Starts writing. <see cref="Table"/> must exist.</summary>
     /// <param name="targets">Connection strings. After a failure the client moves to the next one, round-robin.</param>
-    /// <param name="pace">The delay after each commit.</param>
-    public static WriterClient Start(IReadOnlyList<string> targets, TimeSpan pace)
+    /// <param name="interval">The delay after each commit.</param>
+    public static WriterClient Start(IReadOnlyList<string> targets, TimeSpan interval)
     {
-        var writer = new WriterClient(targets, pace);
-        writer._work = Task.Run(writer.WriteAsync);
+        var writer = new WriterClient(targets, interval);
+        writer._writeLoop = Task.Run(writer.WriteAsync);
         return writer;
     }
 
@@ -37,7 +38,7 @@ public sealed class WriterClient : IAsyncDisposable
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
             {
                 return _lastFailure;
             }
@@ -47,22 +48,22 @@ public sealed class WriterClient : IAsyncDisposable
     /// <summary>
     /// The first failure after the first acknowledged commit, or an empty string if the client was never interrupted.
     /// </summary>
-    public string Disturbance
+    public string FirstFailure
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
             {
-                return _disturbance;
+                return _firstFailure;
             }
         }
     }
 
-    public IReadOnlyList<AcknowledgedRow> Acknowledged
+    public IReadOnlyList<AcknowledgedRow> AcknowledgedRows
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
             {
                 return [.. _rows];
             }
@@ -70,12 +71,12 @@ public sealed class WriterClient : IAsyncDisposable
     }
 
     /// <summary>Waits for the acknowledgement of a row that is sent after this call.</summary>
-    public async Task<AcknowledgedRow> NextAcknowledgementAsync(TimeSpan within)
+    public async Task<AcknowledgedRow> WaitForCommitAsync(TimeSpan timeout)
     {
         var now = Clock.GetTimestamp();
-        return await Eventually.YieldsAsync($"a new row is acknowledged (last failure: {LastFailure})", within, () =>
+        return await Eventually.FindAsync($"a new row is acknowledged (last failure: {LastFailure})", timeout, () =>
         {
-            lock (_gate)
+            lock (_lock)
             {
                 return Task.FromResult(_rows.Count > 0 && _rows[^1].SentAt > now ? _rows[^1] : null);
             }
@@ -83,33 +84,35 @@ public sealed class WriterClient : IAsyncDisposable
     }
 
     /// <summary>Waits until <paramref name="count"/> more rows are acknowledged.</summary>
-    public Task WaitForRowsAsync(int count, TimeSpan within)
+    public Task WaitForRowsAsync(int count, TimeSpan timeout)
     {
-        var target = Acknowledged.Count + count;
-        return Eventually.HoldsAsync($"{count} more rows are acknowledged", within, () => Acknowledged.Count >= target);
+        var target = AcknowledgedRows.Count + count;
+        return Eventually.HoldsAsync($"{count} more rows are acknowledged", timeout, () =>
+            AcknowledgedRows.Count >= target
+        );
     }
 
     /// <summary>Returns the longest gap between two consecutive acknowledgements.</summary>
     /// <param name="since">
     /// A <see cref="TimeProvider.System"/> timestamp. Gaps that ended before it are ignored.
     /// </param>
-    public Interruption LongestInterruption(long since = 0)
+    public WriteInterruption GetLongestInterruption(long since = 0)
     {
-        var longest = new Interruption(since, TimeSpan.Zero);
-        AcknowledgedRow? before = null;
-        foreach (var row in Acknowledged)
+        var longest = new WriteInterruption(since, TimeSpan.Zero);
+        AcknowledgedRow? previous = null;
+        foreach (var row in AcknowledgedRows)
         {
             if (
-                before is not null
-                && row.At > since
-                && Clock.GetElapsedTime(before.At, row.At) is var gap
-                && gap > longest.Length
+                previous is not null
+                && row.AcknowledgedAt > since
+                && Clock.GetElapsedTime(previous.AcknowledgedAt, row.AcknowledgedAt) is var gap
+                && gap > longest.Duration
             )
             {
-                longest = new Interruption(before.At, gap);
+                longest = new WriteInterruption(previous.AcknowledgedAt, gap);
             }
 
-            before = row;
+            previous = row;
         }
 
         return longest;
@@ -119,11 +122,11 @@ public sealed class WriterClient : IAsyncDisposable
     public async Task StopAsync()
     {
         await _stop.CancelAsync();
-        await _work;
+        await _writeLoop;
     }
 
     /// <summary>Compares the acknowledged rows with the rows on a server. Call <see cref="StopAsync"/> first.</summary>
-    public async Task<Ledger> CompareAsync(NpgsqlConnection server)
+    public async Task<RowComparison> CompareAsync(NpgsqlConnection server)
     {
         var present = new HashSet<long>();
         await using var command = new NpgsqlCommand($"SELECT id FROM {Table}", server);
@@ -133,8 +136,8 @@ public sealed class WriterClient : IAsyncDisposable
             present.Add(reader.GetInt64(0));
         }
 
-        var acknowledged = Acknowledged;
-        return new Ledger(
+        var acknowledged = AcknowledgedRows;
+        return new RowComparison(
             acknowledged.Count,
             present.Count,
             [.. acknowledged.Where(r => !present.Contains(r.Id)).Select(r => r.Id)]
@@ -178,8 +181,8 @@ public sealed class WriterClient : IAsyncDisposable
                         throw new IOException(warning);
                     }
 
-                    Note(new AcknowledgedRow(id, sentAt, Clock.GetTimestamp()));
-                    await Task.Delay(_pace, Clock, _stop.Token);
+                    RecordRow(new AcknowledgedRow(id, sentAt, Clock.GetTimestamp()));
+                    await Task.Delay(_interval, Clock, _stop.Token);
                 }
             }
             catch (OperationCanceledException) when (_stop.IsCancellationRequested)
@@ -188,14 +191,14 @@ public sealed class WriterClient : IAsyncDisposable
             }
             catch (Exception e) when (e is NpgsqlException or TimeoutException or IOException)
             {
-                await NoteFailureAsync(e);
+                await RecordFailureAndDelayAsync(e);
             }
         }
     }
 
-    private void Note(AcknowledgedRow row)
+    private void RecordRow(AcknowledgedRow row)
     {
-        lock (_gate)
+        lock (_lock)
         {
             _rows.Add(row);
         }
@@ -205,29 +208,29 @@ public sealed class WriterClient : IAsyncDisposable
     /// Each attempt is a new login, which is expensive. The delay is therefore 1 % of the interruption so far, but at
     /// least 5 ms and at most 100 ms.
     /// </summary>
-    private TimeSpan RetryDelay()
+    private TimeSpan GetRetryDelay()
     {
-        lock (_gate)
+        lock (_lock)
         {
-            var interruption = _rows.Count > 0 ? Clock.GetElapsedTime(_rows[^1].At) : TimeSpan.Zero;
+            var interruption = _rows.Count > 0 ? Clock.GetElapsedTime(_rows[^1].AcknowledgedAt) : TimeSpan.Zero;
             return TimeSpan.FromMilliseconds(Math.Clamp(interruption.TotalMilliseconds / 100, 5, 100));
         }
     }
 
-    private async Task NoteFailureAsync(Exception e)
+    private async Task RecordFailureAndDelayAsync(Exception e)
     {
-        lock (_gate)
+        lock (_lock)
         {
             _lastFailure = e.Message;
-            if (_rows.Count > 0 && _disturbance.Length == 0)
+            if (_rows.Count > 0 && _firstFailure.Length == 0)
             {
-                _disturbance = $"after {_rows.Count} rows: {e.Message}";
+                _firstFailure = $"after {_rows.Count} rows: {e.Message}";
             }
         }
 
         try
         {
-            await Task.Delay(RetryDelay(), Clock, _stop.Token);
+            await Task.Delay(GetRetryDelay(), Clock, _stop.Token);
         }
         catch (OperationCanceledException)
         {
@@ -239,20 +242,22 @@ public sealed class WriterClient : IAsyncDisposable
 /// <summary>
 /// A row whose commit the server confirmed. The times are <see cref="TimeProvider.System"/> timestamps.
 /// </summary>
-public sealed record AcknowledgedRow(long Id, long SentAt, long At);
+public sealed record AcknowledgedRow(long Id, long SentAt, long AcknowledgedAt);
 
 /// <summary>A period without an acknowledged commit.</summary>
 /// <param name="Start">The timestamp of the last acknowledgement before the interruption.</param>
-public sealed record Interruption(long Start, TimeSpan Length);
+public sealed record WriteInterruption(long Start, TimeSpan Duration);
 
 /// <summary>The result of comparing the acknowledged rows with the rows on a server.</summary>
-/// <param name="Present">The number of rows on the server. It includes committed rows whose response was lost.</param>
-/// <param name="Lost">The ids of the acknowledged rows that are missing on the server.</param>
-public sealed record Ledger(int Acknowledged, int Present, IReadOnlyList<long> Lost)
+/// <param name="PresentCount">
+/// The number of rows on the server. It includes committed rows whose response was lost.
+/// </param>
+/// <param name="LostIds">The ids of the acknowledged rows that are missing on the server.</param>
+public sealed record RowComparison(int AcknowledgedCount, int PresentCount, IReadOnlyList<long> LostIds)
 {
     public override string ToString() =>
         string.Create(
             CultureInfo.InvariantCulture,
-            $"{Acknowledged} rows acknowledged, {Present} present, {Lost.Count} lost"
+            $"{AcknowledgedCount} rows acknowledged, {PresentCount} present, {LostIds.Count} lost"
         );
 }

@@ -14,25 +14,25 @@ namespace HaAgent.Testing.Cluster;
 public sealed class WriterWitness : IAsyncDisposable
 {
     /// <summary>Inserts a row and returns the current timeline, which is the start of the WAL file name.</summary>
-    private const string Write =
+    private const string InsertSql =
         "INSERT INTO witness DEFAULT VALUES RETURNING ('x' || substr(pg_walfile_name(pg_current_wal_insert_lsn()), 1, 8))::bit(32)::int";
 
     private static readonly TimeProvider Clock = TimeProvider.System;
-    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(40);
+    private static readonly TimeSpan WriteInterval = TimeSpan.FromMilliseconds(40);
 
     private readonly CancellationTokenSource _stop = new();
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly List<WitnessedWrite> _writes = [];
-    private Task _work = Task.CompletedTask;
+    private Task _writeLoops = Task.CompletedTask;
 
     private WriterWitness() { }
 
-    public const string CreateTable = "CREATE TABLE witness (at timestamptz NOT NULL DEFAULT clock_timestamp())";
+    public const string CreateTableSql = "CREATE TABLE witness (at timestamptz NOT NULL DEFAULT clock_timestamp())";
 
-    public static WriterWitness Start(IReadOnlyList<AgentProcess> nodes)
+    public static WriterWitness Start(IReadOnlyList<TestNode> nodes)
     {
         var witness = new WriterWitness();
-        witness._work = Task.WhenAll(nodes.Select(node => Task.Run(() => witness.WatchAsync(node))));
+        witness._writeLoops = Task.WhenAll(nodes.Select(node => Task.Run(() => witness.WriteUntilStoppedAsync(node))));
         return witness;
     }
 
@@ -41,7 +41,7 @@ public sealed class WriterWitness : IAsyncDisposable
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
             {
                 return [.. _writes.OrderBy(w => w.AcknowledgedAt)];
             }
@@ -49,44 +49,46 @@ public sealed class WriterWitness : IAsyncDisposable
     }
 
     /// <summary>Returns a message for each sign of a second writer, up to ten.</summary>
-    public IReadOnlyList<string> Violations() => ViolationsIn(Writes);
+    public IReadOnlyList<string> GetViolations() => FindViolations(Writes);
 
     /// <summary>Returns a message for each sign of a second writer, up to ten.</summary>
     /// <param name="writes">The writes in the order of acknowledgement.</param>
-    public static IReadOnlyList<string> ViolationsIn(IReadOnlyList<WitnessedWrite> writes)
+    public static IReadOnlyList<string> FindViolations(IReadOnlyList<WitnessedWrite> writes)
     {
-        var found = new List<string>();
+        var violations = new List<string>();
         WitnessedWrite? newest = null;
-        var ownerOf = new Dictionary<int, string>();
+        var nodeByTimeline = new Dictionary<int, string>();
         foreach (var write in writes)
         {
-            if (!ownerOf.TryAdd(write.Timeline, write.Node) && ownerOf[write.Timeline] != write.Node)
+            if (!nodeByTimeline.TryAdd(write.Timeline, write.Node) && nodeByTimeline[write.Timeline] != write.Node)
             {
-                found.Add($"{write.Node} and {ownerOf[write.Timeline]} both wrote on timeline {write.Timeline}");
+                violations.Add(
+                    $"{write.Node} and {nodeByTimeline[write.Timeline]} both wrote on timeline {write.Timeline}"
+                );
             }
 
             if (newest is not null && write.Timeline < newest.Timeline && write.SentAt > newest.AcknowledgedAt)
             {
-                var late = Clock.GetElapsedTime(newest.AcknowledgedAt, write.SentAt).TotalMilliseconds;
-                found.Add(
-                    $"{write.Node} wrote on timeline {write.Timeline}, {late:0} ms after {newest.Node} wrote on timeline {newest.Timeline}"
+                var delay = Clock.GetElapsedTime(newest.AcknowledgedAt, write.SentAt).TotalMilliseconds;
+                violations.Add(
+                    $"{write.Node} wrote on timeline {write.Timeline}, {delay:0} ms after {newest.Node} wrote on timeline {newest.Timeline}"
                 );
             }
 
             newest = newest is null || write.Timeline > newest.Timeline ? write : newest;
         }
 
-        return [.. found.Distinct().Take(10)];
+        return [.. violations.Distinct().Take(10)];
     }
 
     /// <summary>Returns for how long two servers acknowledged writes at the same time.</summary>
     /// <param name="writes">The writes in the order of acknowledgement.</param>
     /// <remarks>
     /// A server counts as writable between two of its writes that are at most a second apart. The result is only for
-    /// reports. <see cref="Violations"/> is stricter: it also finds an old primary that writes after its successor has
-    /// stopped.
+    /// reports. <see cref="GetViolations"/> is stricter: it also finds an old primary that writes after its successor
+    /// has stopped.
     /// </remarks>
-    public static TimeSpan TimeWithTwoWriters(IReadOnlyList<WitnessedWrite> writes)
+    public static TimeSpan MeasureTimeWithTwoWriters(IReadOnlyList<WitnessedWrite> writes)
     {
         var edges = writes
             .GroupBy(write => write.Node)
@@ -109,7 +111,7 @@ public sealed class WriterWitness : IAsyncDisposable
     public async Task StopAsync()
     {
         await _stop.CancelAsync();
-        await _work;
+        await _writeLoops;
     }
 
     public async ValueTask DisposeAsync()
@@ -118,7 +120,7 @@ public sealed class WriterWitness : IAsyncDisposable
         _stop.Dispose();
     }
 
-    private async Task WatchAsync(AgentProcess node)
+    private async Task WriteUntilStoppedAsync(TestNode node)
     {
         while (!_stop.IsCancellationRequested)
         {
@@ -126,13 +128,13 @@ public sealed class WriterWitness : IAsyncDisposable
             {
                 await using var connection = new NpgsqlConnection(node.ConnectionString);
                 await connection.OpenAsync(_stop.Token);
-                await using var insert = new NpgsqlCommand(Write, connection);
+                await using var insert = new NpgsqlCommand(InsertSql, connection);
 
                 // A server that is shutting down may reject the last write and then close the connection.
                 while (!_stop.IsCancellationRequested && connection.State == ConnectionState.Open)
                 {
                     await WriteOnceAsync(node.Name, insert);
-                    await Task.Delay(Pace, Clock, _stop.Token);
+                    await Task.Delay(WriteInterval, Clock, _stop.Token);
                 }
             }
             catch (OperationCanceledException) when (_stop.IsCancellationRequested)
@@ -141,7 +143,7 @@ public sealed class WriterWitness : IAsyncDisposable
             }
             catch (Exception e) when (e is NpgsqlException or TimeoutException or IOException)
             {
-                await PauseAsync();
+                await DelayAsync();
             }
         }
     }
@@ -153,7 +155,7 @@ public sealed class WriterWitness : IAsyncDisposable
         {
             var timeline = (int)(await insert.ExecuteScalarAsync(_stop.Token))!;
             var write = new WitnessedWrite(node, timeline, sentAt, Clock.GetTimestamp());
-            lock (_gate)
+            lock (_lock)
             {
                 _writes.Add(write);
             }
@@ -165,11 +167,11 @@ public sealed class WriterWitness : IAsyncDisposable
         }
     }
 
-    private async Task PauseAsync()
+    private async Task DelayAsync()
     {
         try
         {
-            await Task.Delay(Pace, Clock, _stop.Token);
+            await Task.Delay(WriteInterval, Clock, _stop.Token);
         }
         catch (OperationCanceledException)
         {

@@ -11,12 +11,12 @@ public static class EtcdCtl
     /// <exception cref="InvalidOperationException">The command failed. The message contains its output.</exception>
     public static async Task<string> RunAsync(string endpoints, params string[] arguments)
     {
-        var result = await Command.RunAsync(
+        var result = await CommandRunner.RunAsync(
             InstalledPrograms.EtcdCtl,
             ["--endpoints", endpoints, .. arguments],
             TimeSpan.FromSeconds(60),
             environment: new Dictionary<string, string?> { ["ETCDCTL_API"] = "3" }
         );
-        return result.OrThrow().Out;
+        return result.EnsureSuccess().Out;
     }
 }

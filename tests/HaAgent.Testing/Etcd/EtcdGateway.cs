@@ -20,35 +20,38 @@ internal sealed class EtcdGateway : IDisposable
         Timeout = TimeSpan.FromSeconds(3),
     };
 
-    private bool _wantsLogin;
+    private bool _isAuthEnabled;
 
     /// <summary>Reads keys and values linearizably.</summary>
     /// <param name="end">The exclusive end of the key range, or null to read only <paramref name="key"/>.</param>
-    public async Task<IReadOnlyList<KeyValuePair<string, StoredValue>>> RangeAsync(
+    public async Task<IReadOnlyList<KeyValuePair<string, EtcdTestValue>>> RangeAsync(
         EtcdServer member,
         string key,
         string? end = null
     )
     {
-        var request = new JsonObject { ["key"] = Base64(key) };
+        var request = new JsonObject { ["key"] = ToBase64(key) };
         if (end is not null)
         {
-            request["range_end"] = Base64(end);
+            request["range_end"] = ToBase64(end);
         }
 
-        var answer = await PostAsync(member, "/v3/kv/range", request);
-        return answer["kvs"] is JsonArray found ? [.. found.Select(kv => Stored(kv!.AsObject()))] : [];
+        var response = await PostAsync(member, "/v3/kv/range", request);
+        return response["kvs"] is JsonArray entries ? [.. entries.Select(kv => ParseKeyValue(kv!.AsObject()))] : [];
     }
 
     /// <summary>Writes a key without a lease.</summary>
     public Task WriteAsync(EtcdServer member, string key, string value) =>
-        PostAsync(member, "/v3/kv/put", new() { ["key"] = Base64(key), ["value"] = Base64(value) });
+        PostAsync(member, "/v3/kv/put", new() { ["key"] = ToBase64(key), ["value"] = ToBase64(value) });
 
     /// <summary>Returns the remaining TTL in whole seconds. It is negative if the lease no longer exists.</summary>
-    public async Task<TimeSpan> LeaseLeftAsync(EtcdServer member, long lease) =>
-        TimeSpan.FromSeconds(Number(await PostAsync(member, "/v3/lease/timetolive", Named(lease)), "TTL"));
+    public async Task<TimeSpan> GetRemainingTtlAsync(EtcdServer member, long lease) =>
+        TimeSpan.FromSeconds(
+            ParseNumber(await PostAsync(member, "/v3/lease/timetolive", BuildLeaseRequest(lease)), "TTL")
+        );
 
-    public Task EndLeaseAsync(EtcdServer member, long lease) => PostAsync(member, "/v3/lease/revoke", Named(lease));
+    public Task RevokeLeaseAsync(EtcdServer member, long lease) =>
+        PostAsync(member, "/v3/lease/revoke", BuildLeaseRequest(lease));
 
     public async Task<bool> IsLeaderAsync(EtcdServer member)
     {
@@ -57,19 +60,19 @@ internal sealed class EtcdGateway : IDisposable
     }
 
     /// <summary>Returns the revision of etcd, which increases with every change to any key.</summary>
-    public async Task<long> RevisionAsync(EtcdServer member)
+    public async Task<long> GetRevisionAsync(EtcdServer member)
     {
-        var answer = await PostAsync(member, "/v3/kv/range", new() { ["key"] = Base64("/") });
-        return Number(answer["header"]!.AsObject(), "revision"); // every response has a header
+        var response = await PostAsync(member, "/v3/kv/range", new() { ["key"] = ToBase64("/") });
+        return ParseNumber(response["header"]!.AsObject(), "revision"); // every response has a header
     }
 
     /// <summary>Enables authentication and creates a user with read and write access to <c>/service/</c>.</summary>
-    public async Task RequireLoginAsync(EtcdServer member, string user, string password)
+    public async Task EnableAuthAsync(EtcdServer member, string user, string password)
     {
-        var everything = new JsonObject
+        var permission = new JsonObject
         {
-            ["key"] = Base64("/service/"),
-            ["range_end"] = Base64("/service0"),
+            ["key"] = ToBase64("/service/"),
+            ["range_end"] = ToBase64("/service0"),
             ["permType"] = "READWRITE",
         };
         (string Path, JsonObject Request)[] steps =
@@ -79,7 +82,7 @@ internal sealed class EtcdGateway : IDisposable
             ("user/grant", new() { ["user"] = Administrator, ["role"] = Administrator }),
             ("user/add", new() { ["name"] = user, ["password"] = password }),
             ("role/add", new() { ["name"] = Role }),
-            ("role/grant", new() { ["name"] = Role, ["perm"] = everything }),
+            ("role/grant", new() { ["name"] = Role, ["perm"] = permission }),
             ("user/grant", new() { ["user"] = user, ["role"] = Role }),
             ("enable", []),
         ];
@@ -88,7 +91,7 @@ internal sealed class EtcdGateway : IDisposable
             await PostAsync(member, "/v3/auth/" + path, request);
         }
 
-        _wantsLogin = true;
+        _isAuthEnabled = true;
     }
 
     /// <summary>Creates a user without permissions.</summary>
@@ -96,7 +99,7 @@ internal sealed class EtcdGateway : IDisposable
         PostAsync(member, "/v3/auth/user/add", new() { ["name"] = user, ["password"] = password });
 
     /// <summary>Gives a user read and write access to <c>/service/</c>.</summary>
-    public Task GrantAsync(EtcdServer member, string user) =>
+    public Task GrantAccessAsync(EtcdServer member, string user) =>
         PostAsync(member, "/v3/auth/user/grant", new() { ["user"] = user, ["role"] = Role });
 
     /// <summary>Changes a password, which immediately invalidates the user's tokens.</summary>
@@ -108,31 +111,32 @@ internal sealed class EtcdGateway : IDisposable
     /// <summary>
     /// Parses one entry of a range response. The gateway omits empty fields and writes 64-bit numbers as strings.
     /// </summary>
-    private static KeyValuePair<string, StoredValue> Stored(JsonObject kv) =>
+    private static KeyValuePair<string, EtcdTestValue> ParseKeyValue(JsonObject kv) =>
         new(
-            Plain(kv, "key"),
-            new StoredValue(
-                Plain(kv, "value"),
-                Number(kv, "create_revision"),
-                Number(kv, "mod_revision"),
-                Number(kv, "lease")
+            DecodeText(kv, "key"),
+            new EtcdTestValue(
+                DecodeText(kv, "value"),
+                ParseNumber(kv, "create_revision"),
+                ParseNumber(kv, "mod_revision"),
+                ParseNumber(kv, "lease")
             )
         );
 
-    private static string Plain(JsonObject document, string field) =>
+    private static string DecodeText(JsonObject document, string field) =>
         Encoding.UTF8.GetString(Convert.FromBase64String((string?)document[field] ?? ""));
 
-    private static JsonObject Named(long lease) => new() { ["ID"] = lease.ToString(CultureInfo.InvariantCulture) };
+    private static JsonObject BuildLeaseRequest(long lease) =>
+        new() { ["ID"] = lease.ToString(CultureInfo.InvariantCulture) };
 
-    private static string Base64(string text) => Convert.ToBase64String(Encoding.UTF8.GetBytes(text));
+    private static string ToBase64(string text) => Convert.ToBase64String(Encoding.UTF8.GetBytes(text));
 
-    private static long Number(JsonObject document, string field) =>
+    private static long ParseNumber(JsonObject document, string field) =>
         long.Parse((string?)document[field] ?? "0", CultureInfo.InvariantCulture);
 
     private async Task<JsonObject> PostAsync(EtcdServer member, string path, JsonObject body)
     {
         string? token = null;
-        if (_wantsLogin)
+        if (_isAuthEnabled)
         {
             var login = new JsonObject { ["name"] = Administrator, ["password"] = AdministratorPassword };
             token = (string?)(await PostAsync(member, "/v3/auth/authenticate", login, token: null))["token"];
@@ -161,4 +165,4 @@ internal sealed class EtcdGateway : IDisposable
 /// <summary>The value and the metadata of an etcd key.</summary>
 /// <param name="ModRevision">The revision of etcd at which the key was last written.</param>
 /// <param name="Lease">The id of the lease to which the key is attached, or 0 if there is none.</param>
-public sealed record StoredValue(string Value, long CreateRevision, long ModRevision, long Lease);
+public sealed record EtcdTestValue(string Value, long CreateRevision, long ModRevision, long Lease);

@@ -6,31 +6,31 @@ namespace HaAgent.Testing.Etcd;
 /// <summary>One etcd member that a test can kill, suspend and restart.</summary>
 public sealed class EtcdServer : IAsyncDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(30);
 
     private readonly List<string> _arguments;
-    private readonly string _folder;
-    private readonly string _metrics;
+    private readonly string _directory;
+    private readonly string _metricsUrl;
     private readonly int[] _ports;
     private ChildProcess? _process;
 
-    internal EtcdServer(EtcdSetup setup, string name, string folder, EtcdPorts ports, string peers)
+    internal EtcdServer(EtcdSetup setup, string name, string directory, EtcdPorts ports, string peers)
     {
         var scheme = setup.Certificates is null ? "http" : "https";
         Name = name;
-        _folder = folder;
+        _directory = directory;
         _ports = [ports.Client, ports.Peer, ports.Metrics];
-        ClientUrl = EtcdServers.Url(scheme, setup.Address, ports.Client);
+        ClientUrl = EtcdServers.BuildUrl(scheme, setup.Address, ports.Client);
         Endpoint = ClientUrl[(scheme.Length + 3)..];
-        _metrics = EtcdServers.Url("http", setup.Address, ports.Metrics);
-        var peerUrl = EtcdServers.Url("http", setup.Address, ports.Peer);
-        var election = (int)setup.ElectionTimeout.TotalMilliseconds;
+        _metricsUrl = EtcdServers.BuildUrl("http", setup.Address, ports.Metrics);
+        var peerUrl = EtcdServers.BuildUrl("http", setup.Address, ports.Peer);
+        var electionTimeoutMs = (int)setup.ElectionTimeout.TotalMilliseconds;
         _arguments =
         [
             "--name",
             name,
             "--data-dir",
-            Path.Combine(folder, "data"),
+            Path.Combine(directory, "data"),
             "--listen-client-urls",
             ClientUrl,
             "--advertise-client-urls",
@@ -44,17 +44,17 @@ public sealed class EtcdServer : IAsyncDisposable
             "--initial-cluster-token",
             peers, // unique, so that the clusters of different tests reject each other
             "--listen-metrics-urls",
-            _metrics,
+            _metricsUrl,
             "--heartbeat-interval",
-            Text(election / 10),
+            FormatNumber(electionTimeoutMs / 10),
             "--election-timeout",
-            Text(election),
+            FormatNumber(electionTimeoutMs),
             "--logger",
             "zap",
             "--log-level",
             "warn",
         ];
-        if (setup.AnswersV2)
+        if (setup.EnableV2Api)
         {
             _arguments.Add("--enable-v2");
         }
@@ -73,7 +73,7 @@ public sealed class EtcdServer : IAsyncDisposable
                 certificates.ServerKey,
                 "--client-cert-auth",
                 "--trusted-ca-file",
-                certificates.Authority,
+                certificates.CaCertificate,
             ]);
         }
     }
@@ -94,18 +94,22 @@ public sealed class EtcdServer : IAsyncDisposable
     public bool IsRunning => _process is { HasExited: false };
 
     /// <summary>Whether the member is running and not suspended.</summary>
-    public bool Answers => IsRunning && !IsFrozen;
+    public bool IsResponsive => IsRunning && !IsFrozen;
 
     private bool IsFrozen { get; set; }
 
-    private string LogFile => _folder + ".log";
+    private string LogFile => _directory + ".log";
 
     /// <summary>Starts or restarts the member with its existing data. Does not wait for a Raft leader.</summary>
     public void Start()
     {
         IsFrozen = false;
         _process = ChildProcess.Start(
-            new ChildProcessSpec(InstalledPrograms.Etcd, _arguments) { LogFile = LogFile, WorkingFolder = _folder }
+            new ChildProcessSpec(InstalledPrograms.Etcd, _arguments)
+            {
+                LogFile = LogFile,
+                WorkingDirectory = _directory,
+            }
         );
     }
 
@@ -123,25 +127,27 @@ public sealed class EtcdServer : IAsyncDisposable
         };
         await Eventually.HoldsAsync(
             $"etcd member {Name} has a leader and accepts writes (log: {LogFile})",
-            Patience,
+            StartTimeout,
             async () =>
             {
                 if (_process is not { HasExited: false } process)
                 {
-                    throw new InvalidOperationException($"etcd member {Name} has exited:\n{_process?.LastOutput()}");
+                    throw new InvalidOperationException(
+                        $"etcd member {Name} has exited:\n{_process?.ReadOutputTail()}"
+                    );
                 }
 
-                using var answer = await http.GetAsync(new Uri(_metrics + "/health"));
-                return answer.IsSuccessStatusCode;
+                using var response = await http.GetAsync(new Uri(_metricsUrl + "/health"));
+                return response.IsSuccessStatusCode;
             }
         );
     }
 
     /// <summary>Returns the member's Prometheus metrics. Reading them does not change its gRPC counters.</summary>
-    public async Task<string> MetricsAsync()
+    public async Task<string> GetMetricsAsync()
     {
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
-        return await http.GetStringAsync(new Uri(_metrics + "/metrics"));
+        return await http.GetStringAsync(new Uri(_metricsUrl + "/metrics"));
     }
 
     /// <summary>Sends SIGKILL and waits until the member has exited.</summary>
@@ -160,26 +166,26 @@ public sealed class EtcdServer : IAsyncDisposable
     public async Task WipeAsync()
     {
         await KillAsync();
-        Directory.Delete(Path.Combine(_folder, "data"), recursive: true);
+        Directory.Delete(Path.Combine(_directory, "data"), recursive: true);
     }
 
     /// <summary>Kills the member and replaces its data with a snapshot. Does not start it.</summary>
     internal async Task RestoreAsync(string snapshotFile)
     {
         // Restoring to another directory first keeps the outage short.
-        var (data, restored) = (Path.Combine(_folder, "data"), Path.Combine(_folder, "restored"));
+        var (data, restored) = (Path.Combine(_directory, "data"), Path.Combine(_directory, "restored"));
         string[] identity = ["--name", "--initial-cluster", "--initial-cluster-token", "--initial-advertise-peer-urls"];
         var options = identity.SelectMany(option => _arguments.Skip(_arguments.IndexOf(option)).Take(2));
 
         // etcd 3.6 has this command only in etcdutl, which 3.4 lacks.
         var etcdutl = Path.Combine(Path.GetDirectoryName(InstalledPrograms.EtcdCtl)!, "etcdutl");
-        var result = await Command.RunAsync(
+        var result = await CommandRunner.RunAsync(
             File.Exists(etcdutl) ? etcdutl : InstalledPrograms.EtcdCtl,
             ["snapshot", "restore", snapshotFile, "--data-dir", restored, .. options],
-            Patience,
+            StartTimeout,
             unprivileged: true
         );
-        result.OrThrow();
+        result.EnsureSuccess();
         await WipeAsync();
         Directory.Move(restored, data);
     }
@@ -187,7 +193,7 @@ public sealed class EtcdServer : IAsyncDisposable
     /// <summary>Sends SIGSTOP. The kernel still accepts connections, but the member does not respond.</summary>
     public void Freeze()
     {
-        Running.Freeze();
+        RunningProcess.Freeze();
         IsFrozen = true;
     }
 
@@ -197,7 +203,7 @@ public sealed class EtcdServer : IAsyncDisposable
     /// <summary>Sends SIGCONT.</summary>
     public void Thaw()
     {
-        Running.Thaw();
+        RunningProcess.Thaw();
         IsFrozen = false;
     }
 
@@ -207,12 +213,12 @@ public sealed class EtcdServer : IAsyncDisposable
         Array.ForEach(_ports, Ports.Release);
     }
 
-    private ChildProcess Running =>
+    private ChildProcess RunningProcess =>
         _process is { HasExited: false } process
             ? process
             : throw new InvalidOperationException($"etcd member {Name} is not running.");
 
-    private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
+    private static string FormatNumber(int number) => number.ToString(CultureInfo.InvariantCulture);
 }
 
 /// <summary>The ports of one member.</summary>

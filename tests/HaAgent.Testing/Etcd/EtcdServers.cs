@@ -1,17 +1,15 @@
-using HaAgent.Testing.Processes;
-
 namespace HaAgent.Testing.Etcd;
 
 /// <summary>A real etcd cluster of one or three members, on free ports.</summary>
 public sealed class EtcdServers : IAsyncDisposable
 {
     private readonly EtcdGateway _gateway = new();
-    private readonly TempFolder? _ownFolder;
+    private readonly TempDirectory? _ownedDirectory;
 
-    private EtcdServers(IReadOnlyList<EtcdServer> members, TempFolder? ownFolder)
+    private EtcdServers(IReadOnlyList<EtcdServer> members, TempDirectory? ownedDirectory)
     {
         Members = members;
-        _ownFolder = ownFolder;
+        _ownedDirectory = ownedDirectory;
     }
 
     public IReadOnlyList<EtcdServer> Members { get; }
@@ -26,8 +24,8 @@ public sealed class EtcdServers : IAsyncDisposable
     public static async Task<EtcdServers> StartAsync(EtcdSetup? setup = null)
     {
         setup ??= new EtcdSetup();
-        var ownFolder = setup.Folder is null ? TempFolder.Create("etcd") : null;
-        var servers = Create(setup, setup.Folder ?? ownFolder!.Path, ownFolder);
+        var ownedDirectory = setup.RootDirectory is null ? TempDirectory.Create("etcd") : null;
+        var servers = Create(setup, setup.RootDirectory ?? ownedDirectory!.Path, ownedDirectory);
         try
         {
             servers.StartAll();
@@ -60,8 +58,8 @@ public sealed class EtcdServers : IAsyncDisposable
     /// <summary>Saves all keys and leases with <c>etcdctl snapshot save</c>.</summary>
     public async Task SaveSnapshotAsync(string file)
     {
-        await EtcdCtl.RunAsync(Answering().Endpoint, "snapshot", "save", file);
-        ServiceUser.Own(file);
+        await EtcdCtl.RunAsync(GetResponsiveMember().Endpoint, "snapshot", "save", file);
+        ServiceUser.TakeOwnership(file);
     }
 
     /// <summary>Restarts all members from a snapshot, on the same ports, and waits until they have a leader.</summary>
@@ -82,9 +80,9 @@ public sealed class EtcdServers : IAsyncDisposable
     }
 
     /// <summary>Returns the member that is the Raft leader.</summary>
-    public async Task<EtcdServer> LeaderAsync()
+    public async Task<EtcdServer> GetLeaderAsync()
     {
-        foreach (var member in Members.Where(member => member.Answers))
+        foreach (var member in Members.Where(member => member.IsResponsive))
         {
             if (await _gateway.IsLeaderAsync(member))
             {
@@ -96,54 +94,56 @@ public sealed class EtcdServers : IAsyncDisposable
     }
 
     /// <summary>Reads a key linearizably. Returns null if the key does not exist.</summary>
-    public async Task<StoredValue?> ReadAsync(string key) =>
-        await _gateway.RangeAsync(Answering(), key) is [var found] ? found.Value : null;
+    public async Task<EtcdTestValue?> ReadAsync(string key) =>
+        await _gateway.RangeAsync(GetResponsiveMember(), key) is [var found] ? found.Value : null;
 
     /// <summary>Reads every key that starts with <paramref name="prefix"/>.</summary>
-    public async Task<IReadOnlyDictionary<string, StoredValue>> ReadAllAsync(string prefix)
+    public async Task<IReadOnlyDictionary<string, EtcdTestValue>> ReadAllAsync(string prefix)
     {
         var end = prefix[..^1] + (char)(prefix[^1] + 1); // the first key after the prefix range
-        return (await _gateway.RangeAsync(Answering(), prefix, end)).ToDictionary();
+        return (await _gateway.RangeAsync(GetResponsiveMember(), prefix, end)).ToDictionary();
     }
 
     /// <summary>Writes a key without a lease, as <c>etcdctl put</c> does.</summary>
-    public Task WriteAsync(string key, string value) => _gateway.WriteAsync(Answering(), key, value);
+    public Task WriteAsync(string key, string value) => _gateway.WriteAsync(GetResponsiveMember(), key, value);
 
     /// <summary>Returns the revision of etcd. If it is unchanged, no key was written.</summary>
-    public Task<long> RevisionAsync() => _gateway.RevisionAsync(Answering());
+    public Task<long> GetRevisionAsync() => _gateway.GetRevisionAsync(GetResponsiveMember());
 
     /// <summary>Enables authentication and creates a user with read and write access to <c>/service/</c>.</summary>
-    public Task RequireLoginAsync(string user, string password) =>
-        _gateway.RequireLoginAsync(Answering(), user, password);
+    public Task EnableAuthAsync(string user, string password) =>
+        _gateway.EnableAuthAsync(GetResponsiveMember(), user, password);
 
     /// <summary>Creates a user without permissions.</summary>
-    public Task AddUserAsync(string user, string password) => _gateway.AddUserAsync(Answering(), user, password);
+    public Task AddUserAsync(string user, string password) =>
+        _gateway.AddUserAsync(GetResponsiveMember(), user, password);
 
     /// <summary>Gives a user read and write access to <c>/service/</c>.</summary>
-    public Task GrantAsync(string user) => _gateway.GrantAsync(Answering(), user);
+    public Task GrantAccessAsync(string user) => _gateway.GrantAccessAsync(GetResponsiveMember(), user);
 
     /// <summary>Changes a password, which immediately invalidates the user's tokens.</summary>
     public Task ChangePasswordAsync(string user, string password) =>
-        _gateway.ChangePasswordAsync(Answering(), user, password);
+        _gateway.ChangePasswordAsync(GetResponsiveMember(), user, password);
 
     /// <summary>
     /// Returns the remaining TTL of a key's lease in whole seconds. It is negative if the lease no longer exists.
     /// </summary>
-    public Task<TimeSpan> LeaseLeftAsync(StoredValue value) => _gateway.LeaseLeftAsync(Answering(), value.Lease);
+    public Task<TimeSpan> GetRemainingTtlAsync(EtcdTestValue value) =>
+        _gateway.GetRemainingTtlAsync(GetResponsiveMember(), value.Lease);
 
     /// <summary>Revokes the lease of a key, which deletes every key that is attached to that lease.</summary>
-    public Task EndLeaseAsync(StoredValue value) => _gateway.EndLeaseAsync(Answering(), value.Lease);
+    public Task RevokeLeaseAsync(EtcdTestValue value) => _gateway.RevokeLeaseAsync(GetResponsiveMember(), value.Lease);
 
     /// <summary>Waits until the lease of a key is renewed, that is, until its remaining TTL increases.</summary>
-    public async Task WaitForRenewalAsync(StoredValue value, TimeSpan within)
+    public async Task WaitForRenewalAsync(EtcdTestValue value, TimeSpan timeout)
     {
-        var least = TimeSpan.MaxValue;
-        await Eventually.HoldsAsync($"the lease of '{value.Value}' is renewed", within, async () =>
+        var lowest = TimeSpan.MaxValue;
+        await Eventually.HoldsAsync($"the lease of '{value.Value}' is renewed", timeout, async () =>
         {
-            var left = await LeaseLeftAsync(value);
-            var renewed = left > least;
-            least = left < least ? left : least;
-            return renewed;
+            var remaining = await GetRemainingTtlAsync(value);
+            var isRenewed = remaining > lowest;
+            lowest = remaining < lowest ? remaining : lowest;
+            return isRenewed;
         });
     }
 
@@ -155,14 +155,14 @@ public sealed class EtcdServers : IAsyncDisposable
         }
 
         _gateway.Dispose();
-        _ownFolder?.Dispose();
+        _ownedDirectory?.Dispose();
     }
 
-    private EtcdServer Answering() =>
-        Members.FirstOrDefault(member => member.Answers)
+    private EtcdServer GetResponsiveMember() =>
+        Members.FirstOrDefault(member => member.IsResponsive)
         ?? throw new InvalidOperationException("Every etcd member is stopped or suspended.");
 
-    private static EtcdServers Create(EtcdSetup setup, string folder, TempFolder? ownFolder)
+    private static EtcdServers Create(EtcdSetup setup, string directory, TempDirectory? ownedDirectory)
     {
         var names = Enumerable.Range(0, setup.Members).Select(i => $"etcd{i}").ToArray();
         var ports = names
@@ -170,18 +170,18 @@ public sealed class EtcdServers : IAsyncDisposable
             .ToArray();
         var peers = string.Join(
             ',',
-            names.Zip(ports, (name, port) => $"{name}={Url("http", setup.Address, port.Peer)}")
+            names.Zip(ports, (name, port) => $"{name}={BuildUrl("http", setup.Address, port.Peer)}")
         );
         return new EtcdServers(
             [
                 .. names.Zip(ports, (name, port) =>
-                    new EtcdServer(setup, name, TempFolder.CreateIn(folder, name), port, peers)
+                    new EtcdServer(setup, name, TempDirectory.CreateIn(directory, name), port, peers)
                 ),
             ],
-            ownFolder
+            ownedDirectory
         );
     }
 
-    internal static string Url(string scheme, string address, int port) =>
+    internal static string BuildUrl(string scheme, string address, int port) =>
         new UriBuilder(scheme, address, port).Uri.GetLeftPart(UriPartial.Authority);
 }

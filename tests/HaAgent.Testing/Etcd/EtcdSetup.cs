@@ -16,7 +16,7 @@ public sealed record EtcdSetup
     public TestCertificates? Certificates { get; init; }
 
     /// <summary>Whether etcd also serves the v2 API.</summary>
-    public bool AnswersV2 { get; init; }
+    public bool EnableV2Api { get; init; }
 
     /// <summary>The Raft election timeout. The minimum lease TTL is about 1.5 times as long.</summary>
     public TimeSpan ElectionTimeout { get; init; } = TimeSpan.FromSeconds(1);
@@ -24,7 +24,7 @@ public sealed record EtcdSetup
     /// <summary>
     /// The directory for data and logs, or null for a temporary directory that is deleted afterwards.
     /// </summary>
-    public string? Folder { get; init; }
+    public string? RootDirectory { get; init; }
 
     /// <summary>The client port of the first member, which is used if it is free. Null means any port.</summary>
     public int? FirstPort { get; init; }

@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using HaAgent.Testing.Processes;
 
 namespace HaAgent.Testing.Etcd;
 
@@ -14,17 +13,17 @@ public sealed class TestCertificates
     private const string ServerUsage = "1.3.6.1.5.5.7.3.1";
     private const string ClientUsage = "1.3.6.1.5.5.7.3.2";
 
-    private TestCertificates(string folder)
+    private TestCertificates(string directory)
     {
-        Authority = Path.Combine(folder, "ca.crt");
-        ServerCertificate = Path.Combine(folder, "server.crt");
-        ServerKey = Path.Combine(folder, "server.key");
-        ClientCertificate = Path.Combine(folder, "client.crt");
-        ClientKey = Path.Combine(folder, "client.key");
-        ClientCertificateWithKey = Path.Combine(folder, "client.pem");
+        CaCertificate = Path.Combine(directory, "ca.crt");
+        ServerCertificate = Path.Combine(directory, "server.crt");
+        ServerKey = Path.Combine(directory, "server.key");
+        ClientCertificate = Path.Combine(directory, "client.crt");
+        ClientKey = Path.Combine(directory, "client.key");
+        ClientCertificateWithKey = Path.Combine(directory, "client.pem");
     }
 
-    public string Authority { get; }
+    public string CaCertificate { get; }
     public string ServerCertificate { get; }
     public string ServerKey { get; }
     public string ClientCertificate { get; }
@@ -37,10 +36,10 @@ public sealed class TestCertificates
     /// Generates the files. The server certificate is valid for <c>localhost</c> and the loopback addresses.
     /// </summary>
     /// <param name="areExpired">Whether to generate certificates that expired ten days ago.</param>
-    public static TestCertificates Create(string folder, bool areExpired = false)
+    public static TestCertificates Create(string directory, bool areExpired = false)
     {
-        Directory.CreateDirectory(folder);
-        var files = new TestCertificates(folder);
+        Directory.CreateDirectory(directory);
+        var files = new TestCertificates(directory);
         var notBefore = DateTimeOffset.UtcNow.AddDays(areExpired ? -40 : -1);
         var notAfter = notBefore.AddDays(30);
         using var authorityKey = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -53,7 +52,7 @@ public sealed class TestCertificates
             new X509SubjectKeyIdentifierExtension(authorityRequest.PublicKey, critical: false)
         );
         using var authority = authorityRequest.CreateSelfSigned(notBefore, notAfter);
-        File.WriteAllText(files.Authority, authority.ExportCertificatePem());
+        File.WriteAllText(files.CaCertificate, authority.ExportCertificatePem());
         Issue(authority, "CN=etcd", ServerUsage, files.ServerCertificate, files.ServerKey);
         Issue(authority, "CN=haagent", ClientUsage, files.ClientCertificate, files.ClientKey);
         File.WriteAllText(
@@ -64,14 +63,14 @@ public sealed class TestCertificates
     }
 
     /// <summary>Creates TLS options that present the client certificate and trust only this CA.</summary>
-    public SslClientAuthenticationOptions ForClient()
+    public SslClientAuthenticationOptions CreateClientOptions()
     {
         var trust = new X509ChainPolicy
         {
             TrustMode = X509ChainTrustMode.CustomRootTrust,
             RevocationMode = X509RevocationMode.NoCheck,
         };
-        trust.CustomTrustStore.ImportFromPemFile(Authority);
+        trust.CustomTrustStore.ImportFromPemFile(CaCertificate);
         return new SslClientAuthenticationOptions
         {
             ClientCertificateContext = SslStreamCertificateContext.Create(
@@ -121,6 +120,6 @@ public sealed class TestCertificates
         File.WriteAllText(certificateFile, certificate.ExportCertificatePem());
         File.WriteAllText(keyFile, key.ExportPkcs8PrivateKeyPem());
         File.SetUnixFileMode(keyFile, UnixFileMode.UserRead | UnixFileMode.UserWrite);
-        ServiceUser.Own(keyFile);
+        ServiceUser.TakeOwnership(keyFile);
     }
 }

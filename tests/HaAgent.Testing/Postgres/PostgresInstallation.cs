@@ -26,7 +26,7 @@ public static partial class PostgresInstallation
         );
 
     /// <summary>Whether it comes from a Debian package, and therefore with <c>pg_createcluster</c>.</summary>
-    public static bool IsDebians => BinDirectory.StartsWith(DebianRoot + "/", StringComparison.Ordinal);
+    public static bool IsDebianPackage => BinDirectory.StartsWith(DebianRoot + "/", StringComparison.Ordinal);
 
     public static int Major => MajorVersion.Value;
 

@@ -11,7 +11,7 @@ public sealed record ChildProcessSpec(string Program, IReadOnlyList<string> Argu
     /// <summary>A named pipe that receives the output instead. Its reader must then write the log file.</summary>
     public string? OutputPipe { get; init; }
 
-    public string? WorkingFolder { get; init; }
+    public string? WorkingDirectory { get; init; }
 
     /// <summary>Variables to add to the environment. A null value removes a variable.</summary>
     public IReadOnlyDictionary<string, string?> Environment { get; init; } = new Dictionary<string, string?>();
@@ -32,7 +32,7 @@ public sealed record ChildProcessSpec(string Program, IReadOnlyList<string> Argu
 /// </summary>
 public sealed class ChildProcess : IAsyncDisposable
 {
-    private static readonly TimeSpan DeathTakes = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan KillTimeout = TimeSpan.FromSeconds(10);
 
     private readonly Process _process;
 
@@ -62,12 +62,12 @@ public sealed class ChildProcess : IAsyncDisposable
         )
         {
             UseShellExecute = false,
-            WorkingDirectory = spec.WorkingFolder ?? "/",
+            WorkingDirectory = spec.WorkingDirectory ?? "/",
         };
         var privileged = (spec.Host?.CommandPrefix ?? []).Concat(spec.Wrapper);
-        foreach (var word in privileged.Concat(spec.Unprivileged ? ServiceUser.CommandPrefix : []))
+        foreach (var prefixArgument in privileged.Concat(spec.Unprivileged ? ServiceUser.CommandPrefix : []))
         {
-            start.ArgumentList.Add(word);
+            start.ArgumentList.Add(prefixArgument);
         }
 
         start.ArgumentList.Add(spec.Program);
@@ -98,21 +98,21 @@ public sealed class ChildProcess : IAsyncDisposable
     public async Task KillAsync()
     {
         Send(Signal.Kill);
-        await WaitForExitAsync(DeathTakes);
+        await WaitForExitAsync(KillTimeout);
     }
 
     /// <summary>Sends SIGKILL to every process in the session.</summary>
     public async Task KillSessionAsync()
     {
-        LinuxProcesses.KillAll(() => LinuxProcesses.OfSession(Pid));
-        await WaitForExitAsync(DeathTakes);
+        LinuxProcesses.KillAll(() => LinuxProcesses.FindBySession(Pid));
+        await WaitForExitAsync(KillTimeout);
     }
 
     /// <summary>Waits until the process has exited and returns its exit code.</summary>
     /// <exception cref="TimeoutException">It is still running. The message contains its last output.</exception>
-    public async Task<int> WaitForExitAsync(TimeSpan within)
+    public async Task<int> WaitForExitAsync(TimeSpan timeout)
     {
-        using var deadline = new CancellationTokenSource(within);
+        using var deadline = new CancellationTokenSource(timeout);
         try
         {
             await _process.WaitForExitAsync(deadline.Token);
@@ -121,13 +121,13 @@ public sealed class ChildProcess : IAsyncDisposable
         catch (OperationCanceledException)
         {
             throw new TimeoutException(
-                $"{Spec.Program} (process {Pid}) is still running after {within.TotalSeconds:0.#} s.\n{LastOutput()}"
+                $"{Spec.Program} (process {Pid}) is still running after {timeout.TotalSeconds:0.#} s.\n{ReadOutputTail()}"
             );
         }
     }
 
     /// <summary>Returns the last lines of the log file.</summary>
-    public string LastOutput(int lines = 20) =>
+    public string ReadOutputTail(int lines = 20) =>
         File.Exists(Spec.LogFile) ? string.Join('\n', File.ReadLines(Spec.LogFile).TakeLast(lines)) : "(no output)";
 
     public async ValueTask DisposeAsync()
@@ -138,7 +138,7 @@ public sealed class ChildProcess : IAsyncDisposable
 
     private void SendToSession(Signal signal)
     {
-        foreach (var process in LinuxProcesses.OfSession(Pid))
+        foreach (var process in LinuxProcesses.FindBySession(Pid))
         {
             LinuxProcesses.Send(process.Pid, signal);
         }

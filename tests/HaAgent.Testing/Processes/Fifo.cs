@@ -11,22 +11,22 @@ public sealed partial class Fifo : IDisposable
     private const int NonBlocking = 0x800;
     private const int CloseOnExec = 0x80000;
     private const uint OwnerOnly = 0x180; // 0600
-    private const int TryAgain = 11;
+    private const int Eagain = 11;
 
     private readonly string _path;
-    private int _file;
+    private int _descriptor;
 
-    private Fifo(string path, int file) => (_path, _file) = (path, file);
+    private Fifo(string path, int file) => (_path, _descriptor) = (path, file);
 
     /// <summary>Creates a named pipe that <see cref="ServiceUser"/> owns.</summary>
     public static void Create(string path)
     {
         if (mkfifo(path, OwnerOnly) != 0)
         {
-            throw Failure("mkfifo", path);
+            throw CreateException("mkfifo", path);
         }
 
-        ServiceUser.Own(path);
+        ServiceUser.TakeOwnership(path);
     }
 
     /// <summary>Opens the write end of a pipe.</summary>
@@ -34,36 +34,36 @@ public sealed partial class Fifo : IDisposable
     public static Fifo OpenForWriting(string path) =>
         open(path, WriteOnly | NonBlocking | CloseOnExec) is >= 0 and var file
             ? new Fifo(path, file)
-            : throw Failure("open", path);
+            : throw CreateException("open", path);
 
     /// <summary>Opens the read end of a pipe. From then on, a writer can open the pipe without blocking.</summary>
     public static Fifo OpenForReading(string path) =>
         open(path, ReadAndWrite | NonBlocking | CloseOnExec) is >= 0 and var file
             ? new Fifo(path, file)
-            : throw Failure("open", path);
+            : throw CreateException("open", path);
 
     /// <summary>Returns everything that was written since the last call, decoded as ASCII.</summary>
     public string ReadAll()
     {
         var text = new StringBuilder();
         var buffer = new byte[4096];
-        while (read(_file, ref buffer[0], buffer.Length) is > 0 and var count)
+        while (read(_descriptor, ref buffer[0], buffer.Length) is > 0 and var count)
         {
             text.Append(Encoding.ASCII.GetString(buffer, 0, (int)count));
         }
 
-        return Marshal.GetLastPInvokeError() == TryAgain ? text.ToString() : throw Failure("read", _path);
+        return Marshal.GetLastPInvokeError() == Eagain ? text.ToString() : throw CreateException("read", _path);
     }
 
     /// <summary>Writes to the pipe. Returns false if it is full, in which case a blocking writer would wait.</summary>
     public bool TryWrite(ReadOnlySpan<byte> bytes)
     {
-        if (write(_file, bytes, bytes.Length) == bytes.Length)
+        if (write(_descriptor, bytes, bytes.Length) == bytes.Length)
         {
             return true;
         }
 
-        return Marshal.GetLastPInvokeError() == TryAgain ? false : throw Failure("write", _path);
+        return Marshal.GetLastPInvokeError() == Eagain ? false : throw CreateException("write", _path);
     }
 
     /// <summary>Writes newlines until the pipe is completely full.</summary>
@@ -78,14 +78,14 @@ public sealed partial class Fifo : IDisposable
 
     public void Dispose()
     {
-        if (_file >= 0)
+        if (_descriptor >= 0)
         {
-            _ = close(_file); // nothing is buffered, so an error loses no data
-            _file = -1;
+            _ = close(_descriptor); // nothing is buffered, so an error loses no data
+            _descriptor = -1;
         }
     }
 
-    private static IOException Failure(string call, string path) =>
+    private static IOException CreateException(string call, string path) =>
         new($"{call} {path}: {Marshal.GetLastPInvokeErrorMessage()}");
 
 #pragma warning disable IDE1006 // named as in libc

@@ -31,23 +31,29 @@ public static partial class LinuxProcesses
     /// <summary>Returns whether the process exists and is not a zombie.</summary>
     public static bool IsAlive(int pid) => Read(pid) is { State: not ('Z' or 'X') };
 
-    /// <summary>Returns the live processes whose working directory is <paramref name="folder"/> or below it.</summary>
+    /// <summary>
+    /// Returns the live processes whose working directory is <paramref name="directory"/> or below it.
+    /// </summary>
     /// <remarks>Every process of a PostgreSQL server has the data directory as its working directory.</remarks>
-    public static IReadOnlyList<LinuxProcess> WorkingBelow(string folder)
+    public static IReadOnlyList<LinuxProcess> FindByWorkingDirectory(string directory)
     {
-        var prefix = folder.TrimEnd('/') + "/";
-        return [.. All().Where(p => (WorkingFolder(p.Pid) + "/").StartsWith(prefix, StringComparison.Ordinal))];
+        var prefix = directory.TrimEnd('/') + "/";
+        return
+        [
+            .. GetAll().Where(p => (ReadWorkingDirectory(p.Pid) + "/").StartsWith(prefix, StringComparison.Ordinal)),
+        ];
     }
 
     /// <summary>Returns the live processes of a session.</summary>
-    public static IReadOnlyList<LinuxProcess> OfSession(int session) => [.. All().Where(p => p.Session == session)];
+    public static IReadOnlyList<LinuxProcess> FindBySession(int session) =>
+        [.. GetAll().Where(p => p.Session == session)];
 
-    public static IEnumerable<LinuxProcess> All()
+    public static IEnumerable<LinuxProcess> GetAll()
     {
-        foreach (var folder in Directory.EnumerateDirectories("/proc"))
+        foreach (var directory in Directory.EnumerateDirectories("/proc"))
         {
             if (
-                int.TryParse(Path.GetFileName(folder), NumberStyles.None, CultureInfo.InvariantCulture, out var pid)
+                int.TryParse(Path.GetFileName(directory), NumberStyles.None, CultureInfo.InvariantCulture, out var pid)
                 && Read(pid) is { State: not ('Z' or 'X') } process
             )
             {
@@ -110,7 +116,7 @@ public static partial class LinuxProcesses
         );
     }
 
-    private static string WorkingFolder(int pid)
+    private static string ReadWorkingDirectory(int pid)
     {
         try
         {
@@ -132,7 +138,7 @@ public static partial class LinuxProcesses
 /// <summary>A process as <c>/proc</c> describes it.</summary>
 /// <param name="State">The state letter from proc(5), such as R, S, D, T (stopped) or Z (zombie).</param>
 /// <param name="Arguments">The argument vector, starting with the program. It has at least one element.</param>
-public sealed record LinuxProcess(int Pid, char State, int Parent, int Session, IReadOnlyList<string> Arguments)
+public sealed record LinuxProcess(int Pid, char State, int ParentPid, int Session, IReadOnlyList<string> Arguments)
 {
     /// <summary>The file name of the program, without its directory.</summary>
     public string ProgramName => Path.GetFileName(Arguments[0]);

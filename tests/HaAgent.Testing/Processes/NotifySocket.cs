@@ -11,7 +11,7 @@ public sealed record Notification(int Order, IReadOnlyDictionary<string, string>
 {
     public string? this[string name] => Fields.GetValueOrDefault(name);
 
-    public bool Is(string name) => this[name] == "1";
+    public bool IsSet(string name) => this[name] == "1";
 
     public override string ToString() => string.Join(' ', Fields.Select(field => $"{field.Key}={field.Value}"));
 }
@@ -20,8 +20,8 @@ public sealed record Notification(int Order, IReadOnlyDictionary<string, string>
 public sealed class NotifySocket : IAsyncDisposable
 {
     private readonly Socket _socket = new(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
-    private readonly Lock _gate = new();
-    private readonly List<Notification> _taken = [];
+    private readonly Lock _lock = new();
+    private readonly List<Notification> _received = [];
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _reading;
 
@@ -32,7 +32,7 @@ public sealed class NotifySocket : IAsyncDisposable
         Path = path;
         _socket.Bind(new UnixDomainSocketEndPoint(path));
         File.SetUnixFileMode(path, (UnixFileMode)0b110_110_110);
-        _reading = TakeAllAsync();
+        _reading = ReceiveAllAsync();
     }
 
     public string Path { get; }
@@ -40,7 +40,7 @@ public sealed class NotifySocket : IAsyncDisposable
     /// <summary>
     /// Returns the variables that systemd sets for a service with <c>Type=notify</c> and <c>WatchdogSec=</c>.
     /// </summary>
-    public IReadOnlyDictionary<string, string?> Environment(TimeSpan watchdog) =>
+    public IReadOnlyDictionary<string, string?> GetEnvironment(TimeSpan watchdog) =>
         new Dictionary<string, string?>
         {
             ["NOTIFY_SOCKET"] = Path,
@@ -48,24 +48,29 @@ public sealed class NotifySocket : IAsyncDisposable
         };
 
     /// <summary>The messages received so far.</summary>
-    public IReadOnlyList<Notification> Taken
+    public IReadOnlyList<Notification> Received
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
             {
-                return [.. _taken];
+                return [.. _received];
             }
         }
     }
 
-    /// <summary>The number of messages received so far. Pass it to <see cref="NextAsync"/> to skip them.</summary>
-    public int Count => Taken.Count;
+    /// <summary>The number of messages received so far. Pass it to <see cref="WaitForAsync"/> to skip them.</summary>
+    public int Count => Received.Count;
 
-    /// <summary>Waits for the first matching message at or after the position <paramref name="mark"/>.</summary>
-    public Task<Notification> NextAsync(string what, int mark, TimeSpan within, Func<Notification, bool> fits) =>
-        Eventually.YieldsAsync($"the agent reports {what}", within, () =>
-            Task.FromResult(Taken.Skip(mark).FirstOrDefault(fits))
+    /// <summary>Waits for the first matching message at or after the position <paramref name="startIndex"/>.</summary>
+    public Task<Notification> WaitForAsync(
+        string description,
+        int startIndex,
+        TimeSpan timeout,
+        Func<Notification, bool> predicate
+    ) =>
+        Eventually.FindAsync($"the agent reports {description}", timeout, () =>
+            Task.FromResult(Received.Skip(startIndex).FirstOrDefault(predicate))
         );
 
     /// <summary>The current value of CLOCK_MONOTONIC, in microseconds.</summary>
@@ -80,7 +85,7 @@ public sealed class NotifySocket : IAsyncDisposable
         _stop.Dispose();
     }
 
-    private async Task TakeAllAsync()
+    private async Task ReceiveAllAsync()
     {
         var buffer = new byte[8192];
         try
@@ -90,9 +95,9 @@ public sealed class NotifySocket : IAsyncDisposable
                 var length = await _socket.ReceiveAsync(buffer, _stop.Token);
                 var lines = Encoding.UTF8.GetString(buffer, 0, length).Split('\n');
                 var fields = lines.Select(line => line.Split('=', 2)).ToDictionary(pair => pair[0], pair => pair[1]);
-                lock (_gate)
+                lock (_lock)
                 {
-                    _taken.Add(new Notification(_taken.Count, fields, Now));
+                    _received.Add(new Notification(_received.Count, fields, Now));
                 }
             }
         }

@@ -12,10 +12,10 @@ public sealed class TestNetwork : IAsyncDisposable
     /// <summary>
     /// A MAC address that no host has. Packets sent to it are dropped without an error, as in a real partition.
     /// </summary>
-    private const string NobodysHardware = "02:00:00:00:00:01";
+    private const string UnusedMacAddress = "02:00:00:00:00:01";
 
-    private static readonly TimeSpan Soon = TimeSpan.FromSeconds(10);
-    private static readonly Lazy<Task<string?>> Refused = new(TryAsync);
+    private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(10);
+    private static readonly Lazy<Task<string?>> UnavailableReason = new(ProbeAsync);
 
     private readonly int _number;
     private readonly Dictionary<string, TestHost> _hosts = [];
@@ -23,26 +23,26 @@ public sealed class TestNetwork : IAsyncDisposable
     private TestNetwork(int number) => _number = number;
 
     /// <summary>The subnet of all hosts and of etcd, in CIDR notation.</summary>
-    public string Subnet => Address(0) + "/24";
+    public string Subnet => GetAddress(0) + "/24";
 
     /// <summary>The address on which etcd must listen.</summary>
-    public string StoreAddress => Address(2);
+    public string EtcdAddress => GetAddress(2);
 
     private string Bridge => $"hatest{_number}";
 
     public TestHost this[string name] => _hosts[name];
 
     /// <summary>Returns the reason why a network cannot be created on this machine, or null if it can.</summary>
-    public static Task<string?> RefusedAsync() => Refused.Value;
+    public static Task<string?> GetUnavailableReasonAsync() => UnavailableReason.Value;
 
     public static async Task<TestNetwork> CreateAsync(IEnumerable<string> names)
     {
-        var network = await BridgeAsync();
+        var network = await CreateBridgeAsync();
         try
         {
             foreach (var name in names)
             {
-                await network.AddAsync(name);
+                await network.AddHostAsync(name);
             }
 
             return network;
@@ -57,15 +57,15 @@ public sealed class TestNetwork : IAsyncDisposable
     /// <summary>
     /// Drops the packets from a host to etcd and to the other hosts. The test's clients can still reach it.
     /// </summary>
-    public Task CutAsync(string name) =>
-        CutAsync(name, [StoreAddress, .. _hosts.Where(host => host.Key != name).Select(host => host.Value.Address)]);
+    public Task IsolateAsync(string name) =>
+        IsolateAsync(name, [EtcdAddress, .. _hosts.Where(host => host.Key != name).Select(host => host.Value.Address)]);
 
     /// <summary>Drops the packets from a host to etcd only.</summary>
-    public Task CutFromStoreAsync(string name) => CutAsync(name, [StoreAddress]);
+    public Task IsolateFromEtcdAsync(string name) => IsolateAsync(name, [EtcdAddress]);
 
-    public async Task HealAsync(string name)
+    public async Task ReconnectAsync(string name)
     {
-        await IpAsync("-n", this[name].Namespace, "neigh", "flush", "dev", "eth0", "nud", "permanent");
+        await RunIpAsync("-n", this[name].Namespace, "neigh", "flush", "dev", "eth0", "nud", "permanent");
     }
 
     public async ValueTask DisposeAsync()
@@ -73,40 +73,40 @@ public sealed class TestNetwork : IAsyncDisposable
         foreach (var (index, host) in _hosts.Values.Index())
         {
             // Deleting the namespace would also delete the veth pair, but asynchronously.
-            await IpAsync("link", "delete", Cable(index));
-            await IpAsync("netns", "delete", host.Namespace);
+            await RunIpAsync("link", "delete", GetVethName(index));
+            await RunIpAsync("netns", "delete", host.Namespace);
         }
 
-        await IpAsync("link", "delete", Bridge);
+        await RunIpAsync("link", "delete", Bridge);
     }
 
     /// <summary>Creates a bridge with the lowest number that no other test run is using.</summary>
-    private static async Task<TestNetwork> BridgeAsync()
+    private static async Task<TestNetwork> CreateBridgeAsync()
     {
         for (var number = 0; ; number++)
         {
             var network = new TestNetwork(number);
-            var made = await Command.RunAsync(
+            var result = await CommandRunner.RunAsync(
                 InstalledPrograms.Ip,
                 ["link", "add", network.Bridge, "type", "bridge"],
-                Soon
+                CommandTimeout
             );
-            if (made.ExitCode == 0)
+            if (result.ExitCode == 0)
             {
-                await IpAsync("address", "add", network.Address(1) + "/24", "dev", network.Bridge);
-                await IpAsync("address", "add", network.StoreAddress + "/24", "dev", network.Bridge);
-                await IpAsync("link", "set", network.Bridge, "up");
+                await RunIpAsync("address", "add", network.GetAddress(1) + "/24", "dev", network.Bridge);
+                await RunIpAsync("address", "add", network.EtcdAddress + "/24", "dev", network.Bridge);
+                await RunIpAsync("link", "set", network.Bridge, "up");
                 return network;
             }
 
-            if (!made.Err.Contains("File exists", StringComparison.Ordinal) || number == 200)
+            if (!result.Err.Contains("File exists", StringComparison.Ordinal) || number == 200)
             {
-                made.OrThrow();
+                result.EnsureSuccess();
             }
         }
     }
 
-    private static async Task<string?> TryAsync()
+    private static async Task<string?> ProbeAsync()
     {
         if (!ServiceUser.IsRoot)
         {
@@ -124,34 +124,34 @@ public sealed class TestNetwork : IAsyncDisposable
         }
     }
 
-    private static async Task IpAsync(params string[] arguments) =>
-        (await Command.RunAsync(InstalledPrograms.Ip, arguments, Soon)).OrThrow();
+    private static async Task RunIpAsync(params string[] arguments) =>
+        (await CommandRunner.RunAsync(InstalledPrograms.Ip, arguments, CommandTimeout)).EnsureSuccess();
 
-    private async Task AddAsync(string name)
+    private async Task AddHostAsync(string name)
     {
-        var host = new TestHost($"{Bridge}-{name}", Address(11 + _hosts.Count));
-        var cable = Cable(_hosts.Count);
-        await IpAsync("netns", "add", host.Namespace);
+        var host = new TestHost($"{Bridge}-{name}", GetAddress(11 + _hosts.Count));
+        var veth = GetVethName(_hosts.Count);
+        await RunIpAsync("netns", "add", host.Namespace);
         _hosts.Add(name, host);
-        await IpAsync("link", "add", cable, "type", "veth", "peer", "name", "eth0", "netns", host.Namespace);
-        await IpAsync("link", "set", cable, "master", Bridge, "up");
-        await IpAsync("-n", host.Namespace, "address", "add", host.Address + "/24", "dev", "eth0");
-        await IpAsync("-n", host.Namespace, "link", "set", "eth0", "up");
-        await IpAsync("-n", host.Namespace, "link", "set", "lo", "up");
+        await RunIpAsync("link", "add", veth, "type", "veth", "peer", "name", "eth0", "netns", host.Namespace);
+        await RunIpAsync("link", "set", veth, "master", Bridge, "up");
+        await RunIpAsync("-n", host.Namespace, "address", "add", host.Address + "/24", "dev", "eth0");
+        await RunIpAsync("-n", host.Namespace, "link", "set", "eth0", "up");
+        await RunIpAsync("-n", host.Namespace, "link", "set", "lo", "up");
     }
 
-    private async Task CutAsync(string name, IEnumerable<string> addresses)
+    private async Task IsolateAsync(string name, IEnumerable<string> addresses)
     {
         foreach (var address in addresses)
         {
-            await IpAsync(
+            await RunIpAsync(
                 "-n",
                 this[name].Namespace,
                 "neigh",
                 "replace",
                 address,
                 "lladdr",
-                NobodysHardware,
+                UnusedMacAddress,
                 "dev",
                 "eth0",
                 "nud",
@@ -160,9 +160,10 @@ public sealed class TestNetwork : IAsyncDisposable
         }
     }
 
-    private string Cable(int index) => $"hat{_number}x{index}";
+    private string GetVethName(int index) => $"hat{_number}x{index}";
 
-    private string Address(int last) => string.Create(CultureInfo.InvariantCulture, $"10.213.{_number}.{last}");
+    private string GetAddress(int lastOctet) =>
+        string.Create(CultureInfo.InvariantCulture, $"10.213.{_number}.{lastOctet}");
 }
 
 /// <summary>A host in a <see cref="TestNetwork"/>.</summary>

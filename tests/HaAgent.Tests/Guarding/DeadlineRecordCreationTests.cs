@@ -1,19 +1,21 @@
 using HaAgent.Core.Settings;
 using HaAgent.Guarding;
 using HaAgent.Testing;
-using HaAgent.Tests.Given;
+using HaAgent.Tests.Support;
 
 namespace HaAgent.Tests.Guarding;
 
-[Collection(typeof(Alone))]
+[Collection(typeof(NonParallelCollection))]
 public class DeadlineRecordCreationTests
 {
     [Fact]
     public async Task ReportsRunDirectory_WhenDiskIsFull()
     {
-        using var runDirectory = TempFolder.Create("run");
+        using var runDirectory = TempDirectory.Create("run");
         using var disk = await FullDisk.MountAsync(runDirectory.Path);
-        var error = Assert.Throws<ConfigurationException>(() => LeaseGuard.OpenWord(runDirectory.Path, "/data/a"));
+        var error = Assert.Throws<ConfigurationException>(() =>
+            LeaseGuard.OpenDeadlineRecord(runDirectory.Path, "/data/a")
+        );
         Assert.Equal(("haagent.run_dir", runDirectory.Path), (error.Setting, error.Value));
         TestContext.Current.TestOutputHelper?.WriteLine(error.Message);
     }

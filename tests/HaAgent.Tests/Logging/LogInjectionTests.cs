@@ -1,4 +1,4 @@
-using HaAgent.Tests.Given;
+using HaAgent.Tests.Support;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Tests.Logging;
@@ -8,8 +8,8 @@ public class LogInjectionTests
     [Fact]
     public void EscapesControlCharacters_AndIndentsFurtherLines()
     {
-        var sink = new SinkWithAGate();
-        using var log = sink.Log(new());
+        var sink = new BlockableSink();
+        using var log = sink.CreateLog(new());
 
         log.CreateLogger("HaAgent.Core").LogInformation("{Text}", "a\u001b[2J\r\nERROR: forged");
 

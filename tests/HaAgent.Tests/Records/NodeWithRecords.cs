@@ -1,17 +1,23 @@
 using System.Text.Json;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Cluster.Records;
+using HaAgent.Core.Decisions;
 using HaAgent.Core.Election;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Housekeeping;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Loop;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Reasons;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
-using HaAgent.Core.Upkeep;
+using HaAgent.Core.Status;
 using HaAgent.Dcs.Records;
-using HaAgent.Rest;
-using HaAgent.Tests.Given;
+using HaAgent.Rest.Metrics;
+using HaAgent.Rest.Status;
+using HaAgent.Tests.Support;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Tests.Records;
@@ -54,7 +60,7 @@ internal sealed class NodeWithRecords
         {
             Sync = new(mode, false, 1, null),
             Failsafe = failsafe,
-            MayBootstrap = true,
+            CanBootstrap = true,
         };
         _reporter = new(Log);
         Put("initialize", SystemIdentifier).Put("config", """{"ttl":30}""").Put("leader", "a");
@@ -63,12 +69,12 @@ internal sealed class NodeWithRecords
         Put("failsafe", """{"a":"http://a:8008/patroni","b":"http://b:8008/patroni","c":"http://c:8008/patroni"}""");
         foreach (var name in (string[])["a", "b", "c"])
         {
-            Put($"members/{name}", HealthyMember(name));
+            Put($"members/{name}", BuildHealthyMemberRecord(name));
         }
 
         if (self == "a")
         {
-            HoldLease(StoreRequest.Acquiring);
+            HoldLease(DcsRequest.Acquiring);
         }
 
         if (isRunning)
@@ -77,22 +83,22 @@ internal sealed class NodeWithRecords
         }
     }
 
-    public WrittenLog Log { get; } = new();
+    public CapturedLog Log { get; } = new();
 
     public ClusterState Cluster { get; private set; } = ClusterState.Empty;
 
     public NodeView View { get; private set; } = null!; // Set by the first decision.
 
     /// <summary>The response of every other replica to a poll.</summary>
-    public PeerAnswer Answer { get; set; } =
-        new PeerAnswer.Answered(true, Lsn, new(1), Tags.None, false, "running", "replica");
+    public PeerResponse PeerResponse { get; set; } =
+        new PeerResponse.Answered(true, Lsn, new(1), Tags.None, false, "running", "replica");
 
     /// <summary>False after the leader is lost, because no more WAL arrives.</summary>
     private bool IsStreaming { get; set; } = true;
 
     private NodeName Self => _identity.Name;
 
-    public string ValueOf(string key) => _keys[key].Value;
+    public string GetValue(string key) => _keys[key].Value;
 
     public NodeWithRecords Put(string key, string value, long lease = 1)
     {
@@ -120,7 +126,7 @@ internal sealed class NodeWithRecords
     public NodeWithRecords Stop(bool losesData)
     {
         var directory =
-            Server().Directory is DataDirectory.Initialized data && !losesData
+            ReadServer().Directory is DataDirectory.Initialized data && !losesData
                 ? data with
                 {
                     WalEnd = new(new(1), Lsn),
@@ -134,9 +140,9 @@ internal sealed class NodeWithRecords
     /// Runs iterations, and executes peer polls, lock acquisitions and DCS writes. Returns the first decision of any
     /// other kind.
     /// </summary>
-    public Decision Settle()
+    public Decision RunUntilStable()
     {
-        for (var turn = 0; turn < 16; turn++)
+        for (var iteration = 0; iteration < 16; iteration++)
         {
             var decision = Decide();
             if (!TryPerform(decision))
@@ -149,46 +155,46 @@ internal sealed class NodeWithRecords
     }
 
     /// <summary>Writes the records that housekeeping requests after the last decision.</summary>
-    public void RunUpkeep()
+    public void RunHousekeeping()
     {
-        _warnings.Look(View);
-        _ = SyncView.NamesToBeginWith(View);
-        _ = View.Sql() is { } sql ? LogicalSlotKeeper.Changes(View, sql, Cluster) : [];
-        switch (SyncView.Next(View))
+        _warnings.Update(View);
+        _ = SyncPolicy.GetInitialStandbyNames(View);
+        _ = View.Sql() is { } sql ? LogicalSlotManager.GetChanges(View, sql, Cluster) : [];
+        switch (SyncPolicy.GetNextChange(View))
         {
-            case SyncView.Change.OfSync sync:
+            case SyncPolicy.SyncChange.WriteSyncKey sync:
                 Write("sync", SyncRecordWriter.Write(Self, sync.Quorum, sync.Standbys));
                 break;
-            case SyncView.Change.NoSync:
+            case SyncPolicy.SyncChange.ClearSyncKey:
                 Write("sync", "{}");
                 break;
         }
 
-        foreach (var duty in DueUpkeep.Due(View, _identity))
+        foreach (var task in HousekeepingPlanner.GetDueTasks(View, _identity))
         {
-            Perform(duty);
+            Perform(task);
         }
     }
 
     /// <summary>Renders the REST documents, checks that the JSON documents parse, and returns the metrics.</summary>
     public string RenderDocuments()
     {
-        var board = new StatusBoard();
+        var publishedStatus = new StatusCache();
         var (clock, log) = (TimeProvider.System, NullLogger.Instance);
-        new StatusPublisher(board, _identity, new(log), new(), new(clock, log), clock).Publish(
+        new StatusPublisher(publishedStatus, _identity, new(log), new(), new(clock, log), clock).Publish(
             View,
             Decider.Decide(View),
             _now
         );
-        var facts = new HaAgent.Rest.NodeFacts(board.Latest!, Cluster);
+        var nodeState = new ReportedNodeState(publishedStatus.Latest!, Cluster);
         JsonDocument.Parse(ClusterDocument.Render(Cluster, "demo", _settings)).Dispose();
         JsonDocument.Parse(ClusterDocument.RenderHistory(Cluster)).Dispose();
-        JsonDocument.Parse(StatusDocument.Render(facts, 0, 0)).Dispose();
-        var metrics = new MetricsDocument(facts, "demo", Self.Value, new(0, 0, DelayHistogram.Empty, null));
-        return System.Text.Encoding.UTF8.GetString(metrics.At(_now));
+        JsonDocument.Parse(StatusDocument.Render(nodeState, 0, 0)).Dispose();
+        var metrics = new MetricsDocument(nodeState, "demo", Self.Value, new(0, 0, DelayHistogram.Empty, null));
+        return System.Text.Encoding.UTF8.GetString(metrics.Render(_now));
     }
 
-    private static string HealthyMember(string name) =>
+    private static string BuildHealthyMemberRecord(string name) =>
         $$"""{"conn_url":"postgres://{{name}}:5432/postgres","api_url":"http://{{name}}:8008/patroni","""
         + $$""" "state":"running","role":"{{(name == "a" ? "primary" : "replica")}}","""
         + $$""" "xlog_location":{{Position}},"timeline":1}""";
@@ -197,14 +203,14 @@ internal sealed class NodeWithRecords
     {
         _now += TimeSpan.FromMilliseconds(100);
         Cluster = ClusterStateParser.Parse(_keys.Values, Cluster);
-        var dcs = new DcsReading.Answered(Cluster, _now);
-        var server = _stopped ?? Server();
+        var dcs = new DcsReading.Available(Cluster, _now);
+        var server = _stopped ?? ReadServer();
         var view = new NodeView(Self, _now, dcs, server, _settings, _state, null, [], 0) { Utc = Today, IsTick = true };
-        _state = _state.After(new Observed(view)).After(new SlotsRetained(SlotsDuty.Retained(view)));
+        _state = _state.After(new Observed(view)).After(new SlotsRetained(SlotsTask.GetRetainedSlots(view)));
         View = view with { State = _state };
         _reporter.Report(Cluster);
         var decision = Decider.Decide(View).Decision;
-        var reason = ReasonText.Render(Self, decision.Reason, paused: false);
+        var reason = ReasonText.Render(Self, decision.Reason, isPaused: false);
         Assert.True(PrintableText.IsPrintable(reason), reason);
         return decision;
     }
@@ -213,24 +219,27 @@ internal sealed class NodeWithRecords
     {
         switch (decision)
         {
-            case Decision.AskPeers ask:
-                foreach (var peer in ask.Peers)
+            case Decision.PollPeers poll:
+                foreach (var peer in poll.Peers)
                 {
-                    var answer = peer.Name.Value == "a" ? new PeerAnswer.Unreachable(PeerSilence.TimedOut) : Answer;
-                    _state = _state.After(new PeerAnswered(new(peer.Name, _now, answer)));
+                    var answer =
+                        peer.Name.Value == "a" ? new PeerResponse.Unreachable(PeerFailure.TimedOut) : PeerResponse;
+                    _state = _state.After(new PeerResponded(new(peer.Name, _now, answer)));
                 }
 
                 return true;
-            case Decision.RaceForLease race when !_keys.ContainsKey("leader"):
+            case Decision.AcquireLock acquire when !_keys.ContainsKey("leader"):
                 Put("leader", Self.Value);
-                _state = _state.After(new LockSought(race.Origin));
-                HoldLease(StoreRequest.Acquiring);
+                _state = _state.After(new LockAttemptStarted(acquire.Origin));
+                HoldLease(DcsRequest.Acquiring);
                 return true;
             case Decision.ReserveTimeline(var next, _):
                 Write("haagent/timelines", TimelineNumbersWriter.Write(Cluster.Timelines with { Highest = next }));
-                _state = _state.After(new TimelineAnswered(next, WriteOutcome.Written, _settings.LoopWait, _now));
+                _state = _state.After(
+                    new TimelineReservationCompleted(next, WriteOutcome.Written, _settings.LoopWait, _now)
+                );
                 return true;
-            case Decision.WriteInitialize write:
+            case Decision.WriteInitializeKey write:
                 Write("initialize", write.SystemIdentifier);
                 return true;
             default:
@@ -238,30 +247,30 @@ internal sealed class NodeWithRecords
         }
     }
 
-    private void Perform(Duty duty)
+    private void Perform(HousekeepingTask task)
     {
-        switch (duty)
+        switch (task)
         {
-            case Duty.WriteMember member:
+            case HousekeepingTask.WriteMember member:
                 Write($"members/{Self}", member.Json);
                 _state = _state.After(new MemberRecordWritten(member.Json, true, null, _now - TimeSpan.FromSeconds(1)));
                 break;
-            case Duty.WriteStatus status:
+            case HousekeepingTask.WriteStatus status:
                 Write("status", status.Json);
                 break;
-            case Duty.WriteFailsafe failsafe:
+            case HousekeepingTask.WriteFailsafe failsafe:
                 Write("failsafe", failsafe.Json);
                 break;
-            case Duty.RepairRecreatedSlots repair:
+            case HousekeepingTask.RepairRecreatedSlots repair:
                 Write("haagent/recreated_slots", repair.Json);
                 break;
-            case Duty.WriteHistory history:
-                var dcs = new StoreInMemory { Cluster = Cluster };
-                new HistoryKeeper(dcs, new ServerThatAnswers(TimeProvider.System))
+            case HousekeepingTask.WriteHistory history:
+                var dcs = new RestFakeDcs { Cluster = Cluster };
+                new HistoryPublisher(dcs, new ProbeOnlyPostgres(TimeProvider.System))
                     .WriteAsync(View, history, _now, CancellationToken.None)
                     .GetAwaiter()
                     .GetResult();
-                dcs.Writes.ForEach(write => Write(DcsKeys.NameOf(write.Record), write.Value));
+                dcs.Writes.ForEach(write => Write(DcsKeys.GetName(write.Record), write.Value));
                 break;
         }
     }
@@ -273,18 +282,18 @@ internal sealed class NodeWithRecords
         Assert.Empty(ClusterStateParser.Parse([_keys[key]]).Unreadable);
     }
 
-    private void HoldLease(StoreRequest request) =>
+    private void HoldLease(DcsRequest request) =>
         _state = _state.After(
-            new LeaseAnswered(request, new(LeaseOutcome.Held, _now, _settings.Ttl, ""), _settings.Timing, _now)
+            new LeaseRequestCompleted(request, new(LeaseOutcome.Held, _now, _settings.Ttl, ""), _settings.Timing, _now)
         );
 
-    private PostgresReading Server()
+    private PostgresReading ReadServer()
     {
         var isPrimary = Self.Value == "a";
         var state = isPrimary ? ControlState.InProduction : ControlState.InArchiveRecovery;
         var sql = new SqlReading.Answered
         {
-            AskedAt = _now,
+            QueriedAt = _now,
             InRecovery = !isPrimary,
             Timeline = new(1),
             Flushed = isPrimary ? Lsn : default,
@@ -292,7 +301,7 @@ internal sealed class NodeWithRecords
             Replayed = isPrimary ? default : Lsn,
             ReplicationState = !isPrimary && IsStreaming ? "streaming" : null,
             SynchronousStandbyNames = _settings.Sync.IsOn ? "b" : "",
-            CheckpointerWaits = _settings.Sync.IsOn,
+            IsCheckpointerIdle = _settings.Sync.IsOn,
             WalSenders = isPrimary ? [new(4711, "replicator", "b", "10.0.0.2", "streaming", "sync", 1, Lsn)] : [],
         };
         return new(

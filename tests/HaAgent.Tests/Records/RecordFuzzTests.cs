@@ -1,6 +1,9 @@
 using CsCheck;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
 using Microsoft.Extensions.Logging;
@@ -20,16 +23,16 @@ public class RecordFuzzTests
         {
             var node = Put(new("a", input.Mode, input.Failsafe), input.Records);
 
-            var decision = node.Settle();
+            var decision = node.RunUntilStable();
             var areAllUnreadable = AreAllUnreadable(node, input.Records);
-            node.RunUpkeep();
+            node.RunHousekeeping();
 
             var metric = $"haagent_unreadable_records{{scope=\"demo\",name=\"a\"}} {node.Cluster.Unreadable.Length}\n";
             Assert.Contains(metric, node.RenderDocuments());
             if (areAllUnreadable && input.Records.All(record => record.Key != "leader"))
             {
-                Assert.Equal(ReasonId.Steady, decision.Reason.Id);
-                node.Settle();
+                Assert.Equal(ReasonId.Leading, decision.Reason.Id);
+                node.RunUntilStable();
                 Assert.All(node.Cluster.Unreadable, record =>
                     Assert.True(record.Record is null or DcsRecord.Failover && record.Key != "members/a", record.Key)
                 );
@@ -41,16 +44,16 @@ public class RecordFuzzTests
         {
             var node = Put(new("b", input.Mode, input.Failsafe), input.Records);
 
-            var decision = node.Settle();
-            node.RunUpkeep();
+            var decision = node.RunUntilStable();
+            node.RunHousekeeping();
 
-            Assert.True(decision is not Decision.RaceForLease || node.ValueOf("leader").Length == 0);
-            Assert.All(node.Log.Of(LogLevel.Warning), line => Assert.True(PrintableText.IsPrintable(line), line));
+            Assert.True(decision is not Decision.AcquireLock || node.GetValue("leader").Length == 0);
+            Assert.All(node.Log.GetLines(LogLevel.Warning), line => Assert.True(PrintableText.IsPrintable(line), line));
             Assert.All(node.Cluster.Members, AssertAddressesAreUsable);
             if (AreAllUnreadable(node, input.Records) && input.Records.All(record => record.Key != "leader"))
             {
                 Assert.Equal(ReasonId.Following, decision.Reason.Id);
-                Assert.Equal("postgres://a:5432/postgres", node.View.Upstream()?.ConnUrl);
+                Assert.Equal("postgres://a:5432/postgres", node.View.GetUpstream()?.ConnUrl);
             }
         });
 
@@ -59,8 +62,8 @@ public class RecordFuzzTests
         {
             var node = Put(new NodeWithRecords("b", input.Mode, input.Failsafe).LoseLeader(), input.Records);
 
-            var isPromoted = node.Settle() is Decision.StartJob { Job: JobSpec.Promote };
-            node.RunUpkeep();
+            var isPromoted = node.RunUntilStable() is Decision.StartJob { Job: JobSpec.Promote };
+            node.RunHousekeeping();
 
             if (!AreAllUnreadable(node, input.Records))
             {
@@ -83,10 +86,10 @@ public class RecordFuzzTests
             var node = new NodeWithRecords(self, mode, failsafe);
             _ = situation == 0 ? node.Pause() : node.Stop(losesData: situation == 1);
 
-            var decision = Put(isLeaderLost ? node.LoseLeader() : node, records).Settle();
-            node.RunUpkeep();
+            var decision = Put(isLeaderLost ? node.LoseLeader() : node, records).RunUntilStable();
+            node.RunHousekeeping();
 
-            Assert.False(decision is Decision.CreateInitialize);
+            Assert.False(decision is Decision.CreateInitializeKey);
             Assert.False(decision is Decision.Exit && AreAllUnreadable(node, records));
         });
 
@@ -96,7 +99,7 @@ public class RecordFuzzTests
     /// <summary>A readable record may have wrong content, and the node is then right to act on it.</summary>
     private static bool AreAllUnreadable(NodeWithRecords node, (string Key, string Value)[] records) =>
         records.All(record =>
-            node.Log.Of(LogLevel.Warning)
+            node.Log.GetLines(LogLevel.Warning)
                 .Any(line =>
                     line.Contains($"record {PrintableText.Excerpt(record.Key)} is unreadable", StringComparison.Ordinal)
                 )

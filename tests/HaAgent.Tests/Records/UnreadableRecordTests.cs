@@ -1,5 +1,6 @@
+using HaAgent.Core.Decisions;
 using HaAgent.Core.Model;
-using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
 using HaAgent.Dcs.Records;
@@ -25,12 +26,12 @@ public class UnreadableRecordTests
     [InlineData("history", """[[1,"x","reason"]]""", "a line does not begin with a timeline, an LSN")]
     [InlineData("initialize", "99999999999999999999", "the value is not a PostgreSQL system identifier")]
     [InlineData("failsafe", "[]", "the value is not a JSON object")]
-    public void NamesTheProblem_AndLeaderCarriesOn(string key, string value, string problem)
+    public void ReportsTheProblem_AndLeaderKeepsRunning(string key, string value, string problem)
     {
         var cluster = ClusterStateParser.Parse([(key, value, 1L, 1L, 0L)]);
 
         Assert.StartsWith(problem, Assert.Single(cluster.Unreadable).Problem);
-        Assert.Equal(ReasonId.Steady, new NodeWithRecords("a").Put(key, value).Settle().Reason.Id);
+        Assert.Equal(ReasonId.Leading, new NodeWithRecords("a").Put(key, value).RunUntilStable().Reason.Id);
     }
 
     [Fact]
@@ -50,11 +51,11 @@ public class UnreadableRecordTests
         var node = new NodeWithRecords("b");
         foreach (var value in (string[])["bad", "bad", "worse", "{}"])
         {
-            node.Put("members/x", value).Settle();
+            node.Put("members/x", value).RunUntilStable();
         }
 
-        Assert.Equal(2, node.Log.Of(LogLevel.Warning).Length);
-        Assert.Equal(["DCS record members/x is no longer unreadable"], node.Log.Of(LogLevel.Information));
+        Assert.Equal(2, node.Log.GetLines(LogLevel.Warning).Length);
+        Assert.Equal(["DCS record members/x is no longer unreadable"], node.Log.GetLines(LogLevel.Information));
     }
 
     [Fact]
@@ -62,7 +63,7 @@ public class UnreadableRecordTests
     {
         var node = new NodeWithRecords("b");
 
-        node.Put("status", "bad").Put("history", "bad").Settle();
+        node.Put("status", "bad").Put("history", "bad").RunUntilStable();
 
         Assert.Equal(NodeWithRecords.Position, $"{node.Cluster.Status.Optime.Value}");
         Assert.Equal(new Timeline(1), node.Cluster.ClusterTimeline);
@@ -74,13 +75,13 @@ public class UnreadableRecordTests
     public void ReplicaRewritesItsOwnRecord_AlthoughNothingInItHasChanged(string value, long lease)
     {
         var node = new NodeWithRecords("b");
-        node.RunUpkeep();
-        var good = node.ValueOf("members/b");
+        node.RunHousekeeping();
+        var good = node.GetValue("members/b");
 
-        node.Put("members/b", value, lease).Settle();
-        node.RunUpkeep();
+        node.Put("members/b", value, lease).RunUntilStable();
+        node.RunHousekeeping();
 
-        Assert.Equal(good, node.ValueOf("members/b"));
+        Assert.Equal(good, node.GetValue("members/b"));
     }
 
     [Fact]
@@ -88,19 +89,19 @@ public class UnreadableRecordTests
     {
         var node = new NodeWithRecords("a", SyncMode.On);
 
-        node.Put("sync", "bad").Settle();
-        node.RunUpkeep();
+        node.Put("sync", "bad").RunUntilStable();
+        node.RunHousekeeping();
 
-        Assert.Equal("""{"leader":"a","quorum":0,"sync_standby":null}""", node.ValueOf("sync"));
+        Assert.Equal("""{"leader":"a","quorum":0,"sync_standby":null}""", node.GetValue("sync"));
     }
 
     [Fact]
     public void OnlyManualFailoverPromotes_WhenSyncIsUnreadable()
     {
         var node = new NodeWithRecords("b", SyncMode.On).LoseLeader().Put("sync", "bad");
-        Assert.Equal(ReasonId.NotSynchronous, node.Settle().Reason.Id);
+        Assert.Equal(ReasonId.NotSynchronous, node.RunUntilStable().Reason.Id);
 
-        var decision = node.Put("failover", """{"member":"b"}""").Settle();
+        var decision = node.Put("failover", """{"member":"b"}""").RunUntilStable();
 
         Assert.IsType<JobSpec.Promote>(Assert.IsType<Decision.StartJob>(decision).Job);
     }
@@ -110,7 +111,7 @@ public class UnreadableRecordTests
     {
         var node = new NodeWithRecords("b", failsafe: true, isRunning: false).LoseLeader().Put("failsafe", "bad");
 
-        Assert.Equal(ReasonId.NotInFailsafe, node.Settle().Reason.Id);
+        Assert.Equal(ReasonId.NotListedInFailsafe, node.RunUntilStable().Reason.Id);
     }
 
     [Fact]
@@ -118,8 +119,8 @@ public class UnreadableRecordTests
     {
         var node = new NodeWithRecords("b", isRunning: false).LoseLeader().Put("initialize", "bad");
 
-        Assert.IsType<JobSpec.Promote>(Assert.IsType<Decision.StartJob>(node.Settle()).Job);
-        Assert.Equal(NodeWithRecords.SystemIdentifier, node.ValueOf("initialize"));
+        Assert.IsType<JobSpec.Promote>(Assert.IsType<Decision.StartJob>(node.RunUntilStable()).Job);
+        Assert.Equal(NodeWithRecords.SystemIdentifier, node.GetValue("initialize"));
     }
 
     [Fact]
@@ -127,7 +128,7 @@ public class UnreadableRecordTests
     {
         var node = new NodeWithRecords("b").LoseLeader().Put("leader", "a\n");
 
-        Assert.Equal(ReasonId.FollowingNobody, node.Settle().Reason.Id);
+        Assert.Equal(ReasonId.NotStreaming, node.RunUntilStable().Reason.Id);
         Assert.False(node.Cluster.IsUnlocked);
     }
 }

@@ -1,10 +1,10 @@
 using HaAgent.Runtime;
-using HaAgent.Tests.Given;
+using HaAgent.Tests.Support;
 
 namespace HaAgent.Tests.Runtime;
 
 /// <summary>Not parallel, because other tests would be delayed while the pool starts hundreds of threads.</summary>
-[Collection(typeof(Alone))]
+[Collection(typeof(NonParallelCollection))]
 public class AgentThreadingTests
 {
     [Fact]
@@ -26,15 +26,15 @@ public class AgentThreadingTests
             .Range(0, 200)
             .Select(_ => Task.Run(() => gate.Wait(TimeSpan.FromSeconds(60))))
             .ToList();
-        await using var api = await RunningApi.StartAsync(Nodes.Primary(RunningApi.Clock));
-        var startedAt = RunningApi.Clock.GetTimestamp();
+        await using var api = await TestApiServer.StartAsync(NodeStatusBuilder.Primary(TestApiServer.Clock));
+        var startedAt = TestApiServer.Clock.GetTimestamp();
         for (var i = 0; i < 20; i++)
         {
-            Assert.Equal(200, (await api.AskAsync("GET", "/primary")).Code);
+            Assert.Equal(200, (await api.SendAsync("GET", "/primary")).Code);
         }
 
         TestContext.Current.TestOutputHelper?.WriteLine(
-            $"20 responses with 200 blocked work items: {RunningApi.Clock.GetElapsedTime(startedAt).TotalMilliseconds:0} ms"
+            $"20 responses with 200 blocked work items: {TestApiServer.Clock.GetElapsedTime(startedAt).TotalMilliseconds:0} ms"
         );
         Assert.Equal(200, blocked.Count(t => !t.IsCompleted));
         gate.Set();

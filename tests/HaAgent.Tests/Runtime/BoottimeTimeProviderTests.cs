@@ -1,5 +1,5 @@
 using HaAgent.Core.Model;
-using HaAgent.Guard;
+using HaAgent.Guard.Linux;
 using HaAgent.Runtime;
 
 namespace HaAgent.Tests.Runtime;

@@ -1,42 +1,42 @@
 using HaAgent.Core.Settings;
 using HaAgent.Runtime;
 using HaAgent.Testing;
-using HaAgent.Tests.Given;
+using HaAgent.Tests.Support;
 
 namespace HaAgent.Tests.Runtime;
 
 /// <summary>Not parallel, because a child process of another test holds a copy of each lock until it execs.</summary>
-[Collection(typeof(Alone))]
+[Collection(typeof(NonParallelCollection))]
 public class InstanceLockTests
 {
     [Fact]
     public void RefusesSecondAgent_AndReportsPidOfFirst()
     {
-        using var runDirectory = TempFolder.Create("run");
-        using (InstanceLock.Take(runDirectory.Path, "/data/a"))
+        using var runDirectory = TempDirectory.Create("run");
+        using (InstanceLock.Acquire(runDirectory.Path, "/data/a"))
         {
-            var error = Assert.Throws<ConfigurationException>(() => InstanceLock.Take(runDirectory.Path, "/data/a"));
+            var error = Assert.Throws<ConfigurationException>(() => InstanceLock.Acquire(runDirectory.Path, "/data/a"));
             Assert.Contains(
                 $"(pid {Environment.ProcessId}) manages '/data/a' already",
                 error.Message,
                 StringComparison.Ordinal
             );
-            using var other = InstanceLock.Take(runDirectory.Path, "/data/b");
+            using var other = InstanceLock.Acquire(runDirectory.Path, "/data/b");
         }
 
-        using var again = InstanceLock.Take(runDirectory.Path, "/data/a");
+        using var again = InstanceLock.Acquire(runDirectory.Path, "/data/a");
     }
 
     [Fact]
     public void IsNotInheritedByChildProcesses()
     {
-        using var runDirectory = TempFolder.Create("run");
-        var first = InstanceLock.Take(runDirectory.Path, "/data/a");
+        using var runDirectory = TempDirectory.Create("run");
+        var first = InstanceLock.Acquire(runDirectory.Path, "/data/a");
         using var child = System.Diagnostics.Process.Start("sleep", "60");
         try
         {
             first.Dispose();
-            using var second = InstanceLock.Take(runDirectory.Path, "/data/a");
+            using var second = InstanceLock.Acquire(runDirectory.Path, "/data/a");
         }
         finally
         {
@@ -47,15 +47,15 @@ public class InstanceLockTests
     [Fact]
     public async Task IsAcquired_WhenDiskIsFull()
     {
-        using var runDirectory = TempFolder.Create("run");
+        using var runDirectory = TempDirectory.Create("run");
         using var disk = await FullDisk.MountAsync(runDirectory.Path);
-        using var taken = InstanceLock.Take(runDirectory.Path, "/data/a");
+        using var taken = InstanceLock.Acquire(runDirectory.Path, "/data/a");
     }
 
     [Fact]
     public void ReportsMissingRunDirectory()
     {
-        var error = Assert.Throws<ConfigurationException>(() => InstanceLock.Take("/no/such/run", "/data/a"));
+        var error = Assert.Throws<ConfigurationException>(() => InstanceLock.Acquire("/no/such/run", "/data/a"));
         Assert.Contains("The run directory '/no/such/run' cannot be used", error.Message, StringComparison.Ordinal);
     }
 }

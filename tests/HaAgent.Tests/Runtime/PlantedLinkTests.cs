@@ -1,8 +1,9 @@
 using HaAgent.Configuration.Options;
 using HaAgent.Core.Settings;
-using HaAgent.Guard;
+using HaAgent.Guard.Linux;
 using HaAgent.Guarding;
 using HaAgent.Logging;
+using HaAgent.ProcessOptions;
 using HaAgent.Runtime;
 using HaAgent.Setup;
 using HaAgent.Testing;
@@ -17,24 +18,24 @@ public sealed class PlantedLinkTests : IDisposable
 {
     private const string Data = "/nowhere/data";
 
-    private readonly TempFolder _folder = TempFolder.Create("planted");
+    private readonly TempDirectory _directory = TempDirectory.Create("planted");
 
-    public PlantedLinkTests() => File.WriteAllText(Victim, "");
+    public PlantedLinkTests() => File.WriteAllText(LinkTarget, "");
 
-    private string Victim => _folder.File("victim");
+    private string LinkTarget => _directory.GetFilePath("victim");
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Theory]
     [InlineData("--symbolic")]
     [InlineData("--physical")]
     public async Task RefusesTheFilesOfTheRunDirectory(string kind)
     {
-        await LinkAsync(kind, $"agent-{DataDirectoryKey.Of(Data)}.lock");
-        await LinkAsync(kind, $"deadline-{DataDirectoryKey.Of(Data)}");
-        Assert.Throws<ConfigurationException>(() => InstanceLock.Take(_folder.Path, Data));
-        Assert.Throws<ConfigurationException>(() => LeaseGuard.OpenWord(_folder.Path, Data));
-        Assert.Empty(File.ReadAllBytes(Victim));
+        await LinkAsync(kind, $"agent-{DataDirectoryKey.Compute(Data)}.lock");
+        await LinkAsync(kind, $"deadline-{DataDirectoryKey.Compute(Data)}");
+        Assert.Throws<ConfigurationException>(() => InstanceLock.Acquire(_directory.Path, Data));
+        Assert.Throws<ConfigurationException>(() => LeaseGuard.OpenDeadlineRecord(_directory.Path, Data));
+        Assert.Empty(File.ReadAllBytes(LinkTarget));
     }
 
     [Theory]
@@ -42,24 +43,30 @@ public sealed class PlantedLinkTests : IDisposable
     [InlineData("--physical")]
     public async Task RefusesToGenerateAConfiguration(string kind)
     {
-        var line = CommandLine.Parse(["--generate-sample-config", await LinkAsync(kind, "new.yml")], out _)!;
-        await Assert.ThrowsAsync<ConfigurationException>(() => GenerateCommand.RunAsync(line));
-        Assert.Empty(File.ReadAllBytes(Victim));
+        var arguments = AgentArguments.Parse(["--generate-sample-config", await LinkAsync(kind, "new.yml")], out _)!;
+        await Assert.ThrowsAsync<ConfigurationException>(() => GenerateCommand.RunAsync(arguments));
+        Assert.Empty(File.ReadAllBytes(LinkTarget));
     }
 
     [Fact]
     public async Task DoesNotLogThroughAHardLink()
     {
         await LinkAsync("--physical", "patroni.log");
-        using var log = new AgentLog(new LogOptions { Directory = _folder.Path }, TimeProvider.System);
+        using var log = new AgentLog(new LogOptions { Directory = _directory.Path }, TimeProvider.System);
         HostLog.Notice(log.CreateLogger("HaAgent.Test"), "a line");
         log.Close(TimeSpan.FromSeconds(30));
-        Assert.Equal((0, 1), (File.ReadAllBytes(Victim).Length, log.RecordsLost));
+        Assert.Equal((0, 1), (File.ReadAllBytes(LinkTarget).Length, log.RecordsLost));
     }
 
     private async Task<string> LinkAsync(string kind, string name)
     {
-        (await Command.RunAsync("ln", [kind, Victim, _folder.File(name)], TimeSpan.FromSeconds(30))).OrThrow();
-        return _folder.File(name);
+        (
+            await CommandRunner.RunAsync(
+                "ln",
+                [kind, LinkTarget, _directory.GetFilePath(name)],
+                TimeSpan.FromSeconds(30)
+            )
+        ).EnsureSuccess();
+        return _directory.GetFilePath(name);
     }
 }

@@ -11,13 +11,13 @@ public class ScriptEnvironmentTests
     [InlineData("OPERATORS_SCRIPT_TEST_TOKEN", "secret")]
     public async Task InheritsAllVariables_ExceptSettingsOfAgent(string name, string expected)
     {
-        using var folder = new ScriptFolder();
+        using var scripts = new TestScripts();
         Environment.SetEnvironmentVariable(name, "secret");
         try
         {
-            await new Script(TimeProvider.System, NullLogger.Instance).RunAsync(
+            await new ScriptRunner(TimeProvider.System, NullLogger.Instance).RunAsync(
                 "on_start",
-                folder.Writing($"${{{name}:-unset}}"),
+                scripts.WriteLineCommand($"${{{name}:-unset}}"),
                 TimeSpan.FromMinutes(1),
                 TestContext.Current.CancellationToken
             );
@@ -27,6 +27,6 @@ public class ScriptEnvironmentTests
             Environment.SetEnvironmentVariable(name, null);
         }
 
-        Assert.Equal([expected], folder.Lines);
+        Assert.Equal([expected], scripts.Lines);
     }
 }

@@ -7,9 +7,9 @@ public sealed class InvalidConfigurationTests : IDisposable
 {
     private const string Secret = "hunter2";
 
-    private readonly ConfigurationRuns _runs = new();
+    private readonly ConfigurationHarness _harness = new();
 
-    public void Dispose() => _runs.Dispose();
+    public void Dispose() => _harness.Dispose();
 
     [Theory]
     [InlineData("{}")]
@@ -20,8 +20,11 @@ public sealed class InvalidConfigurationTests : IDisposable
     [InlineData("{ttl: 30, tags: {nofailover: 'false', rack: {row: 1}}, ctl: {insecure: 'yes'}}")]
     public async Task Accepts_WhatPatroniAccepts(string patch)
     {
-        _runs.Write(patch);
-        Assert.Equal(("", "", ""), (await _runs.ValidateAsync(), await _runs.StartAsync(), await _runs.ReloadAsync()));
+        _harness.Write(patch);
+        Assert.Equal(
+            ("", "", ""),
+            (await _harness.ValidateAsync(), await _harness.StartAsync(), await _harness.ReloadAsync())
+        );
     }
 
     [Theory]
@@ -90,49 +93,49 @@ public sealed class InvalidConfigurationTests : IDisposable
     [InlineData("PATRONI_LOG_FILE_NUM", "many")]
     public async Task RefusesToStart_WhenAVariableWouldBeIgnored(string name, string value)
     {
-        _runs.Environment[name] = value;
-        AssertNames(name, await _runs.ValidateAsync());
-        AssertNames(name, await _runs.StartAsync());
+        _harness.Environment[name] = value;
+        AssertErrorNames(name, await _harness.ValidateAsync());
+        AssertErrorNames(name, await _harness.StartAsync());
     }
 
     [Fact]
     public async Task RefusesToStart_WhenInlineYamlHidesATlsVariable()
     {
-        File.Delete(_runs.File);
-        _runs.Environment["PATRONI_CONFIGURATION"] = _runs.Valid.ToJsonString();
-        Assert.Equal("", await _runs.StartAsync());
-        _runs.Environment["PATRONI_REPLICATION_SSLMODE"] = "verify-full";
-        AssertNames("replication.sslmode", await _runs.StartAsync());
+        File.Delete(_harness.File);
+        _harness.Environment["PATRONI_CONFIGURATION"] = _harness.Valid.ToJsonString();
+        Assert.Equal("", await _harness.StartAsync());
+        _harness.Environment["PATRONI_REPLICATION_SSLMODE"] = "verify-full";
+        AssertErrorNames("replication.sslmode", await _harness.StartAsync());
     }
 
     [Fact]
     public async Task Starts_WithTheServiceVariablesOfKubernetes()
     {
-        _runs.Environment["PATRONI_ETCD3_PORT"] = "tcp://10.0.0.1:2379";
-        _runs.Environment["PATRONI_ETCD3_SERVICE_HOST"] = "10.0.0.1";
-        _runs.Environment["PATRONI_ETCD3_PORT_2379_TCP_PROTO"] = "tcp";
-        Assert.Equal("", await _runs.StartAsync());
+        _harness.Environment["PATRONI_ETCD3_PORT"] = "tcp://10.0.0.1:2379";
+        _harness.Environment["PATRONI_ETCD3_SERVICE_HOST"] = "10.0.0.1";
+        _harness.Environment["PATRONI_ETCD3_PORT_2379_TCP_PROTO"] = "tcp";
+        Assert.Equal("", await _harness.StartAsync());
     }
 
     [Fact]
     public async Task RefusesAReload_WhenTheFileIsGone()
     {
-        _runs.Environment["PATRONI_RESTAPI_LISTEN"] = "127.0.0.1:8008";
-        _runs.Environment["PATRONI_POSTGRESQL_LISTEN"] = "127.0.0.1:5432";
-        _runs.Environment["PATRONI_POSTGRESQL_DATA_DIR"] = _runs.Folder;
-        File.Delete(_runs.File);
-        AssertNames(_runs.File, await _runs.ReloadAsync());
+        _harness.Environment["PATRONI_RESTAPI_LISTEN"] = "127.0.0.1:8008";
+        _harness.Environment["PATRONI_POSTGRESQL_LISTEN"] = "127.0.0.1:5432";
+        _harness.Environment["PATRONI_POSTGRESQL_DATA_DIR"] = _harness.DirectoryPath;
+        File.Delete(_harness.File);
+        AssertErrorNames(_harness.File, await _harness.ReloadAsync());
     }
 
     [Fact]
     public Task Refuses_WhenAPasswordFileIsAFifo()
     {
-        var fifo = Path.Combine(_runs.Folder, "fifo");
+        var fifo = Path.Combine(_harness.DirectoryPath, "fifo");
         Fifo.Create(fifo);
         return AssertRefusedAsync($"etcd3: {{username: a, password_file: '{fifo}'}}", "etcd3.password_file");
     }
 
-    private static void AssertNames(string setting, string error)
+    private static void AssertErrorNames(string setting, string error)
     {
         Assert.Contains(setting, error, StringComparison.Ordinal);
         Assert.DoesNotContain(Secret, error, StringComparison.Ordinal);
@@ -140,9 +143,9 @@ public sealed class InvalidConfigurationTests : IDisposable
 
     private async Task AssertRefusedAsync(string patch, string setting)
     {
-        _runs.Write(patch);
-        AssertNames(setting, await _runs.ValidateAsync());
-        AssertNames(setting, await _runs.StartAsync());
-        AssertNames(setting, await _runs.ReloadAsync());
+        _harness.Write(patch);
+        AssertErrorNames(setting, await _harness.ValidateAsync());
+        AssertErrorNames(setting, await _harness.StartAsync());
+        AssertErrorNames(setting, await _harness.ReloadAsync());
     }
 }

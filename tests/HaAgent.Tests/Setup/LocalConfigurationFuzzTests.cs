@@ -57,29 +57,29 @@ public sealed class LocalConfigurationFuzzTests : IDisposable
     ];
 
     /// <summary>The PostgreSQL executables are missing, so validation starts no process.</summary>
-    private readonly ConfigurationRuns _runs = new(binDirectory: "/nowhere");
+    private readonly ConfigurationHarness _harness = new(binDirectory: "/nowhere");
 
-    public void Dispose() => _runs.Dispose();
+    public void Dispose() => _harness.Dispose();
 
     [Fact]
     public void ValidationReportsAnySettings() => Fuzz.Check(HostileYaml.AgentChanges, changes =>
         {
-            File.WriteAllText(_runs.File, HostileYaml.Render(_runs.Valid, changes));
-            _ = Run(_runs.ValidateAsync);
+            File.WriteAllText(_harness.File, HostileYaml.Render(_harness.Valid, changes));
+            _ = Run(_harness.ValidateAsync);
         });
 
     [Fact]
-    public void AReloadAcceptsAnySettings_ThatAStartAccepts() => Fuzz.Check(HostileYaml.AgentChanges, changes =>
+    public void ReloadAcceptsAllSettingsThatStartAccepts() => Fuzz.Check(HostileYaml.AgentChanges, changes =>
         {
-            File.WriteAllText(_runs.File, HostileYaml.Render(_runs.Valid, changes));
-            var (start, reload) = (Run(_runs.StartAsync), Run(_runs.ReloadAsync));
+            File.WriteAllText(_harness.File, HostileYaml.Render(_harness.Valid, changes));
+            var (start, reload) = (Run(_harness.StartAsync), Run(_harness.ReloadAsync));
             Assert.True(start != "" || reload == "", reload);
         });
 
     [Fact]
-    public void AReloadHandlesDamagedBytes()
+    public void ReloadHandlesDamagedBytes()
     {
-        var valid = Encoding.UTF8.GetBytes(HostileYaml.Render(_runs.Valid, []));
+        var valid = Encoding.UTF8.GetBytes(HostileYaml.Render(_harness.Valid, []));
         var syntax = Gen.OneOf(":#-?,[]{}'\"\n\t &*!|>%@\\<~.0"u8.ToArray());
         var damage = Gen.Select(Gen.Int[0, valid.Length - 1], Gen.Frequency<byte>((3, syntax), (1, Gen.Byte)));
         Fuzz.Check(damage.Array[1, 3], changes =>
@@ -90,30 +90,30 @@ public sealed class LocalConfigurationFuzzTests : IDisposable
                 bytes[position] = value;
             }
 
-            File.WriteAllBytes(_runs.File, bytes);
-            _ = Run(_runs.ReloadAsync);
+            File.WriteAllBytes(_harness.File, bytes);
+            _ = Run(_harness.ReloadAsync);
         });
     }
 
     [Fact]
-    public void AStartAndTheGeneratorHandleAnyEnvironment()
+    public void StartAndGeneratorHandleAnyEnvironment()
     {
-        var variable = Gen.OneOf(Variables).SelectMany(name => ValueOf(name).Select(value => (name, value)));
+        var variable = Gen.OneOf(Variables).SelectMany(name => GenerateValue(name).Select(value => (name, value)));
         Fuzz.Check(variable.Array[1, 3], variables =>
         {
-            _runs.Environment.Clear();
-            _runs.Environment["RUNTIME_DIRECTORY"] = _runs.Folder;
+            _harness.Environment.Clear();
+            _harness.Environment["RUNTIME_DIRECTORY"] = _harness.DirectoryPath;
             foreach (var (name, value) in variables)
             {
-                _runs.Environment["HAAGENT_" + name] = value;
+                _harness.Environment["HAAGENT_" + name] = value;
             }
 
-            _ = Run(_runs.StartAsync);
+            _ = Run(_harness.StartAsync);
             Assert.True(Record.Exception(Generate) is null or ConfigurationException);
         });
     }
 
-    private static Gen<string> ValueOf(string name) =>
+    private static Gen<string> GenerateValue(string name) =>
         HostileYaml.IsAddress(name)
             ? HostileYaml.Address.Where(yaml => yaml.StartsWith('\'')).Select(yaml => yaml.Trim('\''))
             : Gen.Select(HostileYaml.Scalar, Gen.OneOf("{0}", "{0}", "a: {0}", "[{0}", "- {0}", "{0}\ufffd"))
@@ -128,8 +128,8 @@ public sealed class LocalConfigurationFuzzTests : IDisposable
 
     private void Generate()
     {
-        var root = ConfigurationTemplate.Create("127.0.0.1", [], _runs.Environment);
-        ConfigurationTemplate.AddSample(root, "");
-        _ = ConfigurationLayout.Render(root);
+        var root = ConfigurationTemplate.Create("127.0.0.1", [], _harness.Environment);
+        ConfigurationTemplate.AddSampleSettings(root, "");
+        _ = ConfigurationRenderer.Render(root);
     }
 }

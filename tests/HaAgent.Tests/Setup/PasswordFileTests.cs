@@ -1,6 +1,6 @@
 using HaAgent.Configuration.Generating;
 using HaAgent.Configuration.Local;
-using HaAgent.Configuration.Rules;
+using HaAgent.Configuration.Validation;
 
 namespace HaAgent.Tests.Setup;
 
@@ -8,13 +8,13 @@ public sealed class PasswordFileTests : IDisposable
 {
     private const string Secret = " it's: #1 ü";
 
-    private readonly ConfigurationRuns _runs = new();
+    private readonly ConfigurationHarness _harness = new();
 
     public PasswordFileTests() => WriteSecret(Secret + "\n");
 
-    private string SecretFile => Path.Combine(_runs.Folder, "secret");
+    private string SecretFile => Path.Combine(_harness.DirectoryPath, "secret");
 
-    public void Dispose() => _runs.Dispose();
+    public void Dispose() => _harness.Dispose();
 
     [Theory]
     [InlineData("SUPERUSER_PASSWORD", "postgresql.authentication.superuser.password")]
@@ -32,31 +32,35 @@ public sealed class PasswordFileTests : IDisposable
         Dictionary<string, string> byCredential = new()
         {
             [$"HAAGENT_{variable}_CREDENTIAL"] = "secret",
-            ["CREDENTIALS_DIRECTORY"] = _runs.Folder,
+            ["CREDENTIALS_DIRECTORY"] = _harness.DirectoryPath,
         };
         foreach (var environment in new[] { byFile, byCredential })
         {
-            var local = LocalConfiguration.Load(_runs.File, environment);
-            Assert.Equal(Secret, local.Text(setting));
-            Assert.Null(local.Node(setting + "_file") ?? local.Node(setting + "_credential"));
-            Assert.DoesNotContain("#1", ConfigurationValidator.Print(local), StringComparison.Ordinal);
+            var local = LocalConfiguration.Load(_harness.File, environment);
+            Assert.Equal(Secret, local.GetText(setting));
+            Assert.Null(local.GetNode(setting + "_file") ?? local.GetNode(setting + "_credential"));
+            Assert.DoesNotContain("#1", ConfigurationValidator.ToYaml(local), StringComparison.Ordinal);
         }
     }
 
     [Fact]
-    public async Task ReadsTheFileAgain_OnReload_AndKeepsTheOldPassword_WhenItIsGone()
+    public async Task RereadsFileOnReload_AndKeepsPasswordIfFileIsGone()
     {
-        _runs.Write($"restapi: {{authentication: {{username: admin, password_file: '{SecretFile}'}}}}");
-        Assert.Equal("", await _runs.ReloadAsync());
-        Assert.Equal(Secret, _runs.Running.Rest.Authentication?.Password);
+        _harness.Write($"restapi: {{authentication: {{username: admin, password_file: '{SecretFile}'}}}}");
+        Assert.Equal("", await _harness.ReloadAsync());
+        Assert.Equal(Secret, _harness.Running.Rest.Authentication?.Password);
 
         WriteSecret("rotated\r\n");
-        Assert.Equal("", await _runs.ReloadAsync());
-        Assert.Equal("rotated", _runs.Running.Ctl.Authentication?.Password);
+        Assert.Equal("", await _harness.ReloadAsync());
+        Assert.Equal("rotated", _harness.Running.Ctl.Authentication?.Password);
 
         File.Delete(SecretFile);
-        Assert.StartsWith("restapi.authentication.password_file", await _runs.ReloadAsync(), StringComparison.Ordinal);
-        Assert.Equal("rotated", _runs.Running.Rest.Authentication?.Password);
+        Assert.StartsWith(
+            "restapi.authentication.password_file",
+            await _harness.ReloadAsync(),
+            StringComparison.Ordinal
+        );
+        Assert.Equal("rotated", _harness.Running.Rest.Authentication?.Password);
     }
 
     [Theory]
@@ -73,8 +77,8 @@ public sealed class PasswordFileTests : IDisposable
     public async Task RefusesToStart_WhenThePasswordCannotBeRead(string settings, string content, string expected)
     {
         WriteSecret(content);
-        _runs.Write($"etcd3: {{username: a, {settings.Replace("FILE", SecretFile, StringComparison.Ordinal)}}}");
-        var error = await _runs.StartAsync();
+        _harness.Write($"etcd3: {{username: a, {settings.Replace("FILE", SecretFile, StringComparison.Ordinal)}}}");
+        var error = await _harness.StartAsync();
         Assert.StartsWith("etcd3.password_", error, StringComparison.Ordinal);
         Assert.Contains(expected, error, StringComparison.Ordinal);
     }
@@ -82,17 +86,19 @@ public sealed class PasswordFileTests : IDisposable
     [Fact]
     public void Warns_WhenAllUsersMayReadTheFile()
     {
-        _runs.Environment["PATRONI_SUPERUSER_PASSWORD_FILE"] = SecretFile;
-        Assert.Empty(_runs.Load().Local.Warnings);
+        _harness.Environment["PATRONI_SUPERUSER_PASSWORD_FILE"] = SecretFile;
+        Assert.Empty(_harness.Load().Local.Warnings);
         File.SetUnixFileMode(SecretFile, UnixFileMode.UserRead | UnixFileMode.OtherRead);
-        Assert.Contains("all users may read", Assert.Single(_runs.Load().Local.Warnings), StringComparison.Ordinal);
+        Assert.Contains("all users may read", Assert.Single(_harness.Load().Local.Warnings), StringComparison.Ordinal);
     }
 
     [Fact]
     public void GeneratesNoPlaceholder_BesideAPasswordFile()
     {
-        _runs.Environment["PATRONI_SUPERUSER_PASSWORD_FILE"] = SecretFile;
-        var user = ConfigurationTemplate.Create("localhost", [], _runs.Environment)["postgresql"]!["authentication"]!;
+        _harness.Environment["PATRONI_SUPERUSER_PASSWORD_FILE"] = SecretFile;
+        var user = ConfigurationTemplate.Create("localhost", [], _harness.Environment)["postgresql"]![
+            "authentication"
+        ]!;
         Assert.Equal(["username", "password_file"], user["superuser"]!.AsObject().Select(pair => pair.Key));
     }
 

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
-using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Cluster.Records;
 
@@ -26,19 +26,19 @@ public static class FailoverRecordWriter
     )
     {
         var record = new JsonObject();
-        if (!leader.IsNobody)
+        if (!leader.IsNone)
         {
             record["leader"] = leader.Value;
         }
 
-        if (!candidate.IsNobody)
+        if (!candidate.IsNone)
         {
             record["member"] = candidate.Value;
         }
 
         if (scheduledAt is { } at)
         {
-            record["scheduled_at"] = IsoTime.Text(at);
+            record["scheduled_at"] = IsoTime.Format(at);
         }
 
         if (allowSlotLoss)

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
-using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Cluster.Records;
 
@@ -11,17 +11,17 @@ namespace HaAgent.Core.Cluster.Records;
 public static class FailsafeRecordWriter
 {
     /// <summary>Returns the body of <c>POST /failsafe</c>: the leader's name, addresses and slot positions.</summary>
-    public static string Question(NodeIdentity asks, string apiUrl, IEnumerable<KeyValuePair<string, Lsn>> slots)
+    public static string WriteRequest(NodeIdentity leader, string apiUrl, IEnumerable<KeyValuePair<string, Lsn>> slots)
     {
-        ArgumentNullException.ThrowIfNull(asks);
+        ArgumentNullException.ThrowIfNull(leader);
         var positions = new JsonObject(
             slots.Select(slot => KeyValuePair.Create(slot.Key, (JsonNode?)slot.Value.Value))
         );
         return JsonText.Compact(
             new JsonObject
             {
-                ["name"] = asks.Name.Value,
-                ["conn_url"] = asks.ConnUrl,
+                ["name"] = leader.Name.Value,
+                ["conn_url"] = leader.ConnUrl,
                 ["api_url"] = apiUrl,
                 ["slots"] = positions,
             }

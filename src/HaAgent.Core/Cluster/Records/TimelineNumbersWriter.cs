@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
-using HaAgent.Core.Cluster;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Formats;
 
 namespace HaAgent.Core.Cluster.Records;
 

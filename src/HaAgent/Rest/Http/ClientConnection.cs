@@ -33,7 +33,7 @@ internal sealed class ClientConnection : ConnectionContext
     /// <summary>
     /// The number of urgent time slices of a new connection: enough for a TLS handshake and a short request.
     /// </summary>
-    private const int HealthCheckTurns = 10;
+    private const int HealthCheckTimeSlices = 10;
 
     private static readonly TimeSpan LingerTimeout = TimeSpan.FromSeconds(2);
 
@@ -41,26 +41,26 @@ internal sealed class ClientConnection : ConnectionContext
     private readonly ConnectionTable _table;
     private readonly ConnectionTable.Entry _entry;
     private readonly RestScheduler _scheduler;
-    private readonly ConnectionParts _parts;
+    private readonly ListenerContext _context;
     private readonly TaskCompletionSource _aborted = new();
     private int _fixedCost = BaseCost;
     private long _requestBytes;
     private long _previousRequestBytes;
     private int _replyBytes;
-    private int _urgentTurns;
+    private int _urgentTimeSlices;
     private long _lastActive;
 
     /// <summary>Registers the connection, which may evict another one.</summary>
-    public ClientConnection(Socket socket, ConnectionTable table, RestScheduler scheduler, ConnectionParts parts)
+    public ClientConnection(Socket socket, ConnectionTable table, RestScheduler scheduler, ListenerContext context)
     {
-        (_socket, _table, _scheduler, _parts) = (socket, table, scheduler, parts);
+        (_socket, _table, _scheduler, _context) = (socket, table, scheduler, context);
         RemoteEndPoint = socket.RemoteEndPoint;
-        Address = AddressOf(socket);
+        Address = GetClientAddress(socket);
         Stream = new SocketStream(this);
         MarkActive();
         _entry = table.Add(this);
-        _urgentTurns = _entry.IsAmongFirst ? HealthCheckTurns : 0;
-        Charge();
+        _urgentTimeSlices = _entry.IsFromQuietAddress ? HealthCheckTimeSlices : 0;
+        UpdateMemoryCharge();
     }
 
     public override string ConnectionId { get; set; } = "rest";
@@ -74,7 +74,7 @@ internal sealed class ClientConnection : ConnectionContext
     /// </summary>
     public override IDuplexPipe Transport { get; set; } = null!;
 
-    /// <inheritdoc cref="AddressOf"/>
+    /// <inheritdoc cref="GetClientAddress"/>
     public IPAddress Address { get; }
 
     public Stream Stream { get; }
@@ -90,7 +90,7 @@ internal sealed class ClientConnection : ConnectionContext
     /// <summary>
     /// Returns the client address. An IPv4-mapped address of a dual-stack socket is converted to IPv4.
     /// </summary>
-    public static IPAddress AddressOf(Socket accepted)
+    public static IPAddress GetClientAddress(Socket accepted)
     {
         // An accepted socket always has a remote endpoint.
         var address = ((IPEndPoint)accepted.RemoteEndPoint!).Address;
@@ -102,14 +102,14 @@ internal sealed class ClientConnection : ConnectionContext
     /// Two kinds of work are urgent: the cleanup of an aborted connection, which frees memory, and the first request
     /// from an address with few connections, which may be a health check.
     /// </remarks>
-    public RestScheduler.Turn NextTurn()
+    public RestScheduler.YieldAwaitable YieldToScheduler()
     {
-        var isUrgent = IsAborted || _urgentTurns > 0;
-        _urgentTurns = Math.Max(0, _urgentTurns - 1);
-        return _scheduler.NextTurn(isUrgent ? null : _entry.Client.Lane, this);
+        var isUrgent = IsAborted || _urgentTimeSlices > 0;
+        _urgentTimeSlices = Math.Max(0, _urgentTimeSlices - 1);
+        return _scheduler.Yield(isUrgent ? null : _entry.Client.Lane, this);
     }
 
-    public void MarkActive() => Volatile.Write(ref _lastActive, Instant.Now(_parts.Clock).Ticks);
+    public void MarkActive() => Volatile.Write(ref _lastActive, Instant.Now(_context.Clock).Ticks);
 
     /// <inheritdoc cref="ConnectionTable.TryBeginAction"/>
     public bool TryBeginAction(long bodyBytes = 0) => _table.TryBeginAction(_entry, bodyBytes);
@@ -120,7 +120,7 @@ internal sealed class ClientConnection : ConnectionContext
     {
         _fixedCost += TlsCost;
         _requestBytes = -HandshakeBytes;
-        Charge();
+        UpdateMemoryCharge();
     }
 
     /// <summary>Completes the memory accounting of one request.</summary>
@@ -131,9 +131,9 @@ internal sealed class ClientConnection : ConnectionContext
     {
         // Kestrel keeps the strings of a request until the next request replaces them.
         (_previousRequestBytes, _requestBytes, _replyBytes) = (_requestBytes, 0, replyBytes);
-        _urgentTurns = 0;
+        _urgentTimeSlices = 0;
         MarkActive();
-        Charge();
+        UpdateMemoryCharge();
     }
 
     public override void Abort(ConnectionAbortedException abortReason) => Abort();
@@ -153,7 +153,7 @@ internal sealed class ClientConnection : ConnectionContext
 
     /// <summary>Sends FIN and, if the client may still be sending, discards its data for a short time.</summary>
     /// <remarks>Closing with unread data resets the connection, and the client may lose the last reply.</remarks>
-    public async Task LingerAsync(CancellationToken stop)
+    public async Task LingerAsync(CancellationToken cancellationToken)
     {
         const int discardSize = 4096;
         try
@@ -164,7 +164,7 @@ internal sealed class ClientConnection : ConnectionContext
             }
 
             _socket.Shutdown(SocketShutdown.Send);
-            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(stop);
+            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             timeout.CancelAfter(LingerTimeout);
             var discarded = new byte[discardSize];
             while (await ReceiveAsync(discarded, timeout.Token) > 0)
@@ -187,31 +187,31 @@ internal sealed class ClientConnection : ConnectionContext
 
     private static bool IsSocketFailure(Exception e) => e is SocketException or ObjectDisposedException;
 
-    private void Charge(int unsentBytes = 0)
+    private void UpdateMemoryCharge(int unsentBytes = 0)
     {
         var received = Math.Max(_requestBytes, _previousRequestBytes);
         _table.Charge(_entry, _fixedCost + (received * CostPerReceivedByte) + unsentBytes);
     }
 
-    private async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancel)
+    private async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken)
     {
-        var count = await ReceiveAsync(buffer, cancel);
+        var count = await ReceiveAsync(buffer, cancellationToken);
         if (count > 0)
         {
             _requestBytes += count;
-            Charge();
+            UpdateMemoryCharge();
         }
 
         return count;
     }
 
-    private async ValueTask<int> ReceiveAsync(Memory<byte> buffer, CancellationToken cancel)
+    private async ValueTask<int> ReceiveAsync(Memory<byte> buffer, CancellationToken cancellationToken)
     {
         // A zero-byte read only waits for data. The read that follows it yields to the scheduler.
-        var needsTurn = !buffer.IsEmpty;
+        var mustYield = !buffer.IsEmpty;
         try
         {
-            return IsAborted ? 0 : await _socket.ReceiveAsync(buffer, cancel);
+            return IsAborted ? 0 : await _socket.ReceiveAsync(buffer, cancellationToken);
         }
         catch (Exception e) when (IsSocketFailure(e))
         {
@@ -220,25 +220,25 @@ internal sealed class ClientConnection : ConnectionContext
         }
         catch (OperationCanceledException)
         {
-            needsTurn = true;
+            mustYield = true;
             throw;
         }
         finally
         {
-            if (needsTurn)
+            if (mustYield)
             {
-                await NextTurn();
+                await YieldToScheduler();
             }
         }
     }
 
-    private async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancel)
+    private async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken)
     {
         try
         {
             while (!buffer.IsEmpty && !IsAborted)
             {
-                var sending = _socket.SendAsync(buffer, cancel);
+                var sending = _socket.SendAsync(buffer, cancellationToken);
                 buffer = buffer[(sending.IsCompleted ? await sending : await WaitForSlowReaderAsync(sending))..];
             }
         }
@@ -250,17 +250,17 @@ internal sealed class ClientConnection : ConnectionContext
 
     private async ValueTask<int> WaitForSlowReaderAsync(ValueTask<int> sending)
     {
-        using var timeout = new CancellationTokenSource(_parts.ClientTimeout);
+        using var timeout = new CancellationTokenSource(_context.ClientTimeout);
         timeout.Token.Register(Abort);
-        Charge(unsentBytes: Math.Max(_replyBytes, WriteBufferSize));
+        UpdateMemoryCharge(unsentBytes: Math.Max(_replyBytes, WriteBufferSize));
         try
         {
             return await sending;
         }
         finally
         {
-            await NextTurn();
-            Charge();
+            await YieldToScheduler();
+            UpdateMemoryCharge();
         }
     }
 

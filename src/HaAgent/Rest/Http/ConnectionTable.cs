@@ -34,32 +34,32 @@ internal sealed class ConnectionTable : IDisposable
     private const int FewConnections = 4;
     private const int MaxClosing = 256;
     private const int DisplacementsPerPause = 16;
-    private const int NotablePeak = 2 << 20;
+    private const int MinPeakForRelease = 2 << 20;
 
-    private static readonly TimeSpan CalmPeriod = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MemoryReleaseDelay = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly Dictionary<IPAddress, Client> _clients = [];
     private readonly ReconnectLimiter _reconnects = new();
     private readonly int _maxConnections;
-    private readonly ConnectionParts _parts;
-    private readonly Timer _calm;
+    private readonly ListenerContext _context;
+    private readonly Timer _releaseTimer;
     private long _bytes;
-    private long _peak;
-    private int _open;
-    private int _closing;
-    private int _actions;
-    private int _displaced;
-    private bool _isAwaitingCalm;
+    private long _peakBytes;
+    private int _openCount;
+    private int _closingCount;
+    private int _actionCount;
+    private int _displacedCount;
+    private bool _isReleaseScheduled;
     private Instant? _warnedAt;
 
     /// <param name="maxConnections">The number of file descriptors that clients may use.</param>
-    public ConnectionTable(int maxConnections, ConnectionParts parts)
+    public ConnectionTable(int maxConnections, ListenerContext context)
     {
         _maxConnections = maxConnections;
-        _parts = parts;
-        _calm = new Timer(_ => ReleaseMemoryIfCalm());
+        _context = context;
+        _releaseTimer = new Timer(_ => ReleaseMemoryIfIdle());
     }
 
     /// <summary>Includes connections that are closed but not yet disposed.</summary>
@@ -67,9 +67,9 @@ internal sealed class ConnectionTable : IDisposable
     {
         get
         {
-            lock (_gate)
+            lock (_lock)
             {
-                return _open + _closing;
+                return _openCount + _closingCount;
             }
         }
     }
@@ -82,42 +82,45 @@ internal sealed class ConnectionTable : IDisposable
     /// Evicted connections hold memory until they are disposed. Also, when more addresses compete than the table can
     /// hold, each connection needs time to complete a request before a newer one displaces it.
     /// </remarks>
-    public bool TakePause()
+    public bool ShouldPauseAccepting()
     {
-        lock (_gate)
+        lock (_lock)
         {
-            if (_displaced < DisplacementsPerPause)
+            if (_displacedCount < DisplacementsPerPause)
             {
-                return _closing > MaxClosing;
+                return _closingCount > MaxClosing;
             }
 
-            _displaced = 0;
+            _displacedCount = 0;
             return true;
         }
     }
 
     /// <summary>Whether to close a new connection of this address at once.</summary>
-    public bool Refuses(IPAddress address)
+    public bool ShouldRefuse(IPAddress address)
     {
-        lock (_gate)
+        lock (_lock)
         {
-            return _reconnects.Refuses(address, Instant.Now(_parts.Clock));
+            return _reconnects.ShouldRefuse(address, Instant.Now(_context.Clock));
         }
     }
 
     /// <summary>Registers a connection. <see cref="Charge"/> then enforces the limits.</summary>
     public Entry Add(ClientConnection connection)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (!_clients.TryGetValue(connection.Address, out var client))
             {
                 _clients[connection.Address] = client = new Client(connection.Address);
             }
 
-            var entry = new Entry(connection, client) { IsAmongFirst = client.Open.Count < FewConnections };
-            client.Open.Add(entry);
-            _open++;
+            var entry = new Entry(connection, client)
+            {
+                IsFromQuietAddress = client.OpenEntries.Count < FewConnections,
+            };
+            client.OpenEntries.Add(entry);
+            _openCount++;
             return entry;
         }
     }
@@ -125,7 +128,7 @@ internal sealed class ConnectionTable : IDisposable
     /// <summary>Sets the memory that a connection holds, and evicts connections until the limits are met.</summary>
     public void Charge(Entry entry, long bytes)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (!entry.IsOpen)
             {
@@ -136,7 +139,7 @@ internal sealed class ConnectionTable : IDisposable
             entry.Client.LastActive = entry.Connection.LastActive;
         }
 
-        while (NextVictim(entry.Client) is { } victim)
+        while (EvictNext(entry.Client) is { } victim)
         {
             victim.Connection.Abort();
         }
@@ -145,7 +148,7 @@ internal sealed class ConnectionTable : IDisposable
     /// <summary>Records that the socket is closed. May be called more than once.</summary>
     public void Close(Entry entry)
     {
-        lock (_gate)
+        lock (_lock)
         {
             MarkClosed(entry);
         }
@@ -154,9 +157,9 @@ internal sealed class ConnectionTable : IDisposable
     /// <summary>Records that a closed connection has released its memory.</summary>
     public void Remove()
     {
-        lock (_gate)
+        lock (_lock)
         {
-            _closing--;
+            _closingCount--;
         }
     }
 
@@ -164,18 +167,18 @@ internal sealed class ConnectionTable : IDisposable
     public bool TryBeginAction(Entry entry, long bodyBytes)
     {
         var count = 1 + (int)(bodyBytes / BodyBytesPerAction);
-        lock (_gate)
+        lock (_lock)
         {
-            var ofAddress = entry.Client.Actions + count;
-            var limit = ofAddress == 1 ? MaxActions + ReservedActions : MaxActions;
-            if (!entry.IsOpen || _actions + count > limit || ofAddress > MaxActionsPerAddress)
+            var addressActions = entry.Client.Actions + count;
+            var limit = addressActions == 1 ? MaxActions + ReservedActions : MaxActions;
+            if (!entry.IsOpen || _actionCount + count > limit || addressActions > MaxActionsPerAddress)
             {
                 return false;
             }
 
             entry.Actions = count;
             entry.Client.Actions += count;
-            _actions += count;
+            _actionCount += count;
             return true;
         }
     }
@@ -183,51 +186,51 @@ internal sealed class ConnectionTable : IDisposable
     /// <summary>Does nothing if the connection has no action in progress.</summary>
     public void EndAction(Entry entry)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (entry.Actions > 0)
             {
                 entry.Client.Actions -= entry.Actions;
-                _actions -= entry.Actions;
+                _actionCount -= entry.Actions;
                 entry.Actions = 0;
                 ForgetIfUnused(entry.Client);
             }
         }
     }
 
-    public void Dispose() => _calm.Dispose();
+    public void Dispose() => _releaseTimer.Dispose();
 
-    private Entry? NextVictim(Client charged)
+    private Entry? EvictNext(Client charged)
     {
-        lock (_gate)
+        lock (_lock)
         {
-            if (ClientOverLimit(charged) is not { } client)
+            if (FindClientOverLimit(charged) is not { } client)
             {
                 return null;
             }
 
             // The client has at least one open connection.
-            var victim = client.Open.MinBy(entry => (entry.Actions, entry.Connection.LastActive))!;
-            _displaced += client.Open.Count == 1 ? 1 : 0;
-            var now = Instant.Now(_parts.Clock);
+            var victim = client.OpenEntries.MinBy(entry => (entry.Actions, entry.Connection.LastActive))!;
+            _displacedCount += client.OpenEntries.Count == 1 ? 1 : 0;
+            var now = Instant.Now(_context.Clock);
             _reconnects.RecordEviction(client.Address, wasBusy: victim.Bytes > MaxIdleCost, now);
             MarkClosed(victim);
-            Warn(client, now);
+            LogEviction(client, now);
             return victim;
         }
     }
 
-    private Client? ClientOverLimit(Client charged)
+    private Client? FindClientOverLimit(Client charged)
     {
-        if (charged.Bytes > MaxBytesPerAddress && charged.Open.Count > 1)
+        if (charged.Bytes > MaxBytesPerAddress && charged.OpenEntries.Count > 1)
         {
             return charged;
         }
 
-        if (_open > _maxConnections || (_bytes > MaxBytes && _open > 1))
+        if (_openCount > _maxConnections || (_bytes > MaxBytes && _openCount > 1))
         {
             return _clients
-                .Values.Where(client => client.Open.Count > 0)
+                .Values.Where(client => client.OpenEntries.Count > 0)
                 .MinBy(client => (-client.Weight, client.LastActive));
         }
 
@@ -242,16 +245,16 @@ internal sealed class ConnectionTable : IDisposable
         }
 
         entry.IsOpen = false;
-        entry.Client.Open.Remove(entry);
-        _open--;
-        _closing++;
+        entry.Client.OpenEntries.Remove(entry);
+        _openCount--;
+        _closingCount++;
         SetBytes(entry, 0);
         ForgetIfUnused(entry.Client);
     }
 
     private void ForgetIfUnused(Client client)
     {
-        if (client.Open.Count == 0 && client.Actions == 0)
+        if (client.OpenEntries.Count == 0 && client.Actions == 0)
         {
             _clients.Remove(client.Address);
         }
@@ -262,38 +265,38 @@ internal sealed class ConnectionTable : IDisposable
         entry.Client.Bytes += bytes - entry.Bytes;
         _bytes += bytes - entry.Bytes;
         entry.Bytes = bytes;
-        _peak = Math.Max(_peak, _bytes);
-        if (!_isAwaitingCalm && HasLoadEnded())
+        _peakBytes = Math.Max(_peakBytes, _bytes);
+        if (!_isReleaseScheduled && HasLoadEnded())
         {
-            _isAwaitingCalm = true;
-            _calm.Change(CalmPeriod, Timeout.InfiniteTimeSpan);
+            _isReleaseScheduled = true;
+            _releaseTimer.Change(MemoryReleaseDelay, Timeout.InfiniteTimeSpan);
         }
     }
 
-    private bool HasLoadEnded() => _peak >= NotablePeak && _bytes <= _peak / 4;
+    private bool HasLoadEnded() => _peakBytes >= MinPeakForRelease && _bytes <= _peakBytes / 4;
 
-    private void ReleaseMemoryIfCalm()
+    private void ReleaseMemoryIfIdle()
     {
-        lock (_gate)
+        lock (_lock)
         {
-            _isAwaitingCalm = false;
+            _isReleaseScheduled = false;
             if (!HasLoadEnded())
             {
                 return;
             }
 
-            _peak = _bytes;
+            _peakBytes = _bytes;
         }
 
-        _parts.ReleaseMemory();
+        _context.ReleaseMemory();
     }
 
-    private void Warn(Client client, Instant now)
+    private void LogEviction(Client client, Instant now)
     {
         if (_warnedAt is not { } last || now - last >= WarningInterval)
         {
             _warnedAt = now;
-            HttpLog.Evicting(_parts.Logger, client.Address, client.Open.Count + 1, _open + 1);
+            HttpLog.Evicting(_context.Logger, client.Address, client.OpenEntries.Count + 1, _openCount + 1);
         }
     }
 
@@ -302,7 +305,7 @@ internal sealed class ConnectionTable : IDisposable
     {
         public IPAddress Address => address;
         public RestScheduler.Lane Lane { get; } = new();
-        public List<Entry> Open { get; } = [];
+        public List<Entry> OpenEntries { get; } = [];
         public long Bytes { get; set; }
         public int Actions { get; set; }
         public Instant LastActive { get; set; }
@@ -324,6 +327,6 @@ internal sealed class ConnectionTable : IDisposable
         public int Actions { get; set; }
 
         /// <summary>Whether the client address had only a few other connections when this one was accepted.</summary>
-        public bool IsAmongFirst { get; init; }
+        public bool IsFromQuietAddress { get; init; }
     }
 }

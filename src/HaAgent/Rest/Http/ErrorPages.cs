@@ -5,16 +5,17 @@ namespace HaAgent.Rest.Http;
 /// <summary>Provides the HTTP reason phrases, and the HTML pages for errors that have no specific message.</summary>
 internal static class ErrorPages
 {
-    public static HttpReply For(int code) => Page(code, Reason(code), Explanation(code));
+    public static HttpReply Create(int code) => RenderPage(code, GetReasonPhrase(code), GetExplanation(code));
 
     /// <summary>Returns a 400 page for a malformed request body.</summary>
-    public static HttpReply BadBody(string problem) => Page(400, $"Invalid request body: {problem}", Explanation(400));
+    public static HttpReply BadBody(string problem) =>
+        RenderPage(400, $"Invalid request body: {problem}", GetExplanation(400));
 
     public static HttpReply Unsupported(string method) =>
-        Page(501, $"Unsupported method ('{method}')", Explanation(501));
+        RenderPage(501, $"Unsupported method ('{method}')", GetExplanation(501));
 
     /// <summary>Returns the standard reason phrase for a status line.</summary>
-    public static string Reason(int code) =>
+    public static string GetReasonPhrase(int code) =>
         code switch
         {
             200 => "OK",
@@ -39,7 +40,7 @@ internal static class ErrorPages
             _ => "Unknown",
         };
 
-    private static string Explanation(int code) =>
+    private static string GetExplanation(int code) =>
         code switch
         {
             400 => "The request is malformed, or its body is not valid for this endpoint",
@@ -52,10 +53,10 @@ internal static class ErrorPages
             502 => "The requested data does not exist or could not be written",
             503 => "The requested data is currently unavailable",
             505 => "This server supports only HTTP/1.0 and HTTP/1.1",
-            _ => Reason(code),
+            _ => GetReasonPhrase(code),
         };
 
-    private static HttpReply Page(int code, string message, string explanation)
+    private static HttpReply RenderPage(int code, string message, string explanation)
     {
         var html = $"""
             <!DOCTYPE HTML>
@@ -67,7 +68,7 @@ internal static class ErrorPages
                 <body>
                     <h1>Error response</h1>
                     <p>Error code: {code}</p>
-                    <p>Message: {WithoutMarkup(message)}.</p>
+                    <p>Message: {EscapeHtml(message)}.</p>
                     <p>Error code explanation: {code} - {explanation}.</p>
                 </body>
             </html>
@@ -75,12 +76,12 @@ internal static class ErrorPages
             """;
         return new HttpReply(code, ReplyShape.ErrorPage, "text/html;charset=utf-8", Encoding.UTF8.GetBytes(html))
         {
-            Closes = true,
+            ClosesConnection = true,
         };
     }
 
     // Quotes are not escaped, because the CLI searches for a message that contains them.
-    private static string WithoutMarkup(string text) =>
+    private static string EscapeHtml(string text) =>
         text.Replace("&", "&amp;", StringComparison.Ordinal)
             .Replace("<", "&lt;", StringComparison.Ordinal)
             .Replace(">", "&gt;", StringComparison.Ordinal);

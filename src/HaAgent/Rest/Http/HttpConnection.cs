@@ -12,11 +12,11 @@ namespace HaAgent.Rest.Http;
 /// <param name="ClientTimeout">
 /// The timeout for the TLS handshake, for the request headers, and for a slow client.
 /// </param>
-internal sealed record ConnectionParts(
-    Func<RestRequest, ValueTask<HttpReply>> Answer,
+internal sealed record ListenerContext(
+    Func<RestRequest, ValueTask<HttpReply>> Handler,
     ReplyWriter Writer,
     ReplyWriter SecureWriter,
-    TlsDoor Tls,
+    TlsAcceptor Tls,
     TimeProvider Clock,
     TimeSpan ClientTimeout
 )
@@ -34,7 +34,7 @@ internal sealed record ConnectionParts(
 /// Serves one client connection. Sets up TLS before Kestrel parses HTTP, and dispatches the requests that Kestrel has
 /// parsed.
 /// </summary>
-internal sealed class HttpConnection(ClientConnection client, ConnectionParts parts, CancellationToken stop)
+internal sealed class HttpConnection(ClientConnection client, ListenerContext context, CancellationToken stoppingToken)
 {
     // Wait for data with an empty buffer first, so that an idle connection holds no buffer.
     private static readonly StreamPipeReaderOptions ReaderOptions = new(leaveOpen: true, useZeroByteReads: true);
@@ -48,14 +48,14 @@ internal sealed class HttpConnection(ClientConnection client, ConnectionParts pa
         "Too many requests are in progress; try again later"
     ) with
     {
-        Closes = true,
+        ClosesConnection = true,
     };
 
-    private readonly TlsIdentity? _identity = parts.Tls.Current;
-    private TlsConnection? _secured;
-    private Transport? _pipes;
-    private OddRequest? _odd;
-    private AnswerWriter? _answers;
+    private readonly TlsServerContext? _tlsContext = context.Tls.Current;
+    private TlsConnection? _tlsConnection;
+    private DuplexPipe? _pipes;
+    private NonstandardRequest? _nonstandardRequest;
+    private KestrelOutputRewriter? _output;
     private RequestTarget? _lastTarget;
     private volatile bool _isReadingBody;
 
@@ -65,24 +65,24 @@ internal sealed class HttpConnection(ClientConnection client, ConnectionParts pa
     /// <summary>Whether actions require a client certificate and this client has not presented a trusted one.</summary>
     /// <remarks>Uses the current TLS settings, even if the connection was opened before a reload.</remarks>
     public bool LacksCertificate =>
-        parts.Tls.Current is { VerifiesClients: true } current
+        context.Tls.Current is { VerifiesClients: true } current
         && !(
-            _secured is { HasClientCertificate: true }
-            && _identity is { VerifiesClients: true } known
-            && known.TrustsLike(current)
+            _tlsConnection is { HasClientCertificate: true }
+            && _tlsContext is { VerifiesClients: true } original
+            && original.HasSameAuthorities(current)
         );
 
     /// <summary>Canceled when the listener stops. Requests in progress may then be abandoned.</summary>
-    public CancellationToken Stop => stop;
+    public CancellationToken StoppingToken => stoppingToken;
 
-    /// <param name="http">Kestrel's HTTP protocol handler.</param>
-    public async Task RunAsync(ConnectionDelegate http)
+    /// <param name="kestrelHandler">Kestrel's HTTP protocol handler.</param>
+    public async Task RunAsync(ConnectionDelegate kestrelHandler)
     {
         try
         {
             if (await OpenAsync())
             {
-                await http(client);
+                await kestrelHandler(client);
             }
         }
         catch (Exception e) when (e is IOException or ConnectionAbortedException or OperationCanceledException)
@@ -98,27 +98,27 @@ internal sealed class HttpConnection(ClientConnection client, ConnectionParts pa
     /// <summary>
     /// Handles one request that Kestrel has parsed. The response is sent when Kestrel completes the request.
     /// </summary>
-    public async Task AnswerAsync(IFeatureCollection features)
+    public async Task HandleRequestAsync(IFeatureCollection features)
     {
         // Pipelined requests are already buffered, so no socket read has yielded for them.
-        await client.NextTurn();
-        var read = features.GetRequiredFeature<IHttpRequestFeature>();
-        if (client.IsAborted || await ReplyOrErrorAsync(read) is not { } answer)
+        await client.YieldToScheduler();
+        var requestFeature = features.GetRequiredFeature<IHttpRequestFeature>();
+        if (client.IsAborted || await DispatchAsync(requestFeature) is not { } reply)
         {
             features.GetRequiredFeature<IHttpRequestLifetimeFeature>().Abort();
             return;
         }
 
-        var isHttp11 = _odd?.IsHttp11 ?? read.Protocol == "HTTP/1.1";
-        var hasOutdatedTls = _identity != parts.Tls.Current;
-        var supportsKeepAlive = isHttp11 && _odd is null;
-        if (answer.Closes || !supportsKeepAlive || hasOutdatedTls)
+        var isHttp11 = _nonstandardRequest?.IsHttp11 ?? requestFeature.Protocol == "HTTP/1.1";
+        var hasOutdatedTls = _tlsContext != context.Tls.Current;
+        var supportsKeepAlive = isHttp11 && _nonstandardRequest is null;
+        if (reply.ClosesConnection || !supportsKeepAlive || hasOutdatedTls)
         {
             features.GetRequiredFeature<IHttpResponseFeature>().Headers.Connection = "close";
         }
 
-        client.BeginReply(answer.Body.Length);
-        _answers!.Prepare(answer, isHttp11); // Set when the connection was opened.
+        client.BeginReply(reply.Body.Length);
+        _output!.SetReply(reply, isHttp11); // Set when the connection was opened.
     }
 
     /// <summary>Reads the body of an action, which is any request other than GET, HEAD or OPTIONS.</summary>
@@ -151,70 +151,74 @@ internal sealed class HttpConnection(ClientConnection client, ConnectionParts pa
         finally
         {
             _isReadingBody = false;
-            await client.NextTurn(); // Kestrel resumes the reader of a chunked body on the thread pool.
+            await client.YieldToScheduler(); // Kestrel resumes the reader of a chunked body on the thread pool.
         }
     }
 
-    private async ValueTask RefuseTruncatedBodyAsync()
+    private async ValueTask RejectTruncatedBodyAsync()
     {
         if (_isReadingBody)
         {
             _isReadingBody = false;
-            await _answers!.RefuseAsync(400); // Set when the connection was opened.
+            await _output!.SendErrorAsync(400); // Set when the connection was opened.
             client.Abort();
         }
     }
 
     /// <returns>Null if the connection must close without a reply.</returns>
-    private async ValueTask<HttpReply?> ReplyOrErrorAsync(IHttpRequestFeature read)
+    private async ValueTask<HttpReply?> DispatchAsync(IHttpRequestFeature requestFeature)
     {
         client.MarkActive();
         try
         {
-            if (read.Headers.TransferEncoding.Count > 0)
+            if (requestFeature.Headers.TransferEncoding.Count > 0)
             {
                 // No endpoint accepts a chunked body. Read it anyway, so that a request with broken framing is never
                 // executed.
-                await CopyBodyAsync(read.Body, Stream.Null);
+                await CopyBodyAsync(requestFeature.Body, Stream.Null);
             }
 
-            var request = new RestRequest(read, _odd?.Target ?? TargetOf(read), this);
-            return read.Method is "GET" or "HEAD" or "OPTIONS"
-                ? await QueryAsync(request)
-                : await ActAsync(request, read.Headers);
+            var request = new RestRequest(
+                requestFeature,
+                _nonstandardRequest?.Target ?? GetTarget(requestFeature),
+                this
+            );
+            return requestFeature.Method is "GET" or "HEAD" or "OPTIONS"
+                ? await HandleQueryAsync(request)
+                : await HandleActionAsync(request, requestFeature.Headers);
         }
         catch (BadHttpRequestException e)
         {
             return HttpReply.ErrorPage(e.StatusCode);
         }
-        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        catch (OperationCanceledException) when (stoppingToken.IsCancellationRequested)
         {
             return null;
         }
         catch (Exception e)
         {
-            HttpLog.HandlerFailed(parts.Logger, e, client.Address);
+            HttpLog.HandlerFailed(context.Logger, e, client.Address);
             return HttpReply.ErrorPage(500);
         }
     }
 
     /// <returns>Null if the connection was aborted first.</returns>
-    private async ValueTask<HttpReply?> QueryAsync(RestRequest request)
+    private async ValueTask<HttpReply?> HandleQueryAsync(RestRequest request)
     {
-        var answering = parts.Answer(request);
-        if (answering.IsCompleted)
+        var pendingReply = context.Handler(request);
+        if (pendingReply.IsCompleted)
         {
-            return await answering;
+            return await pendingReply;
         }
 
         // An evicted connection must free its memory now, not when the DCS or PostgreSQL times out.
-        var answer = answering.AsTask();
-        await Task.WhenAny(answer, client.Aborted);
-        await client.NextTurn();
-        return answer.IsCompleted ? await answer : null;
+        var reply = pendingReply.AsTask();
+        await Task.WhenAny(reply, client.Aborted);
+        await client.YieldToScheduler();
+        return reply.IsCompleted ? await reply : null;
     }
 
-    private async ValueTask<HttpReply> ActAsync(RestRequest request, IHeaderDictionary headers)
+    private async ValueTask<HttpReply> HandleActionAsync(RestRequest request, IHeaderDictionary headers)
     {
         // GET, HEAD and OPTIONS skip this check: Patroni accepts any bytes, and a rejected health check takes the node
         // out of service.
@@ -230,41 +234,44 @@ internal sealed class HttpConnection(ClientConnection client, ConnectionParts pa
 
         try
         {
-            return await parts.Answer(request);
+            return await context.Handler(request);
         }
         finally
         {
             client.EndAction();
-            await client.NextTurn();
+            await client.YieldToScheduler();
         }
     }
 
     /// <returns>False if the TLS handshake failed or the client disconnected during it.</returns>
     private async ValueTask<bool> OpenAsync()
     {
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        timeout.CancelAfter(parts.ClientTimeout);
-        if (_identity is not null)
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken);
+        timeout.CancelAfter(context.ClientTimeout);
+        if (_tlsContext is not null)
         {
             // Wait for the first byte, so that an idle client does not allocate a TLS session.
             _ = await client.Stream.ReadAsync(Memory<byte>.Empty, timeout.Token);
-            await client.NextTurn();
+            await client.YieldToScheduler();
             client.BeginTls();
-            _secured = await parts.Tls.OpenAsync(_identity, client.Stream, RemoteAddress, timeout.Token);
-            if (_secured is null)
+            _tlsConnection = await context.Tls.AcceptAsync(_tlsContext, client.Stream, RemoteAddress, timeout.Token);
+            if (_tlsConnection is null)
             {
                 return false;
             }
 
-            timeout.CancelAfter(parts.ClientTimeout);
+            timeout.CancelAfter(context.ClientTimeout);
         }
 
-        var stream = _secured?.Stream ?? client.Stream;
-        var input = new RequestReader(PipeReader.Create(stream, ReaderOptions), client, RefuseTruncatedBodyAsync);
-        _pipes = new Transport(input, PipeWriter.Create(stream, WriterOptions));
-        _odd = await FirstHead.LookAsync(input, timeout.Token);
-        _answers = new AnswerWriter(_pipes.Output, _secured is null ? parts.Writer : parts.SecureWriter);
-        client.Transport = new Transport(_odd?.Before(input) ?? input, _answers);
+        var stream = _tlsConnection?.Stream ?? client.Stream;
+        var input = new RequestReader(PipeReader.Create(stream, ReaderOptions), client, RejectTruncatedBodyAsync);
+        _pipes = new DuplexPipe(input, PipeWriter.Create(stream, WriterOptions));
+        _nonstandardRequest = await FirstRequestInspector.InspectAsync(input, timeout.Token);
+        _output = new KestrelOutputRewriter(
+            _pipes.Output,
+            _tlsConnection is null ? context.Writer : context.SecureWriter
+        );
+        client.Transport = new DuplexPipe(_nonstandardRequest?.PrependTo(input) ?? input, _output);
         return true;
     }
 
@@ -278,24 +285,24 @@ internal sealed class HttpConnection(ClientConnection client, ConnectionParts pa
             await _pipes.Output.CompleteAsync(new ConnectionAbortedException());
         }
 
-        if (_secured is not null)
+        if (_tlsConnection is not null)
         {
-            await _secured.DisposeAsync();
+            await _tlsConnection.DisposeAsync();
         }
 
-        await client.LingerAsync(stop);
+        await client.LingerAsync(stoppingToken);
     }
 
     /// <summary>Caches the parsed target, because health checks repeat the same one.</summary>
-    private RequestTarget TargetOf(IHttpRequestFeature read)
+    private RequestTarget GetTarget(IHttpRequestFeature requestFeature)
     {
-        if (_lastTarget is null || !ReferenceEquals(_lastTarget.Raw, read.RawTarget))
+        if (_lastTarget is null || !ReferenceEquals(_lastTarget.Raw, requestFeature.RawTarget))
         {
-            _lastTarget = RequestTarget.Parse(read.RawTarget);
+            _lastTarget = RequestTarget.Parse(requestFeature.RawTarget);
         }
 
         return _lastTarget;
     }
 
-    private sealed record Transport(PipeReader Input, PipeWriter Output) : IDuplexPipe;
+    private sealed record DuplexPipe(PipeReader Input, PipeWriter Output) : IDuplexPipe;
 }

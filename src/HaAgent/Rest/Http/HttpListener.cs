@@ -25,17 +25,17 @@ internal sealed class HttpListener : IAsyncDisposable
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(75);
 
     /// <summary>After the grace period, a client that sends or reads more slowly than this is disconnected.</summary>
-    private const int SlowestClient = 4096;
+    private const int MinBytesPerSecond = 4096;
 
     private readonly CancellationTokenSource _stop = new();
-    private readonly ConnectionParts _parts;
+    private readonly ListenerContext _context;
     private readonly SocketTransport _transport;
     private readonly KestrelServer _kestrel;
 
-    private HttpListener(int backlog, ConnectionParts parts, ILoggerFactory logs)
+    private HttpListener(int backlog, ListenerContext context, ILoggerFactory loggerFactory)
     {
-        _parts = parts;
-        var slowest = new MinDataRate(SlowestClient, gracePeriod: parts.ClientTimeout);
+        _context = context;
+        var minRate = new MinDataRate(MinBytesPerSecond, gracePeriod: context.ClientTimeout);
         var options = new KestrelServerOptions
         {
             AddServerHeader = false,
@@ -46,49 +46,53 @@ internal sealed class HttpListener : IAsyncDisposable
                 MaxRequestLineSize = MaxRequestLine,
                 MaxRequestHeadersTotalSize = MaxHeaderBytes,
                 MaxRequestHeaderCount = 100,
-                MaxRequestBodySize = RestRequest.MaxBody,
-                RequestHeadersTimeout = parts.ClientTimeout,
+                MaxRequestBodySize = RestRequest.MaxBodyBytes,
+                RequestHeadersTimeout = context.ClientTimeout,
                 KeepAliveTimeout = IdleTimeout,
-                MinRequestBodyDataRate = slowest,
-                MinResponseDataRate = slowest,
+                MinRequestBodyDataRate = minRate,
+                MinResponseDataRate = minRate,
             },
         };
 
-        _transport = new SocketTransport(backlog, parts);
-        _kestrel = new KestrelServer(Options.Create(options), _transport, new KestrelLogs(logs, parts.Clock));
+        _transport = new SocketTransport(backlog, context);
+        _kestrel = new KestrelServer(
+            Options.Create(options),
+            _transport,
+            new KestrelLoggerFactory(loggerFactory, context.Clock)
+        );
     }
 
     public int ConnectionCount => _transport.ConnectionCount;
 
     /// <summary>The bound addresses. If port 0 was configured, they have the port that the kernel assigned.</summary>
     public IReadOnlyList<Uri> Addresses =>
-        [.. (_kestrel.Features.Get<IServerAddressesFeature>()?.Addresses ?? []).Select(Reachable)];
+        [.. (_kestrel.Features.Get<IServerAddressesFeature>()?.Addresses ?? []).Select(ToConnectableUri)];
 
     /// <param name="listen"><c>restapi.listen</c>: host (empty or <c>*</c>: all interfaces) and port.</param>
     /// <exception cref="ConfigurationException">The address cannot be listened on.</exception>
     public static async Task<HttpListener> StartAsync(
         (string Host, int Port) listen,
         int backlog,
-        ConnectionParts parts,
-        ILoggerFactory logs,
-        CancellationToken stop
+        ListenerContext context,
+        ILoggerFactory loggerFactory,
+        CancellationToken cancellationToken
     )
     {
-        var listener = new HttpListener(backlog, parts, logs);
+        var listener = new HttpListener(backlog, context, loggerFactory);
         try
         {
-            var addresses = await ResolveAsync(listen.Host, stop);
+            var addresses = await ResolveAsync(listen.Host, cancellationToken);
             if (addresses is null)
             {
-                listener._kestrel.Options.ListenAnyIP(listen.Port, listener.Serve);
+                listener._kestrel.Options.ListenAnyIP(listen.Port, listener.ConfigureEndpoint);
             }
 
             foreach (var address in addresses ?? [])
             {
-                listener._kestrel.Options.Listen(address, listen.Port, listener.Serve);
+                listener._kestrel.Options.Listen(address, listen.Port, listener.ConfigureEndpoint);
             }
 
-            await listener._kestrel.StartAsync(new Application(), stop);
+            await listener._kestrel.StartAsync(new Application(), cancellationToken);
             return listener;
         }
         catch (Exception e) when (e is not OperationCanceledException)
@@ -112,10 +116,11 @@ internal sealed class HttpListener : IAsyncDisposable
         _stop.Dispose();
     }
 
-    private static Uri Reachable(string address) => new(address.Replace("[::]", "[::1]", StringComparison.Ordinal));
+    private static Uri ToConnectableUri(string address) =>
+        new(address.Replace("[::]", "[::1]", StringComparison.Ordinal));
 
     /// <returns>Null for all interfaces.</returns>
-    private static async Task<IReadOnlyList<IPAddress>?> ResolveAsync(string host, CancellationToken stop)
+    private static async Task<IReadOnlyList<IPAddress>?> ResolveAsync(string host, CancellationToken cancellationToken)
     {
         if (host is "" or "*")
         {
@@ -127,11 +132,11 @@ internal sealed class HttpListener : IAsyncDisposable
             return [address];
         }
 
-        var found = await Dns.GetHostAddressesAsync(host, stop);
+        var found = await Dns.GetHostAddressesAsync(host, cancellationToken);
         return [.. found.Distinct()];
     }
 
-    private void Serve(ListenOptions endpoint)
+    private void ConfigureEndpoint(ListenOptions endpoint)
     {
         endpoint.Protocols = HttpProtocols.Http1;
         endpoint.Use(http => connection => ServeAsync(connection, http));
@@ -139,16 +144,16 @@ internal sealed class HttpListener : IAsyncDisposable
 
     private Task ServeAsync(ConnectionContext context, ConnectionDelegate http)
     {
-        var connection = new HttpConnection((ClientConnection)context, _parts, _stop.Token);
+        var connection = new HttpConnection((ClientConnection)context, _context, _stop.Token);
         context.Features.Set(connection);
         return connection.RunAsync(http);
     }
 
     /// <summary>Drops Kestrel's messages below Warning, which report client errors with stack traces.</summary>
-    private sealed class KestrelLogs(ILoggerFactory logs, TimeProvider clock) : ILoggerFactory
+    private sealed class KestrelLoggerFactory(ILoggerFactory loggerFactory, TimeProvider clock) : ILoggerFactory
     {
         public ILogger CreateLogger(string categoryName) =>
-            new ThrottledLogger(logs.CreateLogger(categoryName), clock, minimum: LogLevel.Warning);
+            new ThrottledLogger(loggerFactory.CreateLogger(categoryName), clock, minimum: LogLevel.Warning);
 
         public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException();
 
@@ -164,7 +169,7 @@ internal sealed class HttpListener : IAsyncDisposable
         public IFeatureCollection CreateContext(IFeatureCollection contextFeatures) => contextFeatures;
 
         public Task ProcessRequestAsync(IFeatureCollection context) =>
-            context.GetRequiredFeature<HttpConnection>().AnswerAsync(context);
+            context.GetRequiredFeature<HttpConnection>().HandleRequestAsync(context);
 
         public void DisposeContext(IFeatureCollection context, Exception? exception) { }
     }

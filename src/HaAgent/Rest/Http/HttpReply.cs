@@ -33,13 +33,13 @@ internal sealed record HttpReply(int Code, ReplyShape Shape, string ContentType,
     /// <summary>
     /// An additional header line for this response, such as <c>WWW-Authenticate: ...</c>; null for none.
     /// </summary>
-    public string? Header { get; init; }
+    public string? ExtraHeader { get; init; }
 
     /// <summary>Whether the connection is closed after this response.</summary>
-    public bool Closes { get; init; }
+    public bool ClosesConnection { get; init; }
 
     /// <summary>Returns a response that has only a status line. The code must be 200 or 503.</summary>
-    public static HttpReply Status(int code) => StatusReplies[code];
+    public static HttpReply StatusOnly(int code) => StatusReplies[code];
 
     public static HttpReply Json(int code, ReadOnlyMemory<byte> body) =>
         new(code, ReplyShape.Full, "application/json", body);
@@ -54,10 +54,10 @@ internal sealed record HttpReply(int Code, ReplyShape Shape, string ContentType,
         var body = Encoding.UTF8.GetBytes(text);
         return text.All(c => c is >= ' ' and <= '~' and not ('<' or '>' or '&'))
             ? new HttpReply(code, ReplyShape.Full, "text/html", body)
-            : new HttpReply(code, ReplyShape.Full, "text/plain; charset=utf-8", body) { Header = NoSniff };
+            : new HttpReply(code, ReplyShape.Full, "text/plain; charset=utf-8", body) { ExtraHeader = NoSniff };
     }
 
-    public static HttpReply ErrorPage(int code) => ErrorPages.For(code);
+    public static HttpReply ErrorPage(int code) => ErrorPages.Create(code);
 
     /// <summary>Returns 501 with the message that the CLI searches for.</summary>
     public static HttpReply Unsupported(string method) => ErrorPages.Unsupported(method);

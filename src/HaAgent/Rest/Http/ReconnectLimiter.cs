@@ -39,6 +39,6 @@ internal sealed class ReconnectLimiter
     /// <summary>
     /// Whether evictions are too frequent overall and this address was evicted within the last second.
     /// </summary>
-    public bool Refuses(IPAddress address, Instant now) =>
+    public bool ShouldRefuse(IPAddress address, Instant now) =>
         _debtPaidAt - now > MaxDebt && _evictedAt.TryGetValue(address, out var evictedAt) && now - evictedAt < Penalty;
 }

@@ -11,17 +11,17 @@ namespace HaAgent.Rest.Http;
 internal sealed class ReplyWriter
 {
     private readonly TimeProvider _clock;
-    private volatile Decor _decor;
+    private volatile ConfiguredHeaders _headers;
 
     public ReplyWriter(TimeProvider clock, string server, IEnumerable<KeyValuePair<string, string>> extraHeaders)
     {
         _clock = clock;
-        _decor = Decor.From(server, extraHeaders);
+        _headers = ConfiguredHeaders.Create(server, extraHeaders);
     }
 
     /// <summary>Replaces the Server header and the extra headers for all later responses.</summary>
-    public void Redecorate(string server, IEnumerable<KeyValuePair<string, string>> extraHeaders) =>
-        _decor = Decor.From(server, extraHeaders);
+    public void SetHeaders(string server, IEnumerable<KeyValuePair<string, string>> extraHeaders) =>
+        _headers = ConfiguredHeaders.Create(server, extraHeaders);
 
     /// <param name="isHttp11">False for HTTP/1.0 and for a request that could not be parsed.</param>
     /// <param name="keepOpen">Whether another request may follow on the connection.</param>
@@ -32,22 +32,23 @@ internal sealed class ReplyWriter
         var headers = reply.Shape switch
         {
             ReplyShape.StatusOnly => isHttp11 ? length + close : "",
-            ReplyShape.ErrorPage => $"{Origin(reply)}{close}Content-Type: {reply.ContentType}\r\n{length}",
-            _ => $"{Origin(reply)}Content-Type: {reply.ContentType}\r\n{_decor.ExtraHeaders}{length}{close}",
+            ReplyShape.ErrorPage => $"{FormatCommonHeaders(reply)}{close}Content-Type: {reply.ContentType}\r\n{length}",
+            _ =>
+                $"{FormatCommonHeaders(reply)}Content-Type: {reply.ContentType}\r\n{_headers.ExtraHeaders}{length}{close}",
         };
         Encoding.UTF8.GetBytes(
-            $"HTTP/1.{(isHttp11 ? '1' : '0')} {reply.Code} {ErrorPages.Reason(reply.Code)}\r\n{headers}\r\n",
+            $"HTTP/1.{(isHttp11 ? '1' : '0')} {reply.Code} {ErrorPages.GetReasonPhrase(reply.Code)}\r\n{headers}\r\n",
             output
         );
         output.Write(reply.Body.Span);
     }
 
-    private string Origin(HttpReply reply) =>
-        $"Server: {_decor.Server}\r\nDate: {_clock.GetUtcNow():R}\r\n{(reply.Header is { } header ? header + "\r\n" : "")}";
+    private string FormatCommonHeaders(HttpReply reply) =>
+        $"Server: {_headers.Server}\r\nDate: {_clock.GetUtcNow():R}\r\n{(reply.ExtraHeader is { } header ? header + "\r\n" : "")}";
 
-    private sealed record Decor(string Server, string ExtraHeaders)
+    private sealed record ConfiguredHeaders(string Server, string ExtraHeaders)
     {
-        public static Decor From(string server, IEnumerable<KeyValuePair<string, string>> extraHeaders)
+        public static ConfiguredHeaders Create(string server, IEnumerable<KeyValuePair<string, string>> extraHeaders)
         {
             var lines = new StringBuilder();
             foreach (var (name, value) in extraHeaders)
@@ -59,7 +60,7 @@ internal sealed class ReplyWriter
                 }
             }
 
-            return new Decor(server, lines.ToString());
+            return new ConfiguredHeaders(server, lines.ToString());
         }
     }
 }

@@ -5,26 +5,27 @@ namespace HaAgent.Rest.Http;
 /// <summary>
 /// The reader from which Kestrel gets its input. Reports the end of the input before Kestrel sees it.
 /// </summary>
-/// <param name="ending">
+/// <param name="onEndOfInput">
 /// Kestrel closes the connection without a response if a body is truncated. This callback can send one.
 /// </param>
 /// <remarks>
 /// Data is read on demand, so the input ends only when Kestrel needs more than the client has sent. An invalid TLS
 /// record also ends the input, because Kestrel would log the OpenSSL exception with a stack trace.
 /// </remarks>
-internal sealed class RequestReader(PipeReader input, ClientConnection client, Func<ValueTask> ending) : PipeReader
+internal sealed class RequestReader(PipeReader input, ClientConnection client, Func<ValueTask> onEndOfInput)
+    : PipeReader
 {
-    private static ReadResult End => new(default, isCanceled: false, isCompleted: true);
+    private static ReadResult EndOfInput => new(default, isCanceled: false, isCompleted: true);
 
     public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
         try
         {
             // Otherwise Kestrel would process the pipelined requests of an aborted connection.
-            var read = client.IsAborted ? End : await input.ReadAsync(cancellationToken);
+            var read = client.IsAborted ? EndOfInput : await input.ReadAsync(cancellationToken);
             if (read.IsCompleted)
             {
-                await ending();
+                await onEndOfInput();
             }
 
             return read;
@@ -32,13 +33,13 @@ internal sealed class RequestReader(PipeReader input, ClientConnection client, F
         catch (Exception e) when (e is not OperationCanceledException)
         {
             client.Abort();
-            return End;
+            return EndOfInput;
         }
     }
 
     public override bool TryRead(out ReadResult result)
     {
-        result = End;
+        result = EndOfInput;
         return client.IsAborted || input.TryRead(out result);
     }
 

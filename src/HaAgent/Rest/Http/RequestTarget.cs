@@ -38,20 +38,20 @@ internal sealed class RequestTarget
     /// </summary>
     public ImmutableDictionary<string, string> Query { get; }
 
-    public string? Parameter(string name) => Query.GetValueOrDefault(name);
+    public string? GetParameter(string name) => Query.GetValueOrDefault(name);
 
     public static RequestTarget Parse(string raw)
     {
-        var rest = WithoutAuthority(CollapseLeadingSlashes(raw));
+        var rest = RemoveAuthority(CollapseLeadingSlashes(raw));
         var fragment = rest.IndexOf('#', StringComparison.Ordinal);
         if (fragment >= 0)
         {
             rest = rest[..fragment];
         }
 
-        var mark = rest.IndexOf('?', StringComparison.Ordinal);
-        var query = mark >= 0 ? rest[(mark + 1)..] : "";
-        var path = mark >= 0 ? rest[..mark] : rest;
+        var queryStart = rest.IndexOf('?', StringComparison.Ordinal);
+        var query = queryStart >= 0 ? rest[(queryStart + 1)..] : "";
+        var path = queryStart >= 0 ? rest[..queryStart] : rest;
         var parameters = path.IndexOf(';', path.LastIndexOf('/') + 1);
         if (parameters >= 0)
         {
@@ -75,10 +75,10 @@ internal sealed class RequestTarget
         return slashes > 1 ? text[(slashes - 1)..] : text;
     }
 
-    private static string WithoutAuthority(string text)
+    private static string RemoveAuthority(string text)
     {
         var scheme = text.IndexOf("://", StringComparison.Ordinal);
-        if (scheme < 1 || text.AsSpan(0, scheme).IndexOfAnyExcept(SchemeLetters) >= 0)
+        if (scheme < 1 || text.AsSpan(0, scheme).IndexOfAnyExcept(SchemeCharacters) >= 0)
         {
             return text;
         }
@@ -87,7 +87,7 @@ internal sealed class RequestTarget
         return path < 0 ? "" : text[(scheme + 3 + path)..];
     }
 
-    private static readonly System.Buffers.SearchValues<char> SchemeLetters = System.Buffers.SearchValues.Create(
+    private static readonly System.Buffers.SearchValues<char> SchemeCharacters = System.Buffers.SearchValues.Create(
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+-."
     );
 

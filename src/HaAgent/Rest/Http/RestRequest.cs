@@ -5,23 +5,24 @@ using Microsoft.AspNetCore.Http.Features;
 namespace HaAgent.Rest.Http;
 
 /// <summary>One HTTP request. The body is read on demand.</summary>
-internal sealed class RestRequest(IHttpRequestFeature read, RequestTarget target, HttpConnection connection)
+internal sealed class RestRequest(IHttpRequestFeature feature, RequestTarget target, HttpConnection connection)
 {
     /// <summary>Larger bodies are rejected.</summary>
-    public const int MaxBody = 1 << 20;
+    public const int MaxBodyBytes = 1 << 20;
 
-    public string Method => read.Method;
+    public string Method => feature.Method;
 
     public RequestTarget Target => target;
 
     /// <summary>Null if the header is absent, in which case the body cannot be read.</summary>
-    public long? ContentLength => read.Headers.ContentLength;
+    public long? ContentLength => feature.Headers.ContentLength;
 
     /// <summary>The first Authorization header; null if there is none.</summary>
-    public string? Authorization => read.Headers.Authorization is [{ } first, ..] ? first : null;
+    public string? Authorization => feature.Headers.Authorization is [{ } first, ..] ? first : null;
 
     /// <summary>The values of a header, separated by commas; null if it is absent.</summary>
-    public string? Header(string name) => read.Headers.TryGetValue(name, out var values) ? values.ToString() : null;
+    public string? GetHeader(string name) =>
+        feature.Headers.TryGetValue(name, out var values) ? values.ToString() : null;
 
     /// <inheritdoc cref="HttpConnection.RemoteAddress"/>
     public IPAddress? RemoteAddress => connection.RemoteAddress;
@@ -29,14 +30,14 @@ internal sealed class RestRequest(IHttpRequestFeature read, RequestTarget target
     /// <inheritdoc cref="HttpConnection.LacksCertificate"/>
     public bool LacksCertificate => connection.LacksCertificate;
 
-    /// <inheritdoc cref="HttpConnection.Stop"/>
-    public CancellationToken Stop => connection.Stop;
+    /// <inheritdoc cref="HttpConnection.StoppingToken"/>
+    public CancellationToken StoppingToken => connection.StoppingToken;
 
     /// <summary>Reads the whole body.</summary>
-    /// <returns>Null if the content length is missing or exceeds <see cref="MaxBody"/>.</returns>
+    /// <returns>Null if the content length is missing or exceeds <see cref="MaxBodyBytes"/>.</returns>
     /// <exception cref="BadHttpRequestException">
     /// The body is incomplete or timed out. The connection sends the error response.
     /// </exception>
     public async ValueTask<byte[]?> ReadBodyAsync() =>
-        ContentLength is >= 0 and <= MaxBody ? await connection.ReadBodyAsync(read.Body) : null;
+        ContentLength is >= 0 and <= MaxBodyBytes ? await connection.ReadBodyAsync(feature.Body) : null;
 }

@@ -9,13 +9,13 @@ namespace HaAgent.Rest.Http;
 /// docs/adr/0035-rest-load-is-bounded.md.
 /// <para>
 /// This class is neither a task scheduler nor a synchronization context. Code runs on its thread only from an await of
-/// <see cref="NextTurn"/> until the next await that does not complete synchronously.
+/// <see cref="Yield"/> until the next await that does not complete synchronously.
 /// </para>
 /// </remarks>
 internal sealed class RestScheduler : IDisposable
 {
-    private readonly object _gate = new();
-    private readonly Queue<Lane> _ready = new();
+    private readonly object _lock = new();
+    private readonly Queue<Lane> _readyLanes = new();
     private readonly Queue<Action> _urgent = new();
     private bool _wasUrgent;
     private bool _isDisposed;
@@ -25,14 +25,14 @@ internal sealed class RestScheduler : IDisposable
     /// <summary>Await the result to continue on the REST thread, after each of the other lanes has run once.</summary>
     /// <param name="lane">Null for urgent work, which does not wait for the lanes.</param>
     /// <param name="owner">Identifies the work for <see cref="Expedite"/>.</param>
-    public Turn NextTurn(Lane? lane, object owner) => new(this, lane, owner);
+    public YieldAwaitable Yield(Lane? lane, object owner) => new(this, lane, owner);
 
     /// <summary>Makes the queued work of <paramref name="owner"/> urgent.</summary>
     public void Expedite(Lane lane, object owner)
     {
-        lock (_gate)
+        lock (_lock)
         {
-            for (var left = lane.Work.Count; left > 0; left--)
+            for (var remaining = lane.Work.Count; remaining > 0; remaining--)
             {
                 var work = lane.Work.Dequeue();
                 if (work.Owner == owner)
@@ -50,16 +50,16 @@ internal sealed class RestScheduler : IDisposable
     /// <summary>The thread finishes the queued work and exits. Later work runs on the thread pool.</summary>
     public void Dispose()
     {
-        lock (_gate)
+        lock (_lock)
         {
             _isDisposed = true;
-            Monitor.Pulse(_gate);
+            Monitor.Pulse(_lock);
         }
     }
 
     private void Post(Lane? lane, object owner, Action continuation)
     {
-        lock (_gate)
+        lock (_lock)
         {
             if (_isDisposed)
             {
@@ -77,7 +77,7 @@ internal sealed class RestScheduler : IDisposable
                 MarkReady(lane);
             }
 
-            Monitor.Pulse(_gate);
+            Monitor.Pulse(_lock);
         }
     }
 
@@ -86,33 +86,33 @@ internal sealed class RestScheduler : IDisposable
         if (!lane.IsReady && lane.Work.Count > 0)
         {
             lane.IsReady = true;
-            _ready.Enqueue(lane);
+            _readyLanes.Enqueue(lane);
         }
     }
 
     private void Run()
     {
         // Continuations of async methods do not throw: they store an exception in their task.
-        while (Take() is { } continuation)
+        while (WaitForWork() is { } continuation)
         {
             continuation();
         }
     }
 
-    private Action? Take()
+    private Action? WaitForWork()
     {
-        lock (_gate)
+        lock (_lock)
         {
             while (true)
             {
                 // Urgent work alternates with normal work, so that it cannot starve the lanes.
-                _wasUrgent = _urgent.Count > 0 && (!_wasUrgent || _ready.Count == 0);
+                _wasUrgent = _urgent.Count > 0 && (!_wasUrgent || _readyLanes.Count == 0);
                 if (_wasUrgent)
                 {
                     return _urgent.Dequeue();
                 }
 
-                if (_ready.TryDequeue(out var lane))
+                if (_readyLanes.TryDequeue(out var lane))
                 {
                     lane.IsReady = false;
                     if (lane.Work.TryDequeue(out var work))
@@ -127,7 +127,7 @@ internal sealed class RestScheduler : IDisposable
                 }
                 else
                 {
-                    Monitor.Wait(_gate);
+                    Monitor.Wait(_lock);
                 }
             }
         }
@@ -141,7 +141,7 @@ internal sealed class RestScheduler : IDisposable
         public bool IsReady { get; set; }
     }
 
-    internal readonly struct Turn(RestScheduler scheduler, Lane? lane, object owner) : INotifyCompletion
+    internal readonly struct YieldAwaitable(RestScheduler scheduler, Lane? lane, object owner) : INotifyCompletion
     {
 #pragma warning disable CA1822 // The await pattern requires instance members.
         public bool IsCompleted => false;
@@ -152,7 +152,7 @@ internal sealed class RestScheduler : IDisposable
         }
 #pragma warning restore CA1822
 
-        public Turn GetAwaiter() => this;
+        public YieldAwaitable GetAwaiter() => this;
 
         public void OnCompleted(Action continuation) => scheduler.Post(lane, owner, continuation);
     }

@@ -9,7 +9,7 @@ namespace HaAgent.Rest.Http;
 /// The Kestrel transport of the REST API. Accepts connections, and owns the scheduler and the connection table that
 /// they share.
 /// </summary>
-internal sealed class SocketTransport(int backlog, ConnectionParts parts) : IConnectionListenerFactory, IDisposable
+internal sealed class SocketTransport(int backlog, ListenerContext context) : IConnectionListenerFactory, IDisposable
 {
     /// <summary>With a short backlog, the kernel drops the SYN of a health check when many clients connect.</summary>
     private const int MinBacklog = 4096;
@@ -19,14 +19,14 @@ internal sealed class SocketTransport(int backlog, ConnectionParts parts) : ICon
     /// </summary>
     private const int SocketBufferSize = 32 << 10;
 
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan AcceptDelay = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(1);
 
     private readonly RestScheduler _scheduler = new();
 
     // The other half of the file descriptors is for the DCS, PostgreSQL, files and child processes.
-    private readonly ConnectionTable _table = new(parts.OpenFileLimit / 2, parts);
-    private readonly ConnectionParts _parts = parts;
+    private readonly ConnectionTable _table = new(context.OpenFileLimit / 2, context);
+    private readonly ListenerContext _context = context;
 
     public int ConnectionCount => _table.Count;
 
@@ -38,7 +38,7 @@ internal sealed class SocketTransport(int backlog, ConnectionParts parts) : ICon
             socket = SocketTransportOptions.CreateDefaultBoundListenSocket(endpoint);
             SetInheritedOptions(socket);
             socket.Listen(Math.Max(backlog, MinBacklog));
-            return ValueTask.FromResult(AcceptFrom(socket));
+            return ValueTask.FromResult(CreateListener(socket));
         }
         catch (SocketException e)
         {
@@ -54,7 +54,7 @@ internal sealed class SocketTransport(int backlog, ConnectionParts parts) : ICon
     }
 
     /// <param name="socket">A bound socket. The listener disposes it.</param>
-    public IConnectionListener AcceptFrom(Socket socket) => new Listener(socket, this);
+    public IConnectionListener CreateListener(Socket socket) => new Listener(socket, this);
 
     public void Dispose()
     {
@@ -79,15 +79,15 @@ internal sealed class SocketTransport(int backlog, ConnectionParts parts) : ICon
         socket.SetRawSocketOption((int)SocketOptionLevel.Tcp, tcpUserTimeout, BitConverter.GetBytes(10_000));
     }
 
-    private ClientConnection? Admit(Socket accepted)
+    private ClientConnection? TryAdmit(Socket accepted)
     {
-        if (_table.Refuses(ClientConnection.AddressOf(accepted)))
+        if (_table.ShouldRefuse(ClientConnection.GetClientAddress(accepted)))
         {
             accepted.Dispose();
             return null;
         }
 
-        return new ClientConnection(accepted, _table, _scheduler, _parts);
+        return new ClientConnection(accepted, _table, _scheduler, _context);
     }
 
     /// <summary>Accepts on one pool thread at a time, so that the backlog does not wait for the REST thread.</summary>
@@ -101,19 +101,19 @@ internal sealed class SocketTransport(int backlog, ConnectionParts parts) : ICon
         /// <remarks>Never throws, because Kestrel would stop accepting connections permanently.</remarks>
         public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
         {
-            var backoff = Pause;
+            var backoff = AcceptDelay;
             while (!_isUnbound)
             {
-                if (transport._table.TakePause())
+                if (transport._table.ShouldPauseAccepting())
                 {
-                    await Task.Delay(Pause, CancellationToken.None);
+                    await Task.Delay(AcceptDelay, CancellationToken.None);
                     continue;
                 }
 
                 try
                 {
                     var accepted = await socket.AcceptAsync(CancellationToken.None);
-                    if (transport.Admit(accepted) is { } connection)
+                    if (transport.TryAdmit(accepted) is { } connection)
                     {
                         return connection;
                     }
@@ -124,7 +124,7 @@ internal sealed class SocketTransport(int backlog, ConnectionParts parts) : ICon
                 }
                 catch (Exception e) when (!_isUnbound)
                 {
-                    HttpLog.AcceptFailed(transport._parts.Logger, EndPoint, e.Message);
+                    HttpLog.AcceptFailed(transport._context.Logger, EndPoint, e.Message);
                     await Task.Delay(backoff, CancellationToken.None);
                     backoff = backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
                 }

@@ -19,7 +19,7 @@ internal static class CipherNames
         TlsCipherSuite.TLS_AES_128_GCM_SHA256,
     ];
 
-    private static readonly Dictionary<string, TlsCipherSuite> Known = new(StringComparer.Ordinal)
+    private static readonly Dictionary<string, TlsCipherSuite> SuitesByOpenSslName = new(StringComparer.Ordinal)
     {
         ["ECDHE-ECDSA-AES256-GCM-SHA384"] = TlsCipherSuite.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384,
         ["ECDHE-RSA-AES256-GCM-SHA384"] = TlsCipherSuite.TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384,
@@ -39,13 +39,13 @@ internal static class CipherNames
     };
 
     /// <returns>Null if the list is empty or contains an unknown name.</returns>
-    public static CipherSuitesPolicy? Policy(string list)
+    public static CipherSuitesPolicy? TryCreatePolicy(string list)
     {
         var names = list.Split([':', ',', ' '], StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         var suites = new List<TlsCipherSuite>(Tls13);
         foreach (var name in names)
         {
-            if (Known.TryGetValue(name, out var suite))
+            if (SuitesByOpenSslName.TryGetValue(name, out var suite))
             {
                 suites.Add(suite);
             }

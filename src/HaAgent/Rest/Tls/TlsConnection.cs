@@ -4,14 +4,15 @@ using System.Security.Authentication;
 namespace HaAgent.Rest.Tls;
 
 /// <summary>The client certificate is missing or invalid. The message gives the reason.</summary>
-internal sealed class ClientRefusedException(string message, Exception inner) : AuthenticationException(message, inner);
+internal sealed class ClientCertificateException(string message, Exception inner)
+    : AuthenticationException(message, inner);
 
 /// <summary>
 /// Stores why the client certificate was rejected, because the .NET exception does not include the reason.
 /// </summary>
-internal sealed class ClientStream(Stream plain) : SslStream(plain, leaveInnerStreamOpen: false)
+internal sealed class ServerSideSslStream(Stream plain) : SslStream(plain, leaveInnerStreamOpen: false)
 {
-    public string? Refusal { get; set; }
+    public string? RejectionReason { get; set; }
 }
 
 /// <summary>The server side of a TLS connection.</summary>
@@ -28,26 +29,26 @@ internal sealed class TlsConnection : IAsyncDisposable
     public bool HasClientCertificate => _stream.RemoteCertificate is not null;
 
     /// <summary>Performs the server side of the handshake.</summary>
-    /// <exception cref="ClientRefusedException">The client certificate was rejected.</exception>
+    /// <exception cref="ClientCertificateException">The client certificate was rejected.</exception>
     /// <exception cref="AuthenticationException">Client and server have no common protocol or cipher.</exception>
     /// <exception cref="IOException">The client disconnected.</exception>
     /// <exception cref="OperationCanceledException">The handshake timed out, or the connection was aborted.</exception>
     public static async Task<TlsConnection> OpenAsync(
         Stream transport,
         SslServerAuthenticationOptions options,
-        CancellationToken timeout
+        CancellationToken cancellationToken
     )
     {
-        var stream = new ClientStream(transport);
+        var stream = new ServerSideSslStream(transport);
         try
         {
-            await stream.AuthenticateAsServerAsync(options, timeout);
+            await stream.AuthenticateAsServerAsync(options, cancellationToken);
             return new TlsConnection(stream);
         }
-        catch (AuthenticationException e) when (stream.Refusal is not null)
+        catch (AuthenticationException e) when (stream.RejectionReason is not null)
         {
             await stream.DisposeAsync();
-            throw new ClientRefusedException(stream.Refusal, e);
+            throw new ClientCertificateException(stream.RejectionReason, e);
         }
         catch
         {

@@ -23,7 +23,7 @@ internal static class DecisionsDocument
     public static string Render()
     {
         var text = new StringBuilder(Introduction);
-        foreach (var ruleSet in Decider.Tables)
+        foreach (var ruleSet in Decider.RuleSets)
         {
             text.Append($"\n## {ruleSet.Name}\n\n{ruleSet.Description}\n\n");
             text.Append("| Rule | Description | During a pause |\n| --- | --- | --- |\n");

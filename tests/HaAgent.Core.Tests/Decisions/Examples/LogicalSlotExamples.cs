@@ -1,7 +1,9 @@
-using HaAgent.Core.Node;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Reasons;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
-using static HaAgent.Core.Tests.Decisions.Examples.Example;
+using static HaAgent.Core.Tests.Decisions.Examples.RuleExample;
 
 namespace HaAgent.Core.Tests.Decisions.Examples;
 
@@ -14,55 +16,61 @@ internal static class LogicalSlotExamples
         "cdc",
         IsPhysical: false,
         Active: false,
-        Given.Here,
-        Given.Here,
+        Given.DefaultLsn,
+        Given.DefaultLsn,
         HasXmin: false,
         "app",
         "pgoutput",
         IsLost: false
     );
 
-    public static readonly Example[] All =
+    public static readonly RuleExample[] All =
     [
-        Of<Decision.ClearFailover>(
-            ReasonId.RequestLosesSlots,
+        Expect<Decision.ClearFailoverRequest>(
+            ReasonId.RequestWouldLoseSlots,
             "A switchover was requested, and the candidate has no usable copy of a permanent logical slot",
-            Primary(b: false, c: true).Requested("a", "b")
+            Primary(b: false, c: true).WithFailoverRequest("a", "b")
         ),
-        Of<Decision.NameCandidate>(
+        Expect<Decision.SetSwitchoverCandidate>(
             ReasonId.RequestCandidateChosen,
             "A switchover names no candidate, and only one replica has a copy of a permanent logical slot",
-            Primary(b: false, c: true).Requested("a", "")
+            Primary(b: false, c: true).WithFailoverRequest("a", "")
         ),
-        Of<Decision.Wait>(
-            ReasonId.AnotherHasSlots,
+        Expect<Decision.Wait>(
+            ReasonId.PeerHasMoreSlots,
             "There is no leader, and an otherwise equal replica has a copy of a logical slot that this one lacks",
-            WithCopies(Given.Replica(), b: false, c: true).Loss().SaysNothing("a").Says("c", Given.Here.Value)
+            WithCopies(Given.Replica(), b: false, c: true)
+                .WithLeaderLost()
+                .WithUnreachablePeer("a")
+                .WithPeer("c", Given.DefaultLsn.Value)
         ),
     ];
 
     /// <summary>Builds the view of the leader a, which has polled both replicas.</summary>
     public static Given Primary(bool? b, bool? c) =>
-        WithCopies(Given.Primary(), b, c).Slots(Slot).Says("b", Given.Here.Value).Says("c", Given.Here.Value);
+        WithCopies(Given.Primary(), b, c)
+            .WithSlots(Slot)
+            .WithPeer("b", Given.DefaultLsn.Value)
+            .WithPeer("c", Given.DefaultLsn.Value);
 
     /// <summary>Sets whether b and c publish a usable copy. Null stands for a Patroni member.</summary>
     public static Given WithCopies(Given given, bool? b, bool? c) =>
         given
-            .Settings(settings => settings with { PermanentSlots = [Cdc] })
-            .Store(cluster =>
+            .WithSettings(settings => settings with { PermanentSlots = [Cdc] })
+            .WithCluster(cluster =>
                 cluster with
                 {
-                    Status = cluster.Status with { Slots = cluster.Status.Slots.SetItem("cdc", Given.Here) },
+                    Status = cluster.Status with { Slots = cluster.Status.Slots.SetItem("cdc", Given.DefaultLsn) },
                     Members =
                     [
                         cluster.Members[0],
-                        Publishing(cluster.Members[1], b),
-                        Publishing(cluster.Members[2], c),
+                        WithSlotCopy(cluster.Members[1], b),
+                        WithSlotCopy(cluster.Members[2], c),
                     ],
                 }
             );
 
-    private static Cluster.Member Publishing(Cluster.Member member, bool? hasCopy) =>
+    private static Member WithSlotCopy(Member member, bool? hasCopy) =>
         hasCopy switch
         {
             null => member,

@@ -4,9 +4,10 @@ using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
+using HaAgent.Core.Reasons;
 using HaAgent.Core.Server;
-using static HaAgent.Core.Node.Decision;
-using static HaAgent.Core.Tests.Decisions.Examples.Example;
+using static HaAgent.Core.Decisions.Decision;
+using static HaAgent.Core.Tests.Decisions.Examples.RuleExample;
 
 namespace HaAgent.Core.Tests.Decisions.Examples;
 
@@ -15,118 +16,143 @@ namespace HaAgent.Core.Tests.Decisions.Examples;
 /// </summary>
 internal static class WriteGateExamples
 {
-    private static readonly ulong Here = Given.Here.Value;
+    private static readonly ulong DefaultLsn = Given.DefaultLsn.Value;
     private static readonly DcsRollback Rollback = new(Given.Now, "the keys of this cluster are gone");
 
-    public static readonly Example[] All =
+    public static readonly RuleExample[] All =
     [
-        Of<Wait>(
-            ReasonId.GateReadsWal,
+        Expect<Wait>(
+            ReasonId.ReadingWalEnd,
             "The primary has just crashed, and its WAL files have not been read yet",
             WithWalEnd(CrashedLeader(), null)
         ),
-        Of<Wait>(
-            ReasonId.GateReadsWal,
+        Expect<Wait>(
+            ReasonId.ReadingWalEnd,
             "A former primary has just stopped, and its timeline is not known yet",
-            WithWalEnd(Given.Stopped(), null).State(s => s.With(new() { Rewind = RewindState.CheckDue }))
+            WithWalEnd(Given.Stopped(), null).WithState(s => s.With(new() { Rewind = RewindState.CheckDue }))
         ),
-        Of<AskPeers>(
-            ReasonId.GatePollsMembers,
+        Expect<PollPeers>(
+            ReasonId.WriteGatePollingMembers,
             "The primary has crashed, and the members have not been polled",
             CrashedLeader()
         ),
-        Of<ReleaseLease>(ReasonId.DataBehind, "The leader's disk was reverted to a snapshot", Behind(CrashedLeader())),
-        Of<ReleaseLease>(
-            ReasonId.AnotherHasMoreWal,
+        Expect<ReleaseLock>(
+            ReasonId.DataBehind,
+            "The leader's disk was reverted to a snapshot",
+            WithRestoredData(CrashedLeader())
+        ),
+        Expect<ReleaseLock>(
+            ReasonId.PeerHasMoreWal,
             "A standby has WAL that the stopped primary lacks",
-            CrashedLeader().Polled().Says("b", Here + 8)
+            CrashedLeader().WithAllPeersPolled().WithPeer("b", DefaultLsn + 8)
         ),
-        Of<ReleaseLease>(
-            ReasonId.AnotherIsPrimary,
+        Expect<ReleaseLock>(
+            ReasonId.PeerIsPrimary,
             "A restored leader key names this node, and b is the primary",
-            CrashedLeader().ObtainedBy(LockOrigin.Inherited).Polled().Says("b", Here, inRecovery: false)
+            CrashedLeader()
+                .WithLockOrigin(LockOrigin.Inherited)
+                .WithAllPeersPolled()
+                .WithPeer("b", DefaultLsn, inRecovery: false)
         ),
-        Of<ReleaseLease>(
+        Expect<ReleaseLock>(
             ReasonId.NewerTimelineKnown,
             "A restored leader key names this node, and b has led since",
-            CrashedLeader().ObtainedBy(LockOrigin.Inherited).Polled().Says("b", Here - 8, timeline: 2)
+            CrashedLeader()
+                .WithLockOrigin(LockOrigin.Inherited)
+                .WithAllPeersPolled()
+                .WithPeer("b", DefaultLsn - 8, timeline: 2)
         ),
-        Of<ReleaseLease>(
+        Expect<ReleaseLock>(
             ReasonId.LockFromRollback,
             "The DCS was rolled back, and the leader key names this stopped node",
-            RolledBack(CrashedLeader().ObtainedBy(LockOrigin.Inherited))
+            RolledBack(CrashedLeader().WithLockOrigin(LockOrigin.Inherited))
         ),
-        Of<JobSpec.StartReplica>(
-            ReasonId.GateRecoversFirst,
+        Expect<JobSpec.StartReplica>(
+            ReasonId.WriteGateRequiresPromotion,
             "The leader's host has rebooted, and c is unreachable",
-            CrashedLeader().ObtainedBy(LockOrigin.Inherited).Polled().SaysNothing("c")
+            CrashedLeader().WithLockOrigin(LockOrigin.Inherited).WithAllPeersPolled().WithUnreachablePeer("c")
         ),
-        Of<AskPeers>(ReasonId.GatePollsMembers, "This replica's name was written into the leader key", NamedByHand()),
-        Of<ReleaseLease>(
-            ReasonId.BehindStatus,
+        Expect<PollPeers>(
+            ReasonId.WriteGatePollingMembers,
+            "This replica's name was written into the leader key",
+            ReplicaWithManualKey()
+        ),
+        Expect<ReleaseLock>(
+            ReasonId.BehindLeaderOptime,
             "The leader key was set by hand to a replica that lags",
-            NamedByHand().Polled().Store(c => c with { Status = c.Status with { Optime = new(Here + 8) } })
+            ReplicaWithManualKey()
+                .WithAllPeersPolled()
+                .WithCluster(c => c with { Status = c.Status with { Optime = new(DefaultLsn + 8) } })
         ),
-        Of<ReleaseLease>(
-            ReasonId.NotElectable,
+        Expect<ReleaseLock>(
+            ReasonId.SyncStateUnproven,
             "The leader key was set by hand to an asynchronous standby",
-            NamedByHand().Polled().Synchronous(0, "c")
+            ReplicaWithManualKey().WithAllPeersPolled().WithSyncStandbys(0, "c")
         ),
-        Of<ReleaseLease>(
-            ReasonId.AnotherIsPrimary,
+        Expect<ReleaseLock>(
+            ReasonId.PeerIsPrimary,
             "A manual failover names this node, and a reports that it is primary",
-            NamedByHand().ObtainedBy(LockOrigin.ManualFailover).Polled().Says("a", Here, inRecovery: false)
+            ReplicaWithManualKey()
+                .WithLockOrigin(LockOrigin.ManualFailover)
+                .WithAllPeersPolled()
+                .WithPeer("a", DefaultLsn, inRecovery: false)
         ),
-        Of<Fence>(ReasonId.DataBehind, "A primary was started by hand from an older copy", Behind(Given.Primary())),
-        Of<Wait>(
+        Expect<Fence>(
+            ReasonId.DataBehind,
+            "A primary was started by hand from an older copy",
+            WithRestoredData(Given.Primary())
+        ),
+        Expect<Wait>(
             ReasonId.DataBehind,
             "The leader is lost, and this replica was restored from an older backup",
-            Behind(Candidate())
+            WithRestoredData(Candidate())
         ),
-        Of<Wait>(
+        Expect<Wait>(
             ReasonId.DataUnverified,
             "The leader is lost, and /sync names this standby, which was rebuilt",
-            Candidate().Synchronous(0, "b").State(s => s.With(new() { Record = new() { IsUnverified = true } }))
+            Candidate()
+                .WithSyncStandbys(0, "b")
+                .WithState(s => s.With(new() { Record = new() { IsUnverified = true } }))
         ),
-        Of<Wait>(
+        Expect<Wait>(
             ReasonId.NewerTimelineKnown,
             "The DCS has lost track of a later leader that this node remembers",
-            Candidate().State(s => s.With(new() { Record = new() { ClusterTimeline = new(2) } }))
+            Candidate().WithState(s => s.With(new() { Record = new() { ClusterTimeline = new(2) } }))
         ),
-        Of<RaceForLease>(
-            ReasonId.RequestedCandidate,
+        Expect<AcquireLock>(
+            ReasonId.AcquiringAsRequestedCandidate,
             "A manual failover names a replica whose data was restored",
-            Behind(Candidate()).Requested("", "b")
+            WithRestoredData(Candidate()).WithFailoverRequest("", "b")
         ),
-        Of<Wait>(
-            ReasonId.AnotherIsPrimary,
+        Expect<Wait>(
+            ReasonId.PeerIsPrimary,
             "The leader key was deleted, and a is registered as a running primary",
-            Candidate().OldPrimaryRuns()
+            Candidate().WithOldPrimaryRunning()
         ),
-        Of<Wait>(
-            ReasonId.AnotherIsPrimary,
+        Expect<Wait>(
+            ReasonId.PeerIsPrimary,
             "The leader key was deleted in a switchover, and a is still being fenced",
             Candidate()
-                .Loss(byExpiry: false)
-                .Requested("a", "b")
-                .Store(c =>
+                .WithLeaderLost(byExpiry: false)
+                .WithFailoverRequest("a", "b")
+                .WithCluster(c =>
                     c with
                     {
-                        Members = c.Members.SetItem(0, Given.Member("a", "primary") with { State = "stopping" }),
+                        Members = c.Members.SetItem(0, Given.CreateMember("a", "primary") with { State = "stopping" }),
                     }
                 )
         ),
-        Of<Wait>(
-            ReasonId.WalStillArrives,
+        Expect<Wait>(
+            ReasonId.StillReceivingWal,
             "The leader's lease has expired, and its commits still arrive",
-            Candidate().State(s => s.With(new() { Standstill = new(Given.Here, Given.Now) }))
+            Candidate().WithState(s => s.With(new() { Standstill = new(Given.DefaultLsn, Given.Now) }))
         ),
-        Of<Wait>(
-            ReasonId.WalStillArrives,
+        Expect<Wait>(
+            ReasonId.StillReceivingWal,
             "The leader's agent is dead, and its idle PostgreSQL is still connected",
             Candidate()
-                .SaysNothing("a", PeerSilence.Refused)
-                .State(s =>
+                .WithUnreachablePeer("a", PeerFailure.Refused)
+                .WithState(s =>
                     s.With(
                         new()
                         {
@@ -140,46 +166,54 @@ internal static class WriteGateExamples
                     )
                 )
         ),
-        Of<Wait>(
-            ReasonId.WalStillArrives,
+        Expect<Wait>(
+            ReasonId.StillReceivingWal,
             "The leader's agent is dead, and another replica still streams from it",
             Candidate()
-                .SaysNothing("a", PeerSilence.Refused)
-                .Says("c", Here, change: answer => answer with { IsStreaming = true })
+                .WithUnreachablePeer("a", PeerFailure.Refused)
+                .WithPeer("c", DefaultLsn, change: answer => answer with { IsStreaming = true })
         ),
-        Of<Wait>(ReasonId.AwaitsReclaim, "The DCS was wiped, and the primary is unreachable", RolledBack(Candidate())),
-        Of<Wait>(
-            ReasonId.AwaitsReclaim,
+        Expect<Wait>(
+            ReasonId.WaitingForReclaim,
+            "The DCS was wiped, and the primary is unreachable",
+            RolledBack(Candidate())
+        ),
+        Expect<Wait>(
+            ReasonId.WaitingForReclaim,
             "The DCS was wiped, and this node has lost its data directory",
-            RolledBack(Given.EmptyDirectory().Store(_ => ClusterState.Empty))
+            RolledBack(Given.EmptyDirectory().WithCluster(_ => ClusterState.Empty))
         ),
-        Of<ReclaimLease>(
-            ReasonId.ReclaimLock,
+        Expect<ReclaimLock>(
+            ReasonId.ReclaimingLock,
             "The DCS was restored, and the leader key names a former leader",
-            RolledBack(Given.Primary().LeadBy("c"))
-                .WithAuthority(new NodeAuthority.Provisional(Given.Now + TimeSpan.FromSeconds(20)))
-                .State(s => s.With(new() { ReclaimUntil = Given.Now + TimeSpan.FromSeconds(20), RenewAt = Given.Now }))
+            RolledBack(Given.Primary().WithLeader("c"))
+                .WithAuthority(new WriteAuthority.Provisional(Given.Now + TimeSpan.FromSeconds(20)))
+                .WithState(s =>
+                    s.With(new() { ReclaimUntil = Given.Now + TimeSpan.FromSeconds(20), RenewAt = Given.Now })
+                )
         ),
-        Of<WriteConfig>(
-            ReasonId.RepairConfig,
+        Expect<WriteConfig>(
+            ReasonId.ReplacingRolledBackConfig,
             "The restored DCS holds an older configuration",
-            Given.Primary().State(s => s.With(new() { Rollback = Rollback with { StaleConfig = DcsVersion.Absent } }))
+            Given
+                .Primary()
+                .WithState(s => s.With(new() { Rollback = Rollback with { StaleConfig = DcsVersion.Absent } }))
         ),
-        Of<ClearFailover>(
+        Expect<ClearFailoverRequest>(
             ReasonId.RequestFromRollback,
             "The restored DCS holds an old switchover request",
             Given
                 .Primary()
-                .Requested("a", "b")
-                .State(s => s.With(new() { Rollback = Rollback with { StaleRequest = new(99) } }))
+                .WithFailoverRequest("a", "b")
+                .WithState(s => s.With(new() { Rollback = Rollback with { StaleRequest = new(99) } }))
         ),
-        Of<Wait>(
+        Expect<Wait>(
             ReasonId.NewerHistoryKept,
             "This replica is on a newer timeline than the leader",
             Given
                 .Replica()
-                .Settings(s => s with { UsePgRewind = true, RemoveDataDirectoryOnDivergedTimelines = true })
-                .State(s =>
+                .WithSettings(s => s with { UsePgRewind = true, RemoveDataDirectoryOnDivergedTimelines = true })
+                .WithState(s =>
                     s.With(
                         new()
                         {
@@ -189,22 +223,22 @@ internal static class WriteGateExamples
                     )
                 )
         ),
-        Of<Wait>(
-            ReasonId.AwaitsSyncRelease,
+        Expect<Wait>(
+            ReasonId.WaitingForSyncRelease,
             "The only standby of a strict cluster is being reinitialized",
             Given
                 .Replica()
-                .Synchronous(0, "b")
-                .Store(c => c with { Members = c.Members.RemoveAt(2) })
-                .Settings(s => s with { Sync = s.Sync with { IsStrict = true } })
-                .State(s => s.With(new() { Operation = new Reinitialization(false), LeavingSince = Given.Now }))
+                .WithSyncStandbys(0, "b")
+                .WithCluster(c => c with { Members = c.Members.RemoveAt(2) })
+                .WithSettings(s => s with { Sync = s.Sync with { IsStrict = true } })
+                .WithState(s => s.With(new() { Operation = new Reinitialization(false), StopPlannedSince = Given.Now }))
         ),
     ];
 
     private static Given CrashedLeader()
     {
         var given = Given.Stopped("a").WithLease(TimeSpan.Zero);
-        return given.Directory(
+        return given.WithDirectory(
             given.Build().Directory()! with
             {
                 State = ControlState.InProduction,
@@ -213,23 +247,24 @@ internal static class WriteGateExamples
         );
     }
 
-    private static Given NamedByHand() =>
-        Given.Replica().LeadBy("b").WithLease(TimeSpan.Zero).ObtainedBy(LockOrigin.Inherited);
+    private static Given ReplicaWithManualKey() =>
+        Given.Replica().WithLeader("b").WithLease(TimeSpan.Zero).WithLockOrigin(LockOrigin.Inherited);
 
-    private static Given Candidate() => Given.Replica().Loss().SaysNothing("a").Says("c", Here);
+    private static Given Candidate() =>
+        Given.Replica().WithLeaderLost().WithUnreachablePeer("a").WithPeer("c", DefaultLsn);
 
     private static Given WithWalEnd(Given given, WalPosition? end) =>
-        given.Directory(given.Build().Directory()! with { WalEnd = end });
+        given.WithDirectory(given.Build().Directory()! with { WalEnd = end });
 
-    private static Given RolledBack(Given given) => given.State(s => s.With(new() { Rollback = Rollback }));
+    private static Given RolledBack(Given given) => given.WithState(s => s.With(new() { Rollback = Rollback }));
 
-    private static Given Behind(Given given) =>
-        given.State(s =>
+    private static Given WithRestoredData(Given given) =>
+        given.WithState(s =>
             s.With(
                 new()
                 {
-                    Record = new() { Reached = new(new(1), new(Here + 8)) },
-                    BehindAt = new(new(1), Given.Here),
+                    Record = new() { Reached = new(new(1), new(DefaultLsn + 8)) },
+                    BehindAt = new(new(1), Given.DefaultLsn),
                 }
             )
         );

@@ -1,0 +1,55 @@
+namespace HaAgent.Build.Common;
+
+/// <summary>Absolute paths in the repository.</summary>
+internal static class Paths
+{
+    public const string Solution = "HaAgent.sln";
+
+    public static string Root { get; } = FindRoot();
+
+    public static string Artifacts => Path.Join(Root, "artifacts");
+
+    public static string Published => Path.Join(Artifacts, "publish");
+
+    public static string TestResults => Path.Join(Artifacts, "test-results");
+
+    /// <summary>The files in the root directory that affect the compilation of every project.</summary>
+    public static IEnumerable<string> BuildSettings =>
+        Directory
+            .GetFiles(Root, "Directory.*.props")
+            .Order(StringComparer.Ordinal)
+            .Concat([Path.Join(Root, "global.json"), Path.Join(Root, ".editorconfig")]);
+
+    /// <summary>The executable that a Release build of a project in <c>tests</c> produces.</summary>
+    public static string ProgramOf(string project, string? root = null) =>
+        Path.Join(root ?? Root, "tests", project, "bin/Release/net10.0", project);
+
+    public static string Relative(string path) => Path.GetRelativePath(Root, path);
+
+    /// <summary>All files below these directories of the repository, except build output.</summary>
+    public static IEnumerable<string> SourceFiles(params string[] directories) =>
+        directories
+            .SelectMany(name => Directory.EnumerateFiles(Path.Join(Root, name), "*", SearchOption.AllDirectories))
+            .Where(file => !Relative(file).Split('/').Any(part => part is "bin" or "obj"))
+            .Order(StringComparer.Ordinal);
+
+    public static void DeleteDirectory(string path)
+    {
+        if (Directory.Exists(path))
+        {
+            Directory.Delete(path, recursive: true);
+        }
+    }
+
+    private static string FindRoot()
+    {
+        var directory = AppContext.BaseDirectory;
+        while (!File.Exists(Path.Join(directory, Solution)))
+        {
+            directory = Path.GetDirectoryName(directory)
+                ?? throw new BuildException($"No parent directory of {AppContext.BaseDirectory} contains {Solution}.");
+        }
+
+        return directory;
+    }
+}

@@ -1,0 +1,72 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using HaAgent.Configuration.Yaml;
+
+namespace HaAgent.Configuration.Generating;
+
+/// <summary>
+/// Formats a generated configuration as YAML, with the sections in their conventional order and a blank line before
+/// each.
+/// </summary>
+public static class ConfigurationRenderer
+{
+    private static readonly string[] SectionOrder =
+    [
+        "scope",
+        "namespace",
+        "name",
+        "log",
+        "restapi",
+        "ctl",
+        "citus",
+        "consul",
+        "etcd",
+        "etcd3",
+        "exhibitor",
+        "kubernetes",
+        "raft",
+        "zookeeper",
+        "bootstrap",
+        "postgresql",
+        "watchdog",
+        "tags",
+    ];
+
+    private static readonly string[] LeadingDcsKeys = ["loop_wait", "retry_timeout", "ttl"];
+
+    /// <summary>Returns the YAML text, without a trailing newline.</summary>
+    public static string Render(JsonObject root)
+    {
+        var text = new StringBuilder();
+        foreach (var (name, value) in root.OrderBy(section => GetRank(section.Key, SectionOrder)))
+        {
+            if (value is JsonObject)
+            {
+                text.Append(text.Length > 0 ? "\n" : "");
+            }
+
+            if (name == "bootstrap")
+            {
+                text.Append(
+                    "# The bootstrap section is used only to initialize the cluster. To change the settings later, run: haagentctl edit-config\n"
+                );
+            }
+
+            text.Append(Yaml11Writer.WriteBlock(new JsonObject { [name] = SortKeys(value, name) }, sortKeys: false));
+        }
+
+        return text.ToString().TrimEnd('\n');
+    }
+
+    private static JsonNode? SortKeys(JsonNode? node, string path) =>
+        node is JsonObject map
+            ? new JsonObject(
+                map.OrderBy(pair => path == "bootstrap.dcs" ? GetRank(pair.Key, LeadingDcsKeys) : 0)
+                    .ThenBy(pair => pair.Key, StringComparer.Ordinal)
+                    .Select(pair => KeyValuePair.Create(pair.Key, SortKeys(pair.Value, $"{path}.{pair.Key}")))
+            )
+            : node?.DeepClone();
+
+    private static int GetRank(string name, string[] order) =>
+        Array.IndexOf(order, name) is >= 0 and var index ? index : order.Length;
+}

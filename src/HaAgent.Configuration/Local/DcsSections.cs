@@ -1,0 +1,71 @@
+using System.Collections.Immutable;
+using System.Text.Json.Nodes;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Configuration.Local;
+
+/// <summary>Finds the configuration section that selects the DCS.</summary>
+public static class DcsSections
+{
+    /// <summary>
+    /// The sections of all DCS types that Patroni supports. Those not in <see cref="Supported"/> are rejected.
+    /// </summary>
+    public static readonly ImmutableArray<string> Known =
+    [
+        "consul",
+        "etcd",
+        "etcd3",
+        "exhibitor",
+        "kubernetes",
+        "raft",
+        "zookeeper",
+    ];
+
+    public static readonly ImmutableArray<string> Supported = ["etcd", "etcd3"];
+
+    /// <summary>The keys that specify the etcd address, in order of precedence. At least one is required.</summary>
+    public static readonly ImmutableArray<string> AddressKeys = ["proxy", "url", "hosts", "host", "srv", "srv_suffix"];
+
+    /// <summary>Aliases of <c>srv</c>.</summary>
+    public static readonly ImmutableArray<string> SrvAliases = ["discovery_srv", "srv_domain"];
+
+    /// <summary>Returns the first supported section that is configured.</summary>
+    /// <exception cref="ConfigurationException">
+    /// There is none. The message contains advice for <c>haagentctl</c> users.
+    /// </exception>
+    public static (string Name, JsonObject Section) Choose(JsonObject root) =>
+        Find(root)
+        ?? throw ConfigurationException.WithText(
+            "etcd3",
+            value: null,
+            "Can not find suitable configuration of distributed configuration store\nAvailable implementations: "
+                + string.Join(", ", Supported)
+                + "\n"
+                + GetAdvice(root)
+        );
+
+    private static string GetAdvice(JsonObject root)
+    {
+        const string HowToConfigure = "add an etcd3 section with hosts, or use --dcs-url etcd3://HOST:2379.";
+        var unsupported = Known.Except(Supported).Where(name => root[name] is not null).ToArray();
+        if (unsupported.Length > 0)
+        {
+            var sections = string.Join(" and ", unsupported);
+            return $"The configuration uses {sections}, which this version does not support. Use patronictl for that cluster. If the cluster uses etcd, {HowToConfigure}";
+        }
+
+        return Supported.FirstOrDefault(name => root[name] is not null) is { } emptySection
+            ? $"The {emptySection} section is empty: {HowToConfigure}"
+            : $"The configuration has no DCS section: {HowToConfigure}";
+    }
+
+    /// <summary>Like <see cref="Choose"/>, but returns null if there is no such section.</summary>
+    public static (string Name, JsonObject Section)? Find(JsonObject root)
+    {
+        var name = Supported.FirstOrDefault(name => IsConfigured(root, name));
+        return name is not null && root[name] is JsonObject section ? (name, section) : null;
+    }
+
+    /// <summary>An empty section counts as absent.</summary>
+    public static bool IsConfigured(JsonObject root, string name) => root[name] is JsonObject { Count: > 0 };
+}

@@ -1,0 +1,110 @@
+using System.Text.Json.Nodes;
+using HaAgent.Core.Formats;
+
+namespace HaAgent.Configuration.Local;
+
+/// <summary>Rewrites the configuration formats of old Patroni versions into the current format.</summary>
+internal static class LegacySettings
+{
+    /// <summary>The top-level keys that are not sections. Any other empty value becomes an empty section.</summary>
+    private static readonly string[] ScalarKeys =
+    [
+        "name",
+        "scope",
+        "namespace",
+        "thread_pool_size",
+        "thread_stack_size",
+        "ttl",
+        "loop_wait",
+        "retry_timeout",
+    ];
+
+    /// <summary>
+    /// Maps the old user sections to users in <c>postgresql.authentication</c>. Later entries take precedence.
+    /// </summary>
+    private static readonly (string Old, string User)[] UserSections =
+    [
+        ("replication", "replication"),
+        ("superuser", "superuser"),
+        ("pg_rewind", "superuser"),
+    ];
+
+    public static void Upgrade(JsonObject root)
+    {
+        foreach (var (key, value) in root.ToArray())
+        {
+            if (!ScalarKeys.Contains(key) && !PythonTruth.IsTruthy(value))
+            {
+                root[key] = new JsonObject();
+            }
+        }
+
+        if (
+            root["zookeeper"] is JsonObject zookeeper
+            && zookeeper["exhibitor"] is JsonObject exhibitor
+            && !root.ContainsKey("exhibitor")
+        )
+        {
+            zookeeper.Remove("exhibitor");
+            MergePatch.Apply(exhibitor, zookeeper);
+            root["exhibitor"] = exhibitor;
+            root.Remove("zookeeper");
+        }
+
+        if (root["postgresql"] is JsonObject postgresql)
+        {
+            UpgradePostgresSection(root, postgresql);
+        }
+    }
+
+    private static void UpgradePostgresSection(JsonObject root, JsonObject postgresql)
+    {
+        if (!root.ContainsKey("name") && postgresql["name"] is { } name)
+        {
+            root["name"] = name.DeepClone();
+        }
+
+        if (!postgresql.ContainsKey("authentication"))
+        {
+            UpgradeUserSections(postgresql);
+        }
+
+        if (postgresql["authentication"] is JsonObject authentication)
+        {
+            PostgresAuthenticationKeys.RemoveUnknownKeys(authentication);
+        }
+    }
+
+    /// <summary>
+    /// Moves the old user sections below <c>authentication</c>. A <c>pg_rewind</c> user becomes the superuser.
+    /// </summary>
+    private static void UpgradeUserSections(JsonObject postgresql)
+    {
+        var authentication = new JsonObject();
+        foreach (var (old, user) in UserSections)
+        {
+            if (postgresql[old] is JsonObject credentials)
+            {
+                authentication[user] = credentials.DeepClone();
+            }
+        }
+
+        if (authentication.Count == 0)
+        {
+            return;
+        }
+
+        // Only in this old format does a pg_rewind section also enable pg_rewind.
+        if (postgresql.ContainsKey("pg_rewind"))
+        {
+            postgresql["use_pg_rewind"] = true;
+        }
+
+        foreach (var (old, _) in UserSections)
+        {
+            postgresql.Remove(old);
+        }
+
+        postgresql["authentication"] = authentication;
+    }
+}

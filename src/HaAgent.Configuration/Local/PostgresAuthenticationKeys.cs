@@ -1,0 +1,43 @@
+using System.Text.Json.Nodes;
+using HaAgent.Configuration.Options;
+
+namespace HaAgent.Configuration.Local;
+
+/// <summary>The users in <c>postgresql.authentication</c>, and the keys that each user's section may contain.</summary>
+internal static class PostgresAuthenticationKeys
+{
+    public static readonly string[] Users = ["superuser", "replication", "rewind"];
+
+    public static readonly string[] Keys =
+    [
+        "username",
+        .. SecretFiles.GetKeyVariants("password"),
+        "sslmode",
+        "sslcert",
+        "sslkey",
+        .. SecretFiles.GetKeyVariants("sslpassword"),
+        "sslrootcert",
+        "sslcrl",
+        "sslcrldir",
+        "gssencmode",
+        "channel_binding",
+        "sslnegotiation",
+    ];
+
+    /// <summary>
+    /// Removes unknown keys. Misspelled security settings are kept, so that validation can reject them.
+    /// </summary>
+    public static void RemoveUnknownKeys(JsonObject authentication)
+    {
+        foreach (var user in authentication.Select(pair => pair.Value).OfType<JsonObject>())
+        {
+            foreach (var (key, value) in user.ToArray())
+            {
+                if (!Keys.Contains(key) && !KeySpelling.IsSuspicious(key, value, Keys))
+                {
+                    user.Remove(key);
+                }
+            }
+        }
+    }
+}

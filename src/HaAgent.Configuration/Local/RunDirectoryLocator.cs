@@ -1,0 +1,96 @@
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Configuration.Local;
+
+/// <summary>
+/// Selects the directory for files that must survive a restart of the agent but not a reboot: the lease guard's
+/// deadline record, the lock file, and PostgreSQL's output.
+/// </summary>
+public static class RunDirectoryLocator
+{
+    private const string SystemDirectory = "/run/haagent";
+
+    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+
+    /// <summary>
+    /// Returns the first of: <c>haagent.run_dir</c> (or <c>HAAGENT_RUN_DIR</c>), systemd's <c>$RUNTIME_DIRECTORY</c>,
+    /// <c>/run/haagent</c> if it is writable, <c>$XDG_RUNTIME_DIR/haagent</c>, and <c>/tmp/haagent-UID</c>.
+    /// </summary>
+    /// <returns>A directory that exists and is writable by this user.</returns>
+    /// <exception cref="ConfigurationException">
+    /// The configured directory is unusable, or no directory is usable.
+    /// </exception>
+    public static string Choose(LocalConfiguration configuration, IReadOnlyDictionary<string, string> environment)
+    {
+        if (configuration.GetText("haagent.run_dir") is { Length: > 0 } configured)
+        {
+            return TryEnsureWritable(configured)
+                ? configured
+                : throw CreateNotWritableError("haagent.run_dir", configured);
+        }
+
+        // systemd may list several directories. The agent uses the first.
+        if (environment.GetValueOrDefault("RUNTIME_DIRECTORY")?.Split(':')[0] is { Length: > 0 } fromSystemd)
+        {
+            return TryEnsureWritable(fromSystemd)
+                ? fromSystemd
+                : throw CreateNotWritableError("RUNTIME_DIRECTORY", fromSystemd);
+        }
+
+        if (TryEnsureWritable(SystemDirectory))
+        {
+            return SystemDirectory;
+        }
+
+        var session = environment.GetValueOrDefault("XDG_RUNTIME_DIR") is { Length: > 0 } directory
+            ? Path.Combine(directory, "haagent")
+            : null;
+        if (session is not null && TryEnsureWritable(session))
+        {
+            return session;
+        }
+
+        return EnsurePrivateDirectory(FormattableString.Invariant($"/tmp/haagent-{FileAccessChecks.EffectiveUser}"));
+    }
+
+    /// <summary>
+    /// Creates a directory in <c>/tmp</c>, or verifies that the existing one is private to this user. Any user could
+    /// have created it.
+    /// </summary>
+    internal static string EnsurePrivateDirectory(string path)
+    {
+        _ = TryEnsureWritable(path);
+        return FileAccessChecks.IsPrivateDirectory(path)
+            ? path
+            : throw new ConfigurationException(
+                "haagent.run_dir",
+                path,
+                "is not a directory that this user owns with mode 0700. Remove it, or set haagent.run_dir to another directory."
+            );
+    }
+
+    /// <summary>Creates the directory with mode 0700 if it is missing, and returns whether it is writable.</summary>
+    private static bool TryEnsureWritable(string path)
+    {
+        try
+        {
+            if (!Directory.Exists(path))
+            {
+                Directory.CreateDirectory(path, OwnerOnly);
+            }
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+
+        return FileAccessChecks.CanCreateIn(path);
+    }
+
+    private static ConfigurationException CreateNotWritableError(string setting, string path) =>
+        new(
+            setting,
+            path,
+            "is not a directory that this user can write to. Create it with this user as its owner, or specify another directory."
+        );
+}

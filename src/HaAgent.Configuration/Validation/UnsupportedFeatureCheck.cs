@@ -1,0 +1,130 @@
+using System.Collections.Immutable;
+using System.Text.Json.Nodes;
+using HaAgent.Configuration.Local;
+using HaAgent.Configuration.Options;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Configuration.Validation;
+
+/// <summary>The settings in a configuration that this version does not support.</summary>
+/// <param name="Errors">
+/// Errors that prevent startup, because ignoring the setting could lose data or weaken security.
+/// </param>
+/// <param name="Notices">Warnings, to be logged once, about settings that are ignored or handled differently.</param>
+public sealed record UnsupportedFeatureReport(
+    ImmutableArray<ConfigurationException> Errors,
+    ImmutableArray<string> Notices
+);
+
+/// <summary>
+/// Finds Patroni settings that this version does not support, so that none is ignored without a warning.
+/// </summary>
+/// <remarks>
+/// The keys inside the <c>etcd3</c> and <c>postgresql</c> sections are checked where those sections are read.
+/// </remarks>
+public static class UnsupportedFeatureCheck
+{
+    private const string UnsupportedDcsMessage =
+        "this version supports only etcd as the DCS. Replace the section with etcd3.";
+
+    /// <summary>The sections that are rejected unless they are empty.</summary>
+    private static readonly (string Name, string Remedy)[] UnsupportedSections =
+    [
+        ("citus", "this version does not support Citus clusters. Remove the section, or keep Patroni on these nodes."),
+        ("consul", "Consul is planned, but not supported in this version. Replace the section with etcd3."),
+        ("exhibitor", UnsupportedDcsMessage),
+        ("kubernetes", UnsupportedDcsMessage),
+        ("raft", UnsupportedDcsMessage),
+        ("zookeeper", UnsupportedDcsMessage),
+    ];
+
+    private static readonly (string Path, string Notice)[] IgnoredSettings =
+    [
+        (
+            "bootstrap.users",
+            "User creation is not be supported starting from v4.0.0. Please use \"bootstrap.post_bootstrap\" script to create users."
+        ),
+    ];
+
+    public static UnsupportedFeatureReport Check(JsonObject root)
+    {
+        var errors = ImmutableArray.CreateBuilder<ConfigurationException>();
+        var notices = ImmutableArray.CreateBuilder<string>();
+        errors.AddRange(Placeholder.GetErrors(root));
+        foreach (var (name, remedy) in UnsupportedSections.Where(section => PythonTruth.IsTruthy(root[section.Name])))
+        {
+            errors.Add(new ConfigurationException(name, value: null, remedy));
+        }
+
+        notices.AddRange(
+            IgnoredSettings
+                .Where(setting => PythonTruth.IsTruthy(SettingTree.Find(root, setting.Path)))
+                .Select(setting => setting.Path + ": " + setting.Notice)
+        );
+        CheckEtcdSection(root, notices);
+        CheckWatchdog(root, notices);
+        CheckBootstrap(root, errors, notices);
+        return new UnsupportedFeatureReport(errors.ToImmutable(), notices.ToImmutable());
+    }
+
+    private static void CheckEtcdSection(JsonObject root, ImmutableArray<string>.Builder notices)
+    {
+        if (DcsSections.Find(root) is not ("etcd", _))
+        {
+            return;
+        }
+
+        notices.Add(
+            "etcd: this section is accessed through etcd's v3 API, as if it were named etcd3. Rename it to etcd3."
+        );
+        if (DcsSections.IsConfigured(root, "etcd3"))
+        {
+            notices.Add(
+                "etcd3: is ignored, because the etcd section is also present and takes precedence. Remove one of them."
+            );
+        }
+    }
+
+    private static void CheckWatchdog(JsonObject root, ImmutableArray<string>.Builder notices)
+    {
+        if (root["watchdog"] is JsonObject section && WatchdogOptions.ParseMode(section["mode"]) is null)
+        {
+            notices.Add(
+                $"watchdog.mode = '{TextualForm.Format(section["mode"])}': expected off, automatic or required; off is used."
+            );
+        }
+    }
+
+    private static void CheckBootstrap(
+        JsonObject root,
+        ImmutableArray<ConfigurationException>.Builder errors,
+        ImmutableArray<string>.Builder notices
+    )
+    {
+        if (SettingTree.Find(root, "bootstrap.dcs") is not JsonObject dcs)
+        {
+            return;
+        }
+
+        var commands = OperatorCommands.Read(dcs["postgresql"] as JsonObject ?? [], null, []);
+        foreach (var unsupported in UnsupportedSettings.Find(dcs, commands))
+        {
+            var path = "bootstrap.dcs." + unsupported.Name;
+            if (unsupported.EndangersCommits)
+            {
+                errors.Add(
+                    new ConfigurationException(
+                        path,
+                        unsupported.Value,
+                        "this version cannot apply this setting. Remove it."
+                    )
+                );
+            }
+            else
+            {
+                notices.Add($"{path} = '{unsupported.Value}': this version ignores this setting.");
+            }
+        }
+    }
+}

@@ -1,0 +1,104 @@
+using HaAgent.Core.Model;
+
+namespace HaAgent.Core.Cluster;
+
+/// <summary>What this node remembers from successive DCS snapshots.</summary>
+public sealed record DcsState
+{
+    /// <summary>The last snapshot that had a leader; null if there was none.</summary>
+    public ClusterState? LastWithLeader { get; private init; }
+
+    /// <summary>How and when the leader key disappeared; null while there is a leader.</summary>
+    public LeaderLoss? Loss { get; private init; }
+
+    /// <summary>When the leader last changed the leader key, its member key or <c>/status</c>.</summary>
+    public Instant? LeaderActiveAt { get; private init; }
+
+    /// <summary>
+    /// Since when the DCS has continuously been available and held this node's member key; otherwise null.
+    /// </summary>
+    public Instant? RegisteredSince { get; private init; }
+
+    /// <summary>
+    /// Whether this node has seen an initialized cluster in the DCS or has been its leader. The first-contact checks
+    /// are then skipped.
+    /// </summary>
+    public bool HasJoined { get; private init; }
+
+    /// <summary>The last snapshot; null before the first one.</summary>
+    public ClusterState? Last { get; private init; }
+
+    /// <summary>The DCS rollback that has not been repaired yet; otherwise null.</summary>
+    public DcsRollback? Rollback { get; private init; }
+
+    /// <summary>Whether a DCS rollback was detected since this agent started.</summary>
+    public bool HasRolledBack { get; private init; }
+
+    /// <summary>Whether timing settings below Patroni's minimums may be used.</summary>
+    public ShortTimingState ShortTiming { get; private init; } = ShortTimingState.Unknown;
+
+    /// <summary>
+    /// Whether the last leader provably released the lock: the leader key is gone, but its lease still holds the
+    /// leader's member key. This test is stricter than <see cref="LeaderLoss.ByExpiry"/>, because a wrong answer could
+    /// allow two primaries.
+    /// </summary>
+    /// <remarks>
+    /// Another member may have been leader in between, unseen by this node, and may now run in failsafe mode. Such a
+    /// leader must have written <c>/failsafe</c> first, so that key must be unchanged.
+    /// </remarks>
+    internal bool WasLockReleased(ClusterState cluster) =>
+        cluster.Leader is null
+        && LastWithLeader is { Leader: { LeaseId: not 0 } last }
+        && cluster.FindMember(last.Name)?.LeaseId == last.LeaseId
+        && LastWithLeader.FailsafeVersion == cluster.FailsafeVersion;
+
+    internal DcsState WithSnapshot(ClusterState cluster, DcsRollback? rollback) =>
+        this with
+        {
+            Last = cluster,
+            Rollback = rollback,
+            HasRolledBack = HasRolledBack || rollback is not null,
+        };
+
+    internal DcsState Joined() => this with { HasJoined = true };
+
+    /// <summary>Records that the snapshot has no leader key.</summary>
+    internal DcsState WithoutLeader(ClusterState cluster, NodeName self, Instant at, TimeSpan ttl)
+    {
+        if (Loss is not null || LastWithLeader?.Leader is not { Name: var formerLeader })
+        {
+            return this;
+        }
+
+        // An expiring lease deletes all its keys in one revision. A release deletes only the leader key.
+        var isUnknown =
+            LastWithLeader.FindMember(formerLeader) is null
+            || cluster.FindMember(formerLeader) is { IsUnreadable: true };
+        bool? byExpiry = isUnknown ? null : cluster.FindMember(formerLeader) is null;
+        var isEarly =
+            byExpiry == true
+            && formerLeader != self
+            && LeaderActiveAt is { } activeAt
+            && at - activeAt < ttl - LeaderLoss.ExpiryTolerance;
+        return this with { Loss = new LeaderLoss(at, formerLeader, byExpiry, isEarly) };
+    }
+
+    internal DcsState WithLeader(ClusterState cluster, Instant at)
+    {
+        var isUnchanged =
+            LastWithLeader is { } before
+            && LeaderActiveAt is not null
+            && before.Leader == cluster.Leader
+            && before.LeaderMember?.KeyVersion == cluster.LeaderMember?.KeyVersion
+            && before.Status.Raw == cluster.Status.Raw;
+        return this with { LastWithLeader = cluster, Loss = null, LeaderActiveAt = isUnchanged ? LeaderActiveAt : at };
+    }
+
+    /// <summary>Records one iteration's observation, whether or not the DCS is available.</summary>
+    internal DcsState WithObservation(bool isRegistered, ShortTimingState shortTiming, Instant at) =>
+        this with
+        {
+            RegisteredSince = isRegistered ? RegisteredSince ?? at : null,
+            ShortTiming = shortTiming,
+        };
+}

@@ -1,0 +1,133 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Model;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Core.Cluster;
+
+/// <summary>
+/// Tracks whether this node may use short timing: <c>ttl</c>, <c>loop_wait</c> and <c>retry_timeout</c> below Patroni's
+/// minimums.
+/// </summary>
+/// <param name="Others">The last sighting of each other member, by name.</param>
+/// <param name="SupportedSince">
+/// Since when all other members have supported short timing; null if one does not, or if the DCS was unavailable.
+/// </param>
+/// <param name="IsActive">Whether this node currently uses short timing.</param>
+/// <remarks>
+/// Every member seen in the last hour must have declared its support; an unreadable record declares nothing. Patroni
+/// silently raises short values to its minimums, so the members would otherwise disagree about the length of a lease.
+/// See docs/adr/0012-short-ttls.md.
+/// </remarks>
+public sealed record ShortTimingState(
+    ImmutableSortedDictionary<string, MemberSighting> Others,
+    Instant? SupportedSince,
+    bool IsActive
+)
+{
+    /// <summary>How long a member is remembered after its key has disappeared, because it may return.</summary>
+    public static readonly TimeSpan MemberRetention = TimeSpan.FromHours(1);
+
+    /// <summary>
+    /// The leader switches to short timing after all members have supported it for this many times the longer
+    /// <c>ttl</c>.
+    /// </summary>
+    public const int WaitingPeriodInTtls = 10;
+
+    public static readonly ShortTimingState Unknown = new(
+        ImmutableSortedDictionary.Create<string, MemberSighting>(StringComparer.Ordinal),
+        null,
+        IsActive: false
+    );
+
+    /// <summary>
+    /// The first member, by name, that does not support short timing; the empty name if all members do.
+    /// </summary>
+    public NodeName BlockingMember
+    {
+        get
+        {
+            foreach (var (name, sighting) in Others)
+            {
+                if (!sighting.SupportsShortTiming)
+                {
+                    return new NodeName(name);
+                }
+            }
+
+            return NodeName.None;
+        }
+    }
+
+    /// <summary>
+    /// Returns when a leader may switch to short timing; null if not all members are known to support it.
+    /// </summary>
+    public Instant? GetActivationTime(TimeSpan longerTtl) => SupportedSince + (WaitingPeriodInTtls * longerTtl);
+
+    /// <summary>Returns the state after a new DCS reading.</summary>
+    /// <param name="cluster">The snapshot; null while the DCS is unavailable.</param>
+    /// <param name="settings">The settings that were in effect before this reading.</param>
+    /// <param name="self">This node's name.</param>
+    public ShortTimingState Update(ClusterState? cluster, HaSettings settings, NodeName self, Instant now)
+    {
+        ArgumentNullException.ThrowIfNull(settings);
+        if (cluster is null)
+        {
+            // Keep the timing that is in effect. A waiting period restarts, because support must be observed
+            // throughout.
+            return IsActive ? this : this with { SupportedSince = null };
+        }
+
+        var next = this with { Others = UpdateSightings(cluster, self, now) };
+        var isSupported = next.BlockingMember.IsNone;
+        next = next with { SupportedSince = isSupported ? SupportedSince ?? now : null };
+        return next with
+        {
+            IsActive =
+                settings.ShortTiming is not null && isSupported && next.ShouldBeActive(cluster, settings, self, now),
+        };
+    }
+
+    /// <summary>
+    /// Decides whether to use short timing, given that all members support it. The leader switches after the waiting
+    /// period. A replica follows the leader, so that it never assumes a shorter lease than the leader has. Without a
+    /// leader, nothing changes.
+    /// </summary>
+    private bool ShouldBeActive(ClusterState cluster, HaSettings settings, NodeName self, Instant now) =>
+        cluster.LeaderMember switch
+        {
+            null => IsActive,
+            { } leader when leader.Name == self => IsActive || now >= GetActivationTime(settings.Ttl),
+            { } leader => leader.ShortTtl <= settings.ShortTiming?.Ttl, // false if the leader has no short ttl
+        };
+
+    private ImmutableSortedDictionary<string, MemberSighting> UpdateSightings(
+        ClusterState cluster,
+        NodeName self,
+        Instant now
+    )
+    {
+        var updated = Others.ToBuilder();
+        foreach (var (name, sighting) in Others)
+        {
+            if (now - sighting.LastSeen > MemberRetention)
+            {
+                updated.Remove(name);
+            }
+        }
+
+        foreach (var member in cluster.Members)
+        {
+            if (member.Name != self)
+            {
+                updated[member.Name.Value] = new MemberSighting(now, member.SupportsShortTiming);
+            }
+        }
+
+        return updated.ToImmutable();
+    }
+}
+
+/// <summary>The last observation of a member's key.</summary>
+/// <param name="LastSeen">When the key was last present.</param>
+/// <param name="SupportsShortTiming">Whether the member supported short timing at that time.</param>
+public readonly record struct MemberSighting(Instant LastSeen, bool SupportsShortTiming);

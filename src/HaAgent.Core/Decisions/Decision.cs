@@ -1,0 +1,126 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Election;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Core.Decisions;
+
+/// <summary>
+/// The next action of this node, with its reason. Each iteration of the HA loop produces exactly one.
+/// </summary>
+public abstract record Decision
+{
+    private Decision(Reason reason) => Reason = reason;
+
+    public Reason Reason { get; }
+
+    /// <summary>Do only housekeeping until something changes.</summary>
+    /// <param name="Until">When to evaluate the rules again at the latest; null means after <c>loop_wait</c>.</param>
+    public sealed record Wait(Reason Reason, Instant? Until = null) : Decision(Reason);
+
+    /// <summary>Renew the lease and confirm that this node holds the leader lock.</summary>
+    /// <param name="MayCreate">
+    /// Whether to create a missing leader key. This is never allowed after the loss of a confirmed lease.
+    /// </param>
+    public sealed record RenewLease(bool MayCreate, Reason Reason) : Decision(Reason);
+
+    /// <summary>Create the leader key if it does not exist.</summary>
+    public sealed record AcquireLock(Reason Reason) : Decision(Reason)
+    {
+        /// <summary>On what grounds this node acquires the lock.</summary>
+        public LockOrigin Origin { get; init; }
+    }
+
+    /// <summary>After a rollback of the DCS: overwrite the leader key if it still has this version.</summary>
+    public sealed record ReclaimLock(DcsVersion ExpectedVersion, Reason Reason) : Decision(Reason);
+
+    /// <summary>Create the first leader key of a cluster that this node has bootstrapped.</summary>
+    public sealed record CreateFirstLock(Reason Reason) : Decision(Reason);
+
+    /// <summary>Release the leader lock.</summary>
+    /// <param name="FinalPosition">The LSN to write as <c>optime</c> before the release, if known.</param>
+    /// <param name="AbstainFor">How long this node then abstains from the election.</param>
+    public sealed record ReleaseLock(Lsn FinalPosition, TimeSpan AbstainFor, Reason Reason) : Decision(Reason);
+
+    /// <summary>Query the role and WAL position of other members through their REST API.</summary>
+    public sealed record PollPeers(ImmutableArray<PeerAddress> Peers, TimeSpan Timeout, Reason Reason)
+        : Decision(Reason);
+
+    /// <summary>
+    /// Ask every member to acknowledge this primary while the DCS is unavailable (<c>failsafe_mode</c>).
+    /// </summary>
+    public sealed record RequestFailsafe(ImmutableArray<PeerAddress> Members, TimeSpan Timeout, Reason Reason)
+        : Decision(Reason);
+
+    /// <summary>
+    /// Make sure that PostgreSQL accepts no writes after <see cref="Decision.Fence.Deadline"/>, killing it if
+    /// necessary.
+    /// </summary>
+    public sealed record Fence(Instant Deadline, Reason Reason) : Decision(Reason);
+
+    /// <summary>Record the ID of the next timeline in the DCS before the promotion.</summary>
+    public sealed record ReserveTimeline(Timeline Next, Reason Reason) : Decision(Reason);
+
+    /// <summary>Start a long-running job on the local server.</summary>
+    public sealed record StartJob(JobSpec Job, Reason Reason) : Decision(Reason)
+    {
+        /// <summary>The operation that starts with this job, or null if there is none.</summary>
+        public Operation? NewOperation { get; init; }
+    }
+
+    /// <summary>Cancel the running job.</summary>
+    public sealed record CancelJob(long JobId, Reason Reason) : Decision(Reason);
+
+    /// <summary>Allow or forbid the running job to change the data directory.</summary>
+    public sealed record AnswerPermission(long JobId, bool IsGranted, Reason Reason) : Decision(Reason);
+
+    /// <summary>Try to create the <c>initialize</c> key, whose owner may bootstrap the cluster.</summary>
+    public sealed record CreateInitializeKey(Reason Reason) : Decision(Reason);
+
+    /// <summary>Write the system identifier to the <c>initialize</c> key.</summary>
+    /// <param name="KeyExists">
+    /// True to overwrite the existing key; false to create the key only if it is missing.
+    /// </param>
+    public sealed record WriteInitializeKey(string SystemIdentifier, bool KeyExists, Reason Reason) : Decision(Reason);
+
+    /// <summary>Delete the <c>initialize</c> key of a failed bootstrap, so that another node can try.</summary>
+    public sealed record DeleteInitializeKey(Reason Reason) : Decision(Reason);
+
+    /// <summary>Write the dynamic configuration that this node knows to <c>/config</c>.</summary>
+    /// <param name="Version">The expected version of the key. The write fails if the key has changed.</param>
+    public sealed record WriteConfig(DcsVersion Version, Reason Reason) : Decision(Reason);
+
+    /// <summary>Clear the switchover or failover request in <c>/failover</c>.</summary>
+    public sealed record ClearFailoverRequest(DcsVersion Version, Reason Reason) : Decision(Reason);
+
+    /// <summary>
+    /// Remove the schedule from a switchover request that is due, which makes it an immediate request.
+    /// </summary>
+    public sealed record StartScheduledSwitchover(Reason Reason) : Decision(Reason);
+
+    /// <summary>Write a candidate into a switchover request that names none.</summary>
+    public sealed record SetSwitchoverCandidate(NodeName Candidate, Reason Reason) : Decision(Reason);
+
+    /// <summary>
+    /// Remove the scheduled restart, and start it if <see cref="Decision.ResolveScheduledRestart.Restart"/> is true.
+    /// </summary>
+    public sealed record ResolveScheduledRestart(bool Restart, Reason Reason) : Decision(Reason);
+
+    /// <summary>Carry out a request from the REST API.</summary>
+    public sealed record AdmitRequest(long RequestId, Reason Reason) : Decision(Reason);
+
+    /// <summary>Reject a request from the REST API with an HTTP status and a response text.</summary>
+    public sealed record RejectRequest(long RequestId, int Code, string Text, Reason Reason) : Decision(Reason);
+
+    /// <summary>Exit the agent process.</summary>
+    /// <param name="Code">The exit code.</param>
+    /// <param name="StopFirst">True to run the shutdown sequence first; false to leave PostgreSQL as it is.</param>
+    public sealed record Exit(int Code, bool StopFirst, Reason Reason) : Decision(Reason);
+}
+
+/// <summary>A decision with the id of the rule that made it.</summary>
+public readonly record struct RuleDecision(string RuleId, Decision Decision);

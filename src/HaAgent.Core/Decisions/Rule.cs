@@ -1,0 +1,72 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Node;
+
+namespace HaAgent.Core.Decisions;
+
+/// <summary>One step of the decision algorithm: it recognizes a situation and returns the decision for it.</summary>
+/// <param name="Id">
+/// The stable id that appears in the log, such as <c>F60</c>. An id is never reused for another rule.
+/// </param>
+/// <param name="Description">One sentence for operators, printed in docs/decisions.md.</param>
+/// <param name="Method">
+/// A pure function that returns the decision, or null if the rule does not apply to the view.
+/// </param>
+public sealed record Rule(string Id, string Description, Func<NodeView, Decision?> Method)
+{
+    /// <summary>Whether the rule is skipped while the cluster is paused (maintenance mode).</summary>
+    public bool IsAutomatic { get; private init; }
+
+    /// <summary>Creates a rule that is skipped while the cluster is paused.</summary>
+    public static Rule Automatic(string id, string description, Func<NodeView, Decision?> method) =>
+        new(id, description, method) { IsAutomatic = true };
+
+    /// <summary>Evaluates the rule.</summary>
+    /// <returns>The decision, or null if the rule does not apply.</returns>
+    public Decision? Decide(NodeView view) => IsAutomatic && view.IsPaused() ? null : Method(view);
+}
+
+/// <summary>What the HA loop does when a rule throws an exception.</summary>
+public enum RuleFailure
+{
+    /// <summary>Do nothing in this iteration, because later rules may rely on the check that failed.</summary>
+    Wait,
+
+    /// <summary>
+    /// Continue with the next rule set. This is safe for rules that only start what an operator has requested.
+    /// </summary>
+    Skip,
+
+    /// <summary>Fence PostgreSQL and exit. This is required for the rules that prevent a second primary.</summary>
+    Exit,
+}
+
+/// <summary>An ordered list of rules for one kind of situation. The first rule that returns a decision wins.</summary>
+/// <param name="Name">A short title, used in docs/decisions.md and in error messages.</param>
+/// <param name="Description">One sentence for operators that states when the rule set applies and what it does.</param>
+/// <param name="AppliesTo">Returns whether the rule set is evaluated for a view.</param>
+/// <param name="Rules">The rules in evaluation order.</param>
+public sealed record RuleSet(
+    string Name,
+    string Description,
+    Func<NodeView, bool> AppliesTo,
+    ImmutableArray<Rule> Rules
+)
+{
+    /// <summary>What happens when one of the rules throws an exception.</summary>
+    public RuleFailure OnFailure { get; init; }
+
+    /// <summary>Evaluates the rules in order.</summary>
+    /// <returns>The first decision, or null if no rule applies.</returns>
+    public RuleDecision? Decide(NodeView view)
+    {
+        foreach (var rule in Rules)
+        {
+            if (rule.Decide(view) is { } decision)
+            {
+                return new RuleDecision(rule.Id, decision);
+            }
+        }
+
+        return null;
+    }
+}

@@ -1,0 +1,359 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Cluster.Records;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Housekeeping;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Operations;
+
+namespace HaAgent.Core.Effects;
+
+/// <summary>
+/// Executes the decisions that send a request to the DCS. The loop does not await a request: its result arrives as an
+/// event that wakes the loop.
+/// </summary>
+internal sealed class DcsEffects(
+    IDcs dcs,
+    HistoryPublisher history,
+    RenewalMeter renewalMeter,
+    Func<bool> tryArmGuard,
+    LoopServices loop
+)
+{
+    /// <summary>
+    /// An election rests on positions that age quickly. If the request is not sent within this time, the election is
+    /// repeated.
+    /// </summary>
+    private static readonly TimeSpan MaxAcquireTime = TimeSpan.FromSeconds(2);
+
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(500);
+
+    private Instant Now => Instant.Now(loop.Clock);
+
+    public void Renew(NodeView view, bool mayCreate)
+    {
+        var sentAt = Now;
+        renewalMeter.RecordSent(view.State.Leadership.RenewAt, sentAt, view.State.Leadership.Authority);
+
+        // Use the view's authority, which has no deadline during a pause. An expired lease would leave no time for any
+        // renewal.
+        var deadline =
+            view.MayBeWritable() && view.State.Leadership.Authority is not WriteAuthority.None
+                ? Instant.Min(GetDeadline(view), view.Authority.FenceAt)
+                : GetDeadline(view);
+        SendLeaseRequest(view, DcsRequest.Renewing, cancellationToken =>
+            RenewAsync(sentAt, mayCreate, deadline, cancellationToken)
+        );
+    }
+
+    public void Acquire(NodeView view) =>
+        SendLeaseRequest(
+            view,
+            DcsRequest.Acquiring,
+            cancellationToken =>
+                dcs.AcquireAsync(Instant.Min(GetDeadline(view), view.At + MaxAcquireTime), cancellationToken),
+            result => ClearFailoverRequestAsync(view, result)
+        );
+
+    public void Reclaim(NodeView view, DcsVersion expected)
+    {
+        var deadline = Instant.Min(GetDeadline(view), view.State.Leadership.ReclaimUntil ?? view.At);
+        SendLeaseRequest(view, DcsRequest.Acquiring, cancellationToken =>
+            dcs.ReclaimAsync(expected, deadline, cancellationToken)
+        );
+    }
+
+    /// <summary>
+    /// Writes the first leader key after a bootstrap. Once the key exists, other members can copy this primary and
+    /// succeed it, even if the response is lost. Write authority therefore gets a deadline, and the lease guard is
+    /// armed, before the request is sent.
+    /// </summary>
+    public void ForceAcquire(NodeView view)
+    {
+        var ttl =
+            view.State.Leadership.DcsTiming is { } timing && timing.Ttl < view.Settings.Ttl
+                ? timing.Ttl
+                : view.Settings.Ttl;
+        loop.Node.Apply(new FirstLockRequested(LeaseTimes.From(Now, ttl).GuardAt));
+        if (tryArmGuard())
+        {
+            SendLeaseRequest(view, DcsRequest.ForceAcquiring, cancellationToken =>
+                dcs.ForceAcquireAsync(GetDeadline(view), cancellationToken)
+            );
+        }
+    }
+
+    public void Release(NodeView view, Decision.ReleaseLock release)
+    {
+        // Revoke write authority first. The release may succeed without a response, and another member may then become
+        // leader.
+        loop.Node.Apply(new LockReleaseStarted());
+        loop.Background.Run(ReleaseAsync(view, release));
+    }
+
+    public void CreateInitialize(NodeView view) => StartWrite("initialize", async () =>
+        {
+            var outcome = await dcs.CreateAsync(DcsRecord.Initialize, "", GetDeadline(view), CancellationToken.None);
+            if (outcome == WriteOutcome.Written)
+            {
+                loop.Node.Apply(new BootstrapClaimed());
+                loop.Node.Apply(new OperationStarted(new Bootstrap()));
+            }
+
+            return outcome;
+        });
+
+    public void WriteInitialize(NodeView view, Decision.WriteInitializeKey write) =>
+        StartWrite("initialize", () =>
+            write.KeyExists
+                ? dcs.WriteAsync(
+                    DcsRecord.Initialize,
+                    write.SystemIdentifier,
+                    expected: null,
+                    GetDeadline(view),
+                    CancellationToken.None
+                )
+                : dcs.CreateAsync(
+                    DcsRecord.Initialize,
+                    write.SystemIdentifier,
+                    GetDeadline(view),
+                    CancellationToken.None
+                )
+        );
+
+    /// <summary>
+    /// Deletes only the version that this node has seen. After a lost response, the key may belong to another node.
+    /// </summary>
+    public void DeleteInitialize(NodeView view) =>
+        StartWrite("initialize", () =>
+            dcs.DeleteAsync(
+                DcsRecord.Initialize,
+                view.Cluster?.InitializeVersion,
+                GetDeadline(view),
+                CancellationToken.None
+            )
+        );
+
+    public void WriteConfig(NodeView view, Decision.WriteConfig write, string json) =>
+        StartWrite("config", () =>
+            dcs.WriteAsync(DcsRecord.Config, json, write.Version, GetDeadline(view), CancellationToken.None)
+        );
+
+    public void ClearFailover(NodeView view, Decision.ClearFailoverRequest clear)
+    {
+        var value = FailoverRecordWriter.Write(NodeName.None, NodeName.None, scheduledAt: null);
+        StartWrite("failover", () =>
+            dcs.WriteAsync(DcsRecord.Failover, value, clear.Version, GetDeadline(view), CancellationToken.None)
+        );
+    }
+
+    /// <summary>
+    /// Reserves a timeline ID with a compare-and-set, so that two members cannot reserve the same ID.
+    /// </summary>
+    public void ReserveTimeline(NodeView view, Timeline next)
+    {
+        var stored = view.Cluster!.Timelines; // the lock holder has a snapshot
+        StartWrite("timelines", async () =>
+        {
+            var deadline = Instant.Min(GetDeadline(view), view.State.Leadership.Authority.FenceAt);
+            var value = TimelineNumbersWriter.Write(stored with { Highest = next });
+            var outcome = await dcs.WriteAsync(
+                DcsRecord.Timelines,
+                value,
+                stored.Version,
+                deadline,
+                CancellationToken.None
+            );
+            loop.Node.Apply(new TimelineReservationCompleted(next, outcome, view.Settings.LoopWait, view.At));
+            return outcome;
+        });
+    }
+
+    /// <summary>Turns the scheduled request into an immediate one, unless it was changed or withdrawn.</summary>
+    public void StartScheduledSwitchover(NodeView view) => SetCandidate(view, view.Cluster!.Failover.Candidate);
+
+    /// <summary>Rewrites the request as an immediate one for this candidate, unless it has changed meanwhile.</summary>
+    public void SetCandidate(NodeView view, NodeName candidate)
+    {
+        var request = view.Cluster!.Failover; // the decision was based on this snapshot
+        var value = FailoverRecordWriter.Write(request.Leader, candidate, scheduledAt: null, request.AllowSlotLoss);
+        StartWrite("failover", () =>
+            dcs.WriteAsync(DcsRecord.Failover, value, request.Version, GetDeadline(view), CancellationToken.None)
+        );
+    }
+
+    private static Instant GetDeadline(NodeView view) => view.At + view.Settings.RetryTimeout;
+
+    private void SendLeaseRequest(
+        NodeView view,
+        DcsRequest request,
+        Func<CancellationToken, Task<LeaseResult>> send,
+        Func<LeaseResult, Task>? onCompleted = null
+    )
+    {
+        loop.Node.Apply(new LeaseRequestSent(request));
+        loop.Background.Run(SendLeaseRequestAsync(view, request, send, onCompleted));
+    }
+
+    private async Task<LeaseResult> RenewAsync(
+        Instant sentAt,
+        bool mayCreate,
+        Instant deadline,
+        CancellationToken cancellationToken
+    )
+    {
+        var result = await dcs.RenewAsync(mayCreate, deadline, cancellationToken);
+        renewalMeter.RecordCompleted(sentAt, Now);
+        return result;
+    }
+
+    private async Task SendLeaseRequestAsync(
+        NodeView view,
+        DcsRequest request,
+        Func<CancellationToken, Task<LeaseResult>> send,
+        Func<LeaseResult, Task>? onCompleted
+    )
+    {
+        var result = await send(CancellationToken.None);
+        var now = Now;
+        Log(view, request, result, now);
+
+        // A successful renewal does not cancel fencing that is in progress. The lease can be used afterward.
+        loop.Node.ApplyAndWake(new LeaseRequestCompleted(request, result, view.Settings.Timing, now));
+        if (onCompleted is not null)
+        {
+            await loop.Faults.RunAsync("the failover record", () => onCompleted(result));
+        }
+    }
+
+    /// <summary>
+    /// Clears the <c>/failover</c> request after this node has won the election. During a pause, a request that names
+    /// this node as candidate is kept without its leader, so that the other members can see it.
+    /// </summary>
+    private async Task ClearFailoverRequestAsync(NodeView view, LeaseResult result)
+    {
+        if (result.Outcome != LeaseOutcome.Held || view.Cluster is not { Failover: { IsPresent: true } request })
+        {
+            return;
+        }
+
+        if (view.Settings.Pause && (!request.IsSwitchover || request.Leader == view.Self))
+        {
+            return; // the request is already in that form, or is addressed to this leader
+        }
+
+        // A switchover to another candidate is obsolete, because the leader that it named is gone.
+        var keep = view.Settings.Pause && request.Candidate == view.Self;
+        var value = FailoverRecordWriter.Write(
+            NodeName.None,
+            keep ? request.Candidate : NodeName.None,
+            scheduledAt: null
+        );
+        var outcome = await dcs.WriteAsync(
+            DcsRecord.Failover,
+            value,
+            view.Settings.Pause ? request.Version : null,
+            GetDeadline(view),
+            CancellationToken.None
+        );
+        LogRecord("failover", outcome);
+    }
+
+    private async Task WriteFinalRecordsAsync(NodeView view, Decision.ReleaseLock release)
+    {
+        if (HistoryTask.GetIfDueBeforeRelease(view) is { } missing)
+        {
+            var (lines, numbers) = await history.WriteAsync(view, missing, GetDeadline(view), CancellationToken.None);
+            LogRecord("history", lines);
+            LogRecord("timelines", numbers);
+        }
+
+        if (release.FinalPosition.IsKnown)
+        {
+            var status = StatusRecordWriter.WithOptime(view.Cluster?.Status.Raw, release.FinalPosition);
+            LogRecord(
+                "status",
+                await dcs.WriteAsync(
+                    DcsRecord.Status,
+                    status,
+                    expected: null,
+                    GetDeadline(view),
+                    CancellationToken.None
+                )
+            );
+        }
+    }
+
+    private async Task ReleaseAsync(NodeView view, Decision.ReleaseLock release)
+    {
+        await loop.Faults.RunAsync("the leader's final records", () => WriteFinalRecordsAsync(view, release));
+
+        // Use a new deadline, because the final records may have used up the old one. Without the release, the
+        // candidates would have to wait for the lease to expire.
+        var outcome = await dcs.ReleaseAsync(Now + view.Settings.RetryTimeout, CancellationToken.None);
+        EffectsLog.LeaseReleased(loop.Logger, release.FinalPosition, outcome);
+        if (outcome == WriteOutcome.Unknown)
+        {
+            // Back off, because the same rule may fire again immediately.
+            await Task.Delay(RetryDelay, loop.Clock);
+        }
+
+        loop.Node.ApplyAndWake(
+            new LockReleased(
+                IsConfirmed: outcome is WriteOutcome.Written or WriteOutcome.Conflict,
+                release.AbstainFor,
+                view.Settings.Ttl,
+                Now
+            )
+        );
+    }
+
+    /// <summary>Starts a write whose result the next decision depends on.</summary>
+    private void StartWrite(string record, Func<Task<WriteOutcome>> write)
+    {
+        loop.Node.Apply(new LeaseRequestSent(DcsRequest.WritingRecord));
+        loop.Background.Run(WriteRecordAsync(record, write));
+    }
+
+    private async Task WriteRecordAsync(string record, Func<Task<WriteOutcome>> write)
+    {
+        // Do not wait for the fault barrier's backoff here: the lease is not renewed while this write is pending.
+        var outcome = await loop.Faults.EvaluateAsync($"the {record} record", write, WriteOutcome.Unknown);
+        LogRecord(record, outcome);
+        if (outcome != WriteOutcome.Written)
+        {
+            // Back off, because the same rule will fire again immediately.
+            await Task.Delay(RetryDelay, loop.Clock);
+        }
+
+        loop.Node.ApplyAndWake(new RecordWriteCompleted());
+    }
+
+    private void LogRecord(string record, WriteOutcome outcome)
+    {
+        if (outcome != WriteOutcome.Written)
+        {
+            EffectsLog.RecordNotWritten(loop.Logger, record, outcome);
+        }
+    }
+
+    private void Log(NodeView view, DcsRequest request, LeaseResult result, Instant now)
+    {
+        switch (result.Outcome)
+        {
+            case LeaseOutcome.Held
+                when request != DcsRequest.Renewing
+                    || view.State.Leadership.Authority is not WriteAuthority.Lease
+                    || view.State.Leadership.IsRenewalUnconfirmed:
+                EffectsLog.LeaseHeld(loop.Logger, result.GuaranteedFor, now - result.SentAt);
+                break;
+            case LeaseOutcome.NotHeld:
+                EffectsLog.LeaseNotHeld(loop.Logger, result.Detail);
+                break;
+            case LeaseOutcome.Unknown:
+                EffectsLog.LeaseUnknown(loop.Logger, result.Detail);
+                break;
+        }
+    }
+}

@@ -1,0 +1,182 @@
+using System.Diagnostics;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Operations;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Core.Effects;
+
+/// <summary>Executes decisions by dispatching each one to its handler.</summary>
+internal sealed class DecisionExecutor(
+    EffectHandlers handlers,
+    FenceEscalation fenceEscalation,
+    ISettingsSource settings,
+    LoopServices loop
+)
+{
+    /// <summary>
+    /// Starts executing a decision and returns. The result arrives later as an event that wakes the loop.
+    /// </summary>
+    public void Execute(NodeView view, Decision decision)
+    {
+        handlers.Failsafe.Update(view.State);
+        switch (decision)
+        {
+            case Decision.Wait:
+                break;
+            case Decision.PollPeers poll:
+                handlers.Peers.Start(view, poll.Peers, poll.Timeout);
+                break;
+            case Decision.RequestFailsafe request:
+                handlers.Failsafe.RequestPromises(view, request);
+                break;
+            case Decision.StartJob start:
+                StartJob(start);
+                break;
+            case Decision.CancelJob cancel:
+                handlers.Jobs.Cancel(cancel.JobId);
+                break;
+            case Decision.AnswerPermission permission:
+                handlers.Jobs.AnswerPermissionRequest(permission.JobId, permission.IsGranted);
+                break;
+            case Decision.Fence fence:
+                Fence(view, fence);
+                break;
+            case Decision.ResolveScheduledRestart schedule:
+                EndSchedule(view, schedule);
+                break;
+            case Decision.AdmitRequest admit:
+                handlers.Requests.Admit(view, admit.RequestId);
+                break;
+            case Decision.RejectRequest refuse:
+                handlers.Requests.Refuse(refuse);
+                break;
+            case Decision.Exit exit:
+                Exit(view, exit);
+                break;
+            default:
+                SendDcsRequest(view, decision);
+                break;
+        }
+    }
+
+    private void SendDcsRequest(NodeView view, Decision decision)
+    {
+        var dcs = handlers.Dcs;
+        switch (decision)
+        {
+            case Decision.RenewLease renew:
+                dcs.Renew(view, renew.MayCreate);
+                break;
+            case Decision.AcquireLock acquire:
+                loop.Node.Apply(new LockAttemptStarted(acquire.Origin));
+                dcs.Acquire(view);
+                break;
+            case Decision.ReclaimLock reclaim:
+                dcs.Reclaim(view, reclaim.ExpectedVersion);
+                break;
+            case Decision.CreateFirstLock:
+                dcs.ForceAcquire(view);
+                break;
+            case Decision.ReleaseLock release:
+                dcs.Release(view, release);
+                break;
+            case Decision.CreateInitializeKey:
+                dcs.CreateInitialize(view);
+                break;
+            case Decision.WriteInitializeKey write:
+                dcs.WriteInitialize(view, write);
+                break;
+            case Decision.DeleteInitializeKey:
+                dcs.DeleteInitialize(view);
+                break;
+            case Decision.WriteConfig write:
+                dcs.WriteConfig(view, write, settings.DynamicJson);
+                break;
+            case Decision.ClearFailoverRequest clear:
+                dcs.ClearFailover(view, clear);
+                break;
+            case Decision.ReserveTimeline reserve:
+                dcs.ReserveTimeline(view, reserve.Next);
+                break;
+            case Decision.SetSwitchoverCandidate named:
+                dcs.SetCandidate(view, named.Candidate);
+                break;
+            case Decision.StartScheduledSwitchover:
+                dcs.StartScheduledSwitchover(view);
+                break;
+            default:
+                throw new UnreachableException();
+        }
+    }
+
+    private void StartJob(Decision.StartJob start)
+    {
+        if (start.NewOperation is { } operation)
+        {
+            loop.Node.Apply(new OperationStarted(operation));
+        }
+
+        handlers.Jobs.Start(start.Job);
+    }
+
+    private void EndSchedule(NodeView view, Decision.ResolveScheduledRestart schedule)
+    {
+        loop.Node.Apply(new RestartScheduled(Plan: null));
+        if (schedule.Restart)
+        {
+            loop.Node.Apply(
+                new OperationStarted(Restart.Create(view, requestId: 0, view.State.ScheduledRestart?.Timeout))
+            );
+        }
+    }
+
+    private void Fence(NodeView view, Decision.Fence fence)
+    {
+        if (view.Job is { } job)
+        {
+            handlers.Jobs.Cancel(job.Id);
+        }
+
+        var timedOut = fence.Reason.Id == ReasonId.StartTimedOut;
+
+        // A lease that is only close to expiry may still be renewed and reused. A lost lease may not.
+        var mayKeepLease = timedOut || fence.Reason.Id == ReasonId.LeaseAboutToExpire;
+        loop.Node.Apply(new FenceStarted(timedOut, view.At));
+        loop.Background.Run(FenceAsync(view, fence.Deadline, mayKeepLease));
+    }
+
+    private async Task FenceAsync(NodeView view, Instant deadline, bool mayKeepLease)
+    {
+        await fenceEscalation.RunAsync(deadline, CancellationToken.None);
+        loop.Node.ApplyAndWake(new FenceEnded(view.IsDcsUnavailable(), mayKeepLease, Instant.Now(loop.Clock)));
+    }
+
+    private void Exit(NodeView view, Decision.Exit exit)
+    {
+        var text = ReasonText.Render(view.Self, exit.Reason, view.Settings.Pause);
+        if (exit.StopFirst && !view.State.IsShutdownRequested)
+        {
+            loop.Node.PendingExitCode = exit.Code;
+            loop.Node.ApplyAndWake(new ShutdownStarted());
+        }
+        else
+        {
+            loop.Node.ExitCode = Math.Max(exit.Code, loop.Node.PendingExitCode);
+        }
+
+        if (exit.Code != 0)
+        {
+            EffectsLog.ExitingWithError(loop.Logger, exit.Code, text, exit.Reason.Id);
+        }
+        else
+        {
+            // If the exit is due to an error, that error was logged before the server was stopped.
+            EffectsLog.Exiting(loop.Logger, loop.Node.PendingExitCode, text, exit.Reason.Id);
+        }
+    }
+}

@@ -1,0 +1,111 @@
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Core.Effects;
+
+/// <summary>Waits until a standby leader has received all WAL of its source cluster, before it is promoted.</summary>
+internal sealed class SourceCatchUp(IPostgresServer postgres, TimeProvider clock)
+{
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RedirectDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>Receives the remaining WAL.</summary>
+    /// <returns>
+    /// Success only if no commit of the source can be missing; otherwise a failure that describes the risk.
+    /// </returns>
+    public async Task<JobResult> ReceiveAsync(Upstream source, CancellationToken cancellationToken)
+    {
+        var deadline = Instant.Now(clock) + WaitTimeout;
+        var survey = await postgres.SurveySourceAsync(source, cancellationToken);
+        while (IsWorthRetrying(survey) && Instant.Now(clock) < deadline)
+        {
+            await Task.Delay(PollInterval, clock, cancellationToken);
+            survey = await postgres.SurveySourceAsync(source, cancellationToken);
+        }
+
+        // Catch up only once: a standby of a primary that still writes would be ahead again each time.
+        if (!IsWritable(survey) && SourceLossCheck.FindHostAhead(survey) is { } ahead)
+        {
+            var received = await CatchUpAsync(ahead.Address, ahead.Position, cancellationToken);
+            survey =
+                received >= ahead.Position
+                    ? await postgres.SurveySourceAsync(source, cancellationToken)
+                    : survey with
+                    {
+                        Received = received,
+                    };
+        }
+
+        return SourceLossCheck.Describe(survey) is { } loss
+            ? new JobResult.Failed($"commits may be lost: {loss}")
+            : new JobResult.Done();
+    }
+
+    /// <summary>
+    /// Whether another survey may give a better result. A host that did not respond may be restarting as a standby.
+    /// </summary>
+    private static bool IsWorthRetrying(SourceSurvey survey)
+    {
+        if (IsWritable(survey) || SourceLossCheck.Describe(survey) is null)
+        {
+            return false;
+        }
+
+        var hasUnresponsiveHost = survey.Hosts.Any(host => host.State != SourceHostState.Standby);
+        return !survey.Received.IsKnown || (hasUnresponsiveHost && SourceLossCheck.FindHostAhead(survey) is null);
+    }
+
+    private static bool IsWritable(SourceSurvey survey) =>
+        SourceLossCheck.FindHost(survey, SourceHostState.Primary) is not null;
+
+    /// <summary>Waits until the local server has received WAL up to <paramref name="target"/>.</summary>
+    /// <returns>The received LSN, which is before the goal if the transfer stalled for 10 s.</returns>
+    private async Task<Lsn> CatchUpAsync(Upstream source, Lsn target, CancellationToken cancellationToken)
+    {
+        var (received, receivedAt) = (Lsn.Unknown, Instant.Now(clock));
+        var (replayed, replayedAt) = (received, receivedAt);
+        var isRedirected = false;
+        while (true)
+        {
+            var reading = await postgres.ProbeAsync(Instant.Now(clock) + ProbeTimeout, cancellationToken);
+            var now = Instant.Now(clock);
+            if (reading.Sql is SqlReading.Answered sql)
+            {
+                (received, receivedAt) = sql.Position > received ? (sql.Position, now) : (received, receivedAt);
+                (replayed, replayedAt) = sql.Replayed > replayed ? (sql.Replayed, now) : (replayed, replayedAt);
+            }
+
+            if (received >= target)
+            {
+                return received;
+            }
+
+            // PostgreSQL reconnects only after it has replayed its local WAL, so replay counts as progress too.
+            if (now - receivedAt >= WaitTimeout && now - replayedAt >= WaitTimeout)
+            {
+                return received;
+            }
+
+            if (!isRedirected && now - receivedAt >= RedirectDelay)
+            {
+                isRedirected = await RedirectAsync(source, cancellationToken);
+            }
+
+            await Task.Delay(PollInterval, clock, cancellationToken);
+        }
+    }
+
+    /// <summary>
+    /// Points the standby at one host, without a slot. The normal settings may block the transfer, because they require
+    /// a writable host or a slot, or delay replay.
+    /// </summary>
+    private async Task<bool> RedirectAsync(Upstream source, CancellationToken cancellationToken)
+    {
+        var withoutSlot = source with { Remote = source.Remote is { } remote ? remote with { Slot = null } : null };
+        return (
+            await postgres.ApplyAsync(new ApplyPlan(IsPrimary: false, withoutSlot, Force: true), cancellationToken)
+        ).Succeeded;
+    }
+}

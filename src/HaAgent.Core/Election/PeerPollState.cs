@@ -1,0 +1,46 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Model;
+
+namespace HaAgent.Core.Election;
+
+/// <summary>The results of polling the other members.</summary>
+public sealed record PeerPollState
+{
+    /// <summary>The latest reading of each polled member.</summary>
+    public ImmutableDictionary<NodeName, PeerReading> Readings { get; private init; } =
+        ImmutableDictionary<NodeName, PeerReading>.Empty;
+
+    /// <summary>
+    /// When a member was first found alive but impossible to query since the cluster last had a leader; otherwise null.
+    /// The timeout for such members starts here.
+    /// </summary>
+    public Instant? TlsFailedSince { get; private init; }
+
+    /// <summary>When the current poll started; null if none is in progress.</summary>
+    public Instant? PollingSince { get; private init; }
+
+    internal PeerPollState WithPollStarted(Instant at) => this with { PollingSince = at };
+
+    internal PeerPollState WithPollEnded() => this with { PollingSince = null };
+
+    internal PeerPollState WithReading(PeerReading reading) =>
+        this with
+        {
+            Readings = Readings.SetItem(reading.Name, reading),
+            TlsFailedSince = TlsFailedSince
+                ?? (
+                    reading.Response is PeerResponse.Unreachable { Failure: PeerFailure.TlsFailed }
+                        ? reading.PolledAt
+                        : null
+                ),
+        };
+
+    /// <summary>Discards all readings, because they are too old for the next decision.</summary>
+    internal PeerPollState WithoutReadings() =>
+        this with
+        {
+            Readings = ImmutableDictionary<NodeName, PeerReading>.Empty,
+        };
+
+    internal PeerPollState AfterLeaderSeen() => this with { TlsFailedSince = null };
+}

@@ -1,0 +1,77 @@
+namespace HaAgent.Core.Formats;
+
+/// <summary>Validates and normalizes the <c>api_url</c> and <c>conn_url</c> of a member record.</summary>
+public static class MemberUrl
+{
+    private const int MaxLength = 1024;
+
+    /// <summary>Whether a <c>conn_url</c> may be written to <c>primary_conninfo</c> and the password file.</summary>
+    public static bool IsSafeConnUrl(string url)
+    {
+        if (
+            url is not { Length: <= MaxLength }
+            || url.Split('/') is not ["postgres:" or "postgresql:", "", var host, ..]
+        )
+        {
+            return false;
+        }
+
+        return PrintableText.IsPrintable(Uri.UnescapeDataString(url)) && !host.Any(char.IsWhiteSpace);
+    }
+
+    /// <summary>
+    /// Whether an <c>api_url</c> is safe to display and, if it parses as a URL, to pass to an HTTP client.
+    /// </summary>
+    public static bool IsSafeApiUrl(string url)
+    {
+        if (url is not { Length: <= MaxLength } || !PrintableText.IsPrintable(url))
+        {
+            return false;
+        }
+
+        try
+        {
+            // Uri checks an international host name only when it is used.
+            return !Uri.TryCreate(WithBrackets(url), UriKind.Absolute, out var parsed)
+                || parsed.IdnHost.Length <= PrintableText.MaxNameLength;
+        }
+        catch (UriFormatException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>
+    /// Puts an IPv6 host in brackets. Patroni publishes the address as configured, so URLs such as
+    /// <c>http://::1:8008/patroni</c> occur.
+    /// </summary>
+    public static string? WithBrackets(string? url)
+    {
+        const string SchemeEnd = "://";
+        if (url is null || url.IndexOf(SchemeEnd, StringComparison.Ordinal) is not (>= 0 and var scheme))
+        {
+            return url;
+        }
+
+        var start = scheme + SchemeEnd.Length;
+        var length = url.AsSpan(start).IndexOfAny('/', '?', '#');
+        var end = length < 0 ? url.Length : start + length;
+        start += url[start..end].LastIndexOf('@') + 1; // skips any user info
+        var address = url[start..end];
+        if (address.StartsWith('['))
+        {
+            return url;
+        }
+
+        if (ValueParsers.ParseHostAndPort(address, defaultPort: null) is var (host, _) && Ipv6Text.IsAddress(host))
+        {
+            address = $"[{host}]{address[address.LastIndexOf(':')..]}";
+        }
+        else if (Ipv6Text.IsAddress(address))
+        {
+            address = $"[{address}]";
+        }
+
+        return url[..start] + address + url[end..];
+    }
+}

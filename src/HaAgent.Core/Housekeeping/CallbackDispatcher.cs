@@ -1,0 +1,37 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Node;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Core.Housekeeping;
+
+/// <summary>Queues the operator's callbacks when the state of the local server changes.</summary>
+internal sealed class CallbackDispatcher(IOperatorScripts scripts, ISettingsSource settings, NodeContext node)
+{
+    /// <summary>Queues the callback that is due, if any. Called with each new view.</summary>
+    public void Update(NodeView view)
+    {
+        var (reported, callback) = CallbackPlanner.Plan(view);
+        node.Apply(new CallbackStateChanged(reported));
+        Enqueue(callback);
+    }
+
+    /// <summary>Queues <c>on_reload</c> if it is due.</summary>
+    /// <param name="before">The configuration that was applied before the reload.</param>
+    public void OnReloaded(AppliedConfiguration? before, AppliedConfiguration applied) =>
+        Enqueue(CallbackPlanner.PlanReload(before, applied, node.State.Housekeeping.Callbacks));
+
+    private void Enqueue(Callback? callback)
+    {
+        if (callback is not null)
+        {
+            var current = settings.Current;
+            var command = current.Commands.GetCallback(callback.Kind);
+            scripts.EnqueueCallback(
+                callback,
+                command.IsEmpty ? command : command.AddRange(callback.BuildArguments(node.Identity.Scope)),
+                current.ScriptTimeout
+            );
+        }
+    }
+}

@@ -1,0 +1,123 @@
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Operations;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Core.Housekeeping;
+
+/// <summary>
+/// Decides which callback is due by comparing the server's state with the state last reported to callbacks.
+/// </summary>
+internal static class CallbackPlanner
+{
+    /// <summary>Evaluates a new view.</summary>
+    /// <returns>The state that callbacks know afterward, and the callback to run, if any.</returns>
+    public static (CallbackState? Announced, Callback? News) Plan(NodeView view)
+    {
+        var reported = view.State.Housekeeping.Callbacks is { } previous
+            ? previous with
+            {
+                IsRestarting = IsInRestart(view, previous),
+            }
+            : null;
+        if (view.State.Operation is Bootstrap)
+        {
+            return (reported, null);
+        }
+
+        // The previous agent may have hung until the lease guard stopped its primary. Its callbacks may have left a
+        // virtual IP address on this host.
+        reported ??= view.Guard.FiredBeforeStartup ? CallbackState.FromPreviousAgent : null;
+        if (view.Sql() is { } sql && view.Postgres.Process is ServerProcess.Running { Pid: var pid })
+        {
+            if (sql.InRecovery)
+            {
+                return PlanForRunningServer(
+                    reported,
+                    IsStandbyLeader(view, reported) ? PostgresRole.StandbyLeader : PostgresRole.Replica,
+                    pid
+                );
+            }
+
+            // Callbacks move virtual IP addresses to the primary, so do not report one that is about to be fenced.
+            return view.HasValidAuthority()
+                ? PlanForRunningServer(reported, PostgresRole.Primary, pid)
+                : (reported, null);
+        }
+
+        return reported is null or { Pid: 0 } || view.IsRunning()
+            ? (reported, null)
+            : PlanForStoppedServer(view, reported);
+    }
+
+    /// <summary>
+    /// Returns the <c>on_reload</c> callback, or null if the reload was part of a start or a role change.
+    /// </summary>
+    /// <param name="before">The configuration that was applied before the reload.</param>
+    public static Callback? PlanReload(
+        AppliedConfiguration? before,
+        AppliedConfiguration applied,
+        CallbackState? reported
+    ) =>
+        before?.Pid == applied.Pid && before.AsPrimary == applied.AsPrimary && reported?.Pid == applied.Pid
+            ? new Callback(CallbackKind.OnReload, reported.Role)
+            : null;
+
+    /// <summary>During a DCS outage, the last reported role is kept.</summary>
+    private static bool IsStandbyLeader(NodeView view, CallbackState? reported) =>
+        view.IsDcsUnavailable() ? reported?.Role == PostgresRole.StandbyLeader : view.IsStandbyLeader();
+
+    private static (CallbackState? Announced, Callback? News) PlanForRunningServer(
+        CallbackState? reported,
+        PostgresRole role,
+        int pid
+    )
+    {
+        if (reported?.Role == role && reported.Pid == pid)
+        {
+            return (reported, null);
+        }
+
+        var kind = reported switch
+        {
+            not null when reported.Role != role => CallbackKind.OnRoleChange,
+            { IsRestarting: true } => CallbackKind.OnRestart,
+            _ => CallbackKind.OnStart,
+        };
+        return (new CallbackState(role, pid), new Callback(kind, role));
+    }
+
+    private static (CallbackState? Announced, Callback? News) PlanForStoppedServer(
+        NodeView view,
+        CallbackState reported
+    )
+    {
+        if (reported.IsRestarting)
+        {
+            return (reported, null);
+        }
+
+        if (view.State.Server.WasStoppedByAgent || view.Guard.HasFired)
+        {
+            return (reported with { Pid = 0 }, new Callback(CallbackKind.OnStop, reported.Role));
+        }
+
+        // A crashed primary may restart in a moment. Report a demotion only once this node has lost the leader lock.
+        var hasLostLock = reported.Role == PostgresRole.Primary && !view.HasLease();
+        return hasLostLock && view.IsStoppedAndIdle() && !view.IsPaused()
+            ? (
+                new CallbackState(PostgresRole.Demoted, 0),
+                new Callback(CallbackKind.OnRoleChange, PostgresRole.Demoted)
+            )
+            : (reported, null);
+    }
+
+    private static bool IsInRestart(NodeView view, CallbackState reported) =>
+        view.State.Operation is Restart
+        || (
+            reported.IsRestarting
+            && view.Postgres.Process is ServerProcess.Running { Pid: var pid }
+            && pid != reported.Pid
+        );
+}

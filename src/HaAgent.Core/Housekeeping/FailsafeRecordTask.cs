@@ -1,0 +1,66 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Cluster.Records;
+using HaAgent.Core.Node;
+
+namespace HaAgent.Core.Housekeeping;
+
+/// <summary>
+/// Maintains <c>/failsafe</c>, the list of members that the leader must contact during a DCS outage. A member that is
+/// not listed cannot succeed that leader.
+/// </summary>
+/// <remarks>
+/// A new leader writes the key once even if it is unchanged. During an outage it can rely only on a list that it wrote
+/// itself.
+/// </remarks>
+internal static class FailsafeRecordTask
+{
+    public static HousekeepingTask? GetIfDue(NodeView view, NodeIdentity identity)
+    {
+        if (!view.HasLease() || !view.HasLeaderKey() || view.Cluster is not { } cluster)
+        {
+            return null;
+        }
+
+        if (!view.Settings.Failsafe)
+        {
+            // Empty the list when the mode is off, so that it no longer restricts elections.
+            var isInUse = cluster.Failsafe is { IsEmpty: false } || cluster.IsUnreadable(DcsRecord.Failsafe);
+            return isInUse ? CreateTask(ImmutableSortedDictionary<string, string>.Empty, cluster) : null;
+        }
+
+        var wanted = GetWantedMembers(view, cluster, identity);
+        return Matches(cluster.Failsafe, wanted) && Matches(view.State.Failsafe.WrittenMembers, wanted)
+            ? null
+            : CreateTask(wanted, cluster);
+    }
+
+    /// <summary>
+    /// Returns the members to list. No member is removed right after a DCS outage, when member keys may still be
+    /// missing: if this leader then failed, no member could succeed it.
+    /// </summary>
+    private static ImmutableSortedDictionary<string, string> GetWantedMembers(
+        NodeView view,
+        ClusterState cluster,
+        NodeIdentity identity
+    )
+    {
+        var retained = view.IsMemberListComplete() ? null : cluster.Failsafe;
+        var current = cluster
+            .Members.Where(member => member.ApiUrl is not null)
+            .Select(member => KeyValuePair.Create(member.Name.Value, member.ApiUrl!));
+        return (retained ?? ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal))
+            .SetItems(current)
+            .SetItem(view.Self.Value, view.Settings.ApiUrl ?? identity.ApiUrl);
+    }
+
+    private static bool Matches(
+        ImmutableSortedDictionary<string, string>? members,
+        ImmutableSortedDictionary<string, string> wanted
+    ) => members is not null && members.SequenceEqual(wanted);
+
+    private static HousekeepingTask.WriteFailsafe CreateTask(
+        ImmutableSortedDictionary<string, string> members,
+        ClusterState cluster
+    ) => new(FailsafeRecordWriter.Write(members), members, cluster.FailsafeVersion);
+}

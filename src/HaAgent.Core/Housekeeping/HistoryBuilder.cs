@@ -1,0 +1,45 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Core.Housekeeping;
+
+/// <summary>
+/// Builds the content of <c>/history</c> from the local history file, whose last line is this node's promotion.
+/// </summary>
+internal static class HistoryBuilder
+{
+    /// <summary>Merges the file with the timestamps and leader names that are already stored.</summary>
+    /// <param name="maxLines">The maximum number of lines, counted from the newest; 0 for no limit.</param>
+    public static ImmutableArray<HistoryLine> Build(
+        HistoryFile file,
+        ImmutableArray<HistoryLine> stored,
+        NodeName self,
+        int maxLines
+    )
+    {
+        var promotedAt = file.ModifiedAt.ToString("yyyy-MM-dd'T'HH:mm:ss.ffffffzzz", CultureInfo.InvariantCulture);
+        var lines = file.Lines.Select(
+            (line, i) =>
+                i == file.Lines.Length - 1
+                    ? line with
+                    {
+                        Timestamp = promotedAt,
+                        NewLeader = self.Value,
+                    }
+                    : WithStoredDetails(line, stored)
+        );
+        var all = lines.ToImmutableArray();
+        return maxLines > 0 && all.Length > maxLines ? all[^maxLines..] : all;
+    }
+
+    private static HistoryLine WithStoredDetails(HistoryLine line, ImmutableArray<HistoryLine> stored)
+    {
+        var known = stored.FirstOrDefault(old =>
+            old.ParentTimeline == line.ParentTimeline && old.SwitchPoint == line.SwitchPoint
+        );
+        return known is null ? line : line with { Timestamp = known.Timestamp, NewLeader = known.NewLeader };
+    }
+}

@@ -1,0 +1,74 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Cluster.Records;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Core.Housekeeping;
+
+/// <summary>
+/// Writes <c>/history</c> and <c>/haagent/timelines</c> from the local server's timeline history file.
+/// </summary>
+internal sealed class HistoryPublisher(IDcs dcs, IPostgresServer postgres)
+{
+    /// <summary>Writes both keys if they are out of date.</summary>
+    /// <returns>The outcome for each key; <see cref="WriteOutcome.Written"/> also if no write was needed.</returns>
+    public async Task<(WriteOutcome History, WriteOutcome Numbers)> WriteAsync(
+        NodeView view,
+        HousekeepingTask.WriteHistory task,
+        Instant deadline,
+        CancellationToken cancellationToken
+    )
+    {
+        ImmutableArray<HistoryLine> lines = [];
+        if (task.Timeline.Value > 1)
+        {
+            if (await postgres.ReadHistoryAsync(task.Timeline, cancellationToken) is not { Lines.IsEmpty: false } file)
+            {
+                return (WriteOutcome.Written, WriteOutcome.Written);
+            }
+
+            lines = HistoryBuilder.Build(file, task.Stored, view.Self, view.Settings.MaxTimelinesHistory);
+        }
+
+        var record = HistoryRecordWriter.Write(lines);
+        var history =
+            record == HistoryRecordWriter.Write(task.Stored) && !IsUnreadable(view, DcsRecord.History)
+                ? WriteOutcome.Written
+                : await dcs.WriteAsync(DcsRecord.History, record, expected: null, deadline, cancellationToken);
+        return (history, await WriteNumbersAsync(view, task.Timeline, lines, deadline, cancellationToken));
+    }
+
+    private async Task<WriteOutcome> WriteNumbersAsync(
+        NodeView view,
+        Timeline timeline,
+        ImmutableArray<HistoryLine> lines,
+        Instant deadline,
+        CancellationToken cancellationToken
+    )
+    {
+        if (view.Cluster is not { Timelines: var stored })
+        {
+            return WriteOutcome.Written;
+        }
+
+        var isCurrent =
+            lines.IsEmpty || (stored.Current == timeline && stored.Leader == view.Self && stored.Highest >= timeline);
+        if (isCurrent && !IsUnreadable(view, DcsRecord.Timelines))
+        {
+            return WriteOutcome.Written;
+        }
+
+        var highest = stored.Highest > timeline ? stored.Highest : timeline;
+        var parent = lines.IsEmpty
+            ? WalPosition.Unknown
+            : new WalPosition(lines[^1].ParentTimeline, lines[^1].SwitchPoint);
+        var value = TimelineNumbersWriter.Write(
+            new TimelineNumbers(highest, timeline, view.Self, parent, stored.Version)
+        );
+        return await dcs.WriteAsync(DcsRecord.Timelines, value, stored.Version, deadline, cancellationToken);
+    }
+
+    private static bool IsUnreadable(NodeView view, DcsRecord record) => view.Cluster?.IsUnreadable(record) == true;
+}

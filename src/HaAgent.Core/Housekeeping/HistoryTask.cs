@@ -1,0 +1,48 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Operations;
+
+namespace HaAgent.Core.Housekeeping;
+
+/// <summary>Keeps <c>/history</c> and <c>/haagent/timelines</c> consistent with the leader's timeline.</summary>
+/// <remarks>
+/// A node writes these keys only if the DCS shows it as the leader. A valid local lease is not enough: if the DCS
+/// dropped the lease early, the node and its successor would keep overwriting each other's history.
+/// </remarks>
+internal static class HistoryTask
+{
+    public static HousekeepingTask? GetIfDue(NodeView view) =>
+        view.HasLease() && view.Job is null && view.Sql() is { InRecovery: false, Timeline: var timeline }
+            ? GetMissingWrite(view, timeline)
+            : null;
+
+    /// <summary>
+    /// Returns the write that is still missing when the leader lock is about to be released. An agent that stops right
+    /// after a promotion may not have written the history yet, and replicas on the abandoned branch need it before the
+    /// election.
+    /// </summary>
+    public static HousekeepingTask.WriteHistory? GetIfDueBeforeRelease(NodeView view) =>
+        view.State.Operation is Switchover { Step: SwitchoverStep.Confirming, Timeline: var timeline }
+            ? GetMissingWrite(view, timeline)
+            : null;
+
+    private static HousekeepingTask.WriteHistory? GetMissingWrite(NodeView view, Timeline timeline)
+    {
+        if (!timeline.IsKnown || !view.HasLeaderKey() || view.Cluster is not { } cluster)
+        {
+            return null;
+        }
+
+        var stored = cluster.History ?? [];
+        var isCurrent =
+            timeline.Value == 1
+                ? stored.IsEmpty
+                : !stored.IsEmpty
+                    && stored[^1].NewLeader is not null
+                    && cluster.ClusterTimeline == timeline
+                    && cluster.Timelines.Highest >= timeline;
+        var needsRepair = cluster.IsUnreadable(DcsRecord.History) || cluster.IsUnreadable(DcsRecord.Timelines);
+        return isCurrent && !needsRepair ? null : new HousekeepingTask.WriteHistory(timeline, stored);
+    }
+}

@@ -1,0 +1,93 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Node;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Threading;
+
+namespace HaAgent.Core.Housekeeping;
+
+/// <summary>Determines which housekeeping tasks are due. Does no I/O.</summary>
+internal static class HousekeepingPlanner
+{
+    private static readonly ImmutableArray<(
+        string Activity,
+        Func<NodeView, NodeIdentity, HousekeepingTask?> GetIfDue
+    )> Checks =
+    [
+        ("the check of the status record", (view, _) => StatusRecordTask.GetIfDue(view)),
+        ("the check of the failsafe record", FailsafeRecordTask.GetIfDue),
+        ("the check of the history record", (view, _) => HistoryTask.GetIfDue(view)),
+        ("the check of the record of recreated slots", (view, _) => RecreatedSlotsTask.GetIfDue(view)),
+        ("the check of the PostgreSQL configuration", (view, _) => ConfigurationTask.GetIfDue(view)),
+        ("the check of the replication slots", (view, _) => SlotsTask.GetIfDue(view)),
+        ("the check for a checkpoint", (view, _) => GetCheckpointIfDue(view)),
+        ("the check for paused replay", (view, _) => GetResumeReplayIfDue(view)),
+        ("the check of the member record", MemberRecordTask.GetIfDue),
+        ("the check of the session", (view, _) => GetSessionRenewalIfDue(view)),
+        ("the check for a switchover", (view, _) => GetWarmUpIfDue(view)),
+    ];
+
+    /// <summary>Returns the due tasks in the order of execution.</summary>
+    /// <param name="faults">
+    /// If given, receives the exception of a failing check, and the other checks still run.
+    /// </param>
+    public static ImmutableArray<HousekeepingTask> GetDueTasks(
+        NodeView view,
+        NodeIdentity identity,
+        FaultBarrier? faults = null
+    )
+    {
+        var tasks = ImmutableArray.CreateBuilder<HousekeepingTask>();
+        foreach (var (activity, getIfDue) in Checks)
+        {
+            try
+            {
+                if (getIfDue(view, identity) is { } task)
+                {
+                    tasks.Add(task);
+                }
+            }
+            catch (Exception e) when (faults is not null)
+            {
+                faults.Report(activity, e);
+            }
+        }
+
+        return tasks.ToImmutable();
+    }
+
+    private static HousekeepingTask.Checkpoint? GetCheckpointIfDue(NodeView view) =>
+        view.State.Housekeeping.Checkpoint == CheckpointState.Due && view.Sql() is { InRecovery: false }
+            ? new HousekeepingTask.Checkpoint()
+            : null;
+
+    private static HousekeepingTask.ResumeReplay? GetResumeReplayIfDue(NodeView view) =>
+        view.Sql() is { InRecovery: true, ReplayPaused: true } && !view.IsPaused() && view.Job is null
+            ? new HousekeepingTask.ResumeReplay()
+            : null;
+
+    private static HousekeepingTask.RenewSession? GetSessionRenewalIfDue(NodeView view) =>
+        !view.HasLease() && !view.IsDcsUnavailable() && IsSessionDue(view) ? new HousekeepingTask.RenewSession() : null;
+
+    private static HousekeepingTask.WarmUp? GetWarmUpIfDue(NodeView view)
+    {
+        if (!view.IsRequestedCandidate() || !view.HasOtherLeader())
+        {
+            return null;
+        }
+
+        var request = view.Cluster!.Failover.Version; // a request implies that the DCS has answered
+        return view.State.Housekeeping.ConnectionsOpenedFor == request
+            ? null
+            : new HousekeepingTask.WarmUp(Candidates.GetOthers(view), request);
+    }
+
+    /// <summary>
+    /// The session is renewed at every tick, even one that comes slightly early. Skipping a tick would leave a gap of
+    /// twice <c>loop_wait</c>, which can be almost the whole <c>ttl</c>.
+    /// </summary>
+    private static bool IsSessionDue(NodeView view) =>
+        view.State.Housekeeping.SessionRenewedAt is not { } renewedAt
+        || view.At >= renewedAt + view.Settings.LoopWait
+        || (view.IsTick && view.At >= renewedAt + (view.Settings.LoopWait / 2));
+}

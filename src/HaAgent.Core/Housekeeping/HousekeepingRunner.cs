@@ -1,0 +1,277 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Election;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Core.Housekeeping;
+
+/// <summary>
+/// Runs the due housekeeping tasks in the background, one round at a time, without blocking the loop.
+/// </summary>
+internal sealed class HousekeepingRunner(
+    IDcs dcs,
+    IPostgresServer postgres,
+    IPeers peers,
+    CallbackDispatcher callbacks,
+    LoopServices loop
+)
+{
+    private static readonly TimeSpan CheckpointTimeout = TimeSpan.FromMinutes(30);
+
+    /// <summary>The backoff for a failed task, which would otherwise be due again immediately.</summary>
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
+
+    /// <summary>The backoff after a failure that may be permanent, such as a missing etcd permission.</summary>
+    private static readonly TimeSpan LongRetryDelay = TimeSpan.FromMinutes(1);
+
+    /// <summary>How often to check a paused replay. A pause by the operator may last for days.</summary>
+    private static readonly TimeSpan PausedReplayCheckInterval = TimeSpan.FromSeconds(30);
+
+    private readonly HistoryPublisher _history = new(dcs, postgres);
+    private readonly Dictionary<string, Instant> _notBefore = new(StringComparer.Ordinal);
+    private bool _isRunning;
+
+    /// <summary>Starts a round unless one is running. Tasks that are skipped remain due for the next round.</summary>
+    /// <returns>False if a round is already running.</returns>
+    public bool Start(NodeView view, ImmutableArray<HousekeepingTask> tasks)
+    {
+        if (_isRunning)
+        {
+            return false;
+        }
+
+        tasks = tasks.RemoveAll(task => _notBefore.TryGetValue(task.Name, out var at) && view.At < at);
+        if (!tasks.IsEmpty)
+        {
+            _isRunning = true;
+            loop.Background.Run(RunAsync(view, tasks));
+        }
+
+        return true;
+    }
+
+    private async Task RunAsync(NodeView view, ImmutableArray<HousekeepingTask> tasks)
+    {
+        try
+        {
+            foreach (var task in tasks)
+            {
+                if (!await loop.Faults.RunAsync(task.Name, () => RunWithTimeoutAsync(view, task)))
+                {
+                    RetryAfter(task, loop.Faults.GetBackoff(task.Name));
+                }
+            }
+        }
+        finally
+        {
+            _isRunning = false;
+        }
+
+        loop.Node.Wake();
+    }
+
+    /// <summary>
+    /// Returns the time limit of one task. The member's session is renewed in the same round, so it must survive a
+    /// hanging server or disk. With this limit, two tasks can time out before the session expires.
+    /// </summary>
+    internal static TimeSpan GetTaskTimeout(HaSettings settings) => (settings.Ttl - settings.LoopWait) / 2;
+
+    private async Task RunWithTimeoutAsync(NodeView view, HousekeepingTask task)
+    {
+        var timeout = GetTaskTimeout(view.Settings);
+        using var timeoutSource = new CancellationTokenSource(timeout, loop.Clock);
+        try
+        {
+            await RunTaskAsync(view, task, timeoutSource.Token);
+        }
+        catch (OperationCanceledException) when (timeoutSource.IsCancellationRequested)
+        {
+            HandleFailure(task, $"took longer than {timeout.TotalSeconds} s");
+        }
+    }
+
+    private async Task RunTaskAsync(NodeView view, HousekeepingTask task, CancellationToken cancellationToken)
+    {
+        var deadline = Instant.Now(loop.Clock) + view.Settings.RetryTimeout;
+        switch (task)
+        {
+            case HousekeepingTask.WriteMember member:
+                await WriteMemberAsync(view, member, deadline, cancellationToken);
+                break;
+            case HousekeepingTask.RenewSession:
+                CheckResult(task, await dcs.RenewSessionAsync(deadline, cancellationToken));
+                loop.Node.Apply(new SessionRenewed(view.At));
+                break;
+            case HousekeepingTask.WriteStatus status:
+                CheckResult(
+                    task,
+                    await dcs.WriteAsync(DcsRecord.Status, status.Json, expected: null, deadline, cancellationToken)
+                );
+                loop.Node.Apply(new StatusWritten(view.At));
+                break;
+            case HousekeepingTask.WriteFailsafe failsafe:
+                await WriteFailsafeAsync(failsafe, deadline, cancellationToken);
+                break;
+            case HousekeepingTask.WriteHistory history:
+                await WriteHistoryAsync(view, history, deadline, cancellationToken);
+                break;
+            case HousekeepingTask.RepairRecreatedSlots repair:
+                CheckResult(
+                    task,
+                    await dcs.WriteAsync(
+                        DcsRecord.RecreatedSlots,
+                        repair.Json,
+                        repair.ExpectedVersion,
+                        deadline,
+                        cancellationToken
+                    )
+                );
+                break;
+            case HousekeepingTask.ApplyConfiguration apply:
+                await ApplyConfigurationAsync(view, apply, cancellationToken);
+                break;
+            case HousekeepingTask.ChangeSlots slots:
+                CheckResult(task, await postgres.ChangeSlotsAsync(slots.Changes, cancellationToken));
+                loop.Node.Apply(new SlotsChanged(view.At));
+                postgres.RequestProbe();
+                break;
+            case HousekeepingTask.Checkpoint:
+                // A checkpoint can take long, so it runs outside the round.
+                loop.Node.Apply(new CheckpointStarted());
+                loop.Background.Run(CheckpointAsync(task));
+                break;
+            case HousekeepingTask.ResumeReplay:
+                _notBefore[task.Name] = Instant.Now(loop.Clock) + PausedReplayCheckInterval;
+                CheckResult(task, await postgres.ResumeReplayAsync(cancellationToken));
+                postgres.RequestProbe();
+                break;
+            case HousekeepingTask.WarmUp warmUp:
+                peers.WarmUp(warmUp.Peers);
+                loop.Node.Apply(new ConnectionsOpened(warmUp.Request));
+                break;
+        }
+    }
+
+    private async Task WriteMemberAsync(
+        NodeView view,
+        HousekeepingTask.WriteMember task,
+        Instant deadline,
+        CancellationToken cancellationToken
+    )
+    {
+        var outcome = await dcs.WriteMemberAsync(task.Json, deadline, cancellationToken);
+        CheckResult(task, outcome);
+        loop.Node.Apply(
+            new MemberRecordWritten(
+                task.Json,
+                outcome == WriteOutcome.Written,
+                view.State.Leadership.DcsTiming,
+                view.At
+            )
+        );
+    }
+
+    private async Task WriteFailsafeAsync(
+        HousekeepingTask.WriteFailsafe task,
+        Instant deadline,
+        CancellationToken cancellationToken
+    )
+    {
+        loop.Node.Apply(new FailsafeListWriteStarted());
+        var outcome = await dcs.WriteIfLeaderAsync(
+            DcsRecord.Failsafe,
+            task.Json,
+            task.ExpectedVersion,
+            deadline,
+            cancellationToken
+        );
+        CheckResult(task, outcome);
+        loop.Node.Apply(new FailsafeListWriteEnded(outcome == WriteOutcome.Written ? task.Members : null));
+    }
+
+    private async Task WriteHistoryAsync(
+        NodeView view,
+        HousekeepingTask.WriteHistory task,
+        Instant deadline,
+        CancellationToken cancellationToken
+    )
+    {
+        var (history, timelines) = await _history.WriteAsync(view, task, deadline, cancellationToken);
+        CheckResult(task, history);
+        if (timelines != WriteOutcome.Written)
+        {
+            HandleFailure(task, $"could not record the used timeline IDs ({timelines})", LongRetryDelay);
+        }
+    }
+
+    private async Task ApplyConfigurationAsync(
+        NodeView view,
+        HousekeepingTask.ApplyConfiguration task,
+        CancellationToken cancellationToken
+    )
+    {
+        var previous = loop.Node.State.Server.Applied;
+        loop.Node.Apply(new ConfigurationStarted());
+        var result = await postgres.ApplyAsync(task.Plan, cancellationToken);
+        CheckResult(task, new StepResult(result.Succeeded, result.Detail, Duration: default));
+        loop.Node.Apply(
+            new ConfigurationApplied(task.Applied, result, view.Settings.ReloadCount, Instant.Now(loop.Clock))
+        );
+        if (result.Reloaded)
+        {
+            callbacks.OnReloaded(previous, task.Applied);
+        }
+    }
+
+    private async Task CheckpointAsync(HousekeepingTask task)
+    {
+        var result = await loop.Faults.EvaluateAsync(
+            task.Name,
+            () => postgres.CheckpointAsync(CheckpointTimeout, CancellationToken.None),
+            StepResult.InternalError
+        );
+        await loop.Faults.BackOffAsync(task.Name);
+        CheckResult(task, result);
+        loop.Node.ApplyAndWake(new CheckpointEnded(result.Succeeded));
+    }
+
+    private void CheckResult(HousekeepingTask task, WriteOutcome outcome)
+    {
+        if (outcome != WriteOutcome.Written)
+        {
+            HandleFailure(task, outcome.ToString());
+        }
+    }
+
+    private void CheckResult(HousekeepingTask task, StepResult result)
+    {
+        if (!result.Succeeded)
+        {
+            HandleFailure(task, result.Detail);
+        }
+    }
+
+    private void HandleFailure(HousekeepingTask task, string detail) => HandleFailure(task, detail, RetryDelay);
+
+    private void HandleFailure(HousekeepingTask task, string detail, TimeSpan delay)
+    {
+        HousekeepingLog.TaskFailed(loop.Logger, task.Name, detail);
+        RetryAfter(task, delay);
+    }
+
+    private void RetryAfter(HousekeepingTask task, TimeSpan delay)
+    {
+        _notBefore[task.Name] = Instant.Now(loop.Clock) + delay;
+        loop.Background.Run(WakeAfterAsync(delay));
+    }
+
+    private async Task WakeAfterAsync(TimeSpan delay)
+    {
+        await Task.Delay(delay, loop.Clock);
+        loop.Node.Wake();
+    }
+}

@@ -1,0 +1,48 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Election;
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Core.Housekeeping;
+
+/// <summary>
+/// A housekeeping task that is due. Tasks are idempotent, and a failure never affects the node's role.
+/// </summary>
+internal abstract record HousekeepingTask(string Name)
+{
+    public sealed record WriteMember(string Json) : HousekeepingTask("member record");
+
+    public sealed record RenewSession() : HousekeepingTask("session");
+
+    public sealed record WriteStatus(string Json) : HousekeepingTask("status record");
+
+    /// <summary>Writes <c>/failsafe</c> if it still has the version <see cref="ExpectedVersion"/>.</summary>
+    public sealed record WriteFailsafe(
+        string Json,
+        ImmutableSortedDictionary<string, string> Members,
+        DcsVersion ExpectedVersion
+    ) : HousekeepingTask("failsafe record");
+
+    /// <summary>
+    /// Rebuilds <c>/history</c> from the local history file of <see cref="Timeline"/>. Timeline 1 has an empty history.
+    /// </summary>
+    public sealed record WriteHistory(Timeline Timeline, ImmutableArray<HistoryLine> Stored)
+        : HousekeepingTask("history record");
+
+    public sealed record RepairRecreatedSlots(string Json, DcsVersion ExpectedVersion)
+        : HousekeepingTask("record of recreated slots");
+
+    public sealed record ApplyConfiguration(ApplyPlan Plan, AppliedConfiguration Applied)
+        : HousekeepingTask("PostgreSQL configuration");
+
+    public sealed record ChangeSlots(ImmutableArray<SlotChange> Changes) : HousekeepingTask("replication slots");
+
+    public sealed record Checkpoint() : HousekeepingTask("checkpoint after promotion");
+
+    public sealed record ResumeReplay() : HousekeepingTask("resume of replay");
+
+    /// <summary>Opens connections to the other members, once for each version of <c>/failover</c>.</summary>
+    public sealed record WarmUp(ImmutableArray<PeerAddress> Peers, DcsVersion Request)
+        : HousekeepingTask("connections to the members");
+}

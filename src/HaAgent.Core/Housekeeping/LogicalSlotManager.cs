@@ -1,0 +1,345 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Core.Housekeeping;
+
+/// <summary>
+/// Maintains the permanent logical slots. On the primary it creates them. On a replica it advances the copies and
+/// determines which are missing and which are usable after a promotion. It also starts the disk space check.
+/// </summary>
+/// <remarks>This work can take minutes, so it runs independently of the other housekeeping tasks.</remarks>
+internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlotReporter recreated, LoopServices loop)
+{
+    private const string Activity = "the maintenance of logical slots";
+
+    private readonly SlotCopyVerifier _verifier = new();
+    private readonly SlotSpaceMonitor _spaceMonitor = new(postgres, loop);
+    private readonly SortedSet<string> _lackingWal = new(StringComparer.Ordinal);
+    private readonly List<string> _failedCopies = [];
+    private (int Pid, bool InRecovery, bool FollowsPrimary) _lastState;
+    private bool _isBusy;
+    private string _lastProblems = "";
+    private string _lastNameConflicts = "";
+
+    /// <summary>
+    /// Starts a round at each tick and after a start or a role change, unless the previous round is still running.
+    /// </summary>
+    public void Start(NodeView view)
+    {
+        _spaceMonitor.Start(view);
+        recreated.Remind(view);
+        if (
+            _isBusy
+            || !SlotsTask.CanChangeSlots(view)
+            || view.Sql() is not { } sql
+            || view.Postgres.Process is not ServerProcess.Running { Pid: var pid }
+        )
+        {
+            return;
+        }
+
+        var state = (pid, sql.InRecovery, view.IsLeaderRunningPrimary());
+        if (!view.IsTick && state == _lastState)
+        {
+            return;
+        }
+
+        _lastState = state;
+        if (view.Cluster is not { } cluster || FailsafePolicy.UsesPositionsFromMembers(view))
+        {
+            var advances = sql.InRecovery
+                ? GetAdvances(sql, view.Settings.PermanentSlots, view.State.Failsafe.SlotPositions)
+                : [];
+            StartRound(view, wanted: [], advances, leader: null);
+            return;
+        }
+
+        LogNameConflicts(view, cluster);
+        ImmutableArray<PermanentSlot> wanted = [.. WantedSlots.GetLogical(view, sql, cluster)];
+        if (!sql.InRecovery)
+        {
+            if (_verifier.ResetAfterPromotion() is { Length: > 0 } unsafeSlots)
+            {
+                SlotLog.MaybeUnsafe(loop.Logger, unsafeSlots);
+            }
+        }
+        else
+        {
+            var copies = sql.Slots.Where(slot =>
+                slot is { IsLost: false, IsFailover: false } && wanted.Any(slot.Matches)
+            );
+            _verifier.Update(pid, copies);
+        }
+
+        var changes = GetChanges(view, sql, cluster).AddRange(GetDropsAfterPromotion(view, sql));
+        var leader =
+            sql.InRecovery
+            && view.IsLeaderRunningPrimary()
+            && (_verifier.HasUnverified || WantedSlots.GetMissing(view).Any())
+                ? view.GetLeaderUpstream()
+                : null;
+        StartRound(view, wanted, changes, leader);
+    }
+
+    /// <summary>Returns the slots to create on a primary, or the copies to advance on a replica.</summary>
+    public static ImmutableArray<SlotChange> GetChanges(NodeView view, SqlReading.Answered sql, ClusterState cluster)
+    {
+        if (!sql.InRecovery)
+        {
+            if (!view.HasLeaderKey())
+            {
+                return [];
+            }
+
+            // A logical slot always has a database and a plugin.
+            return
+            [
+                .. WantedSlots
+                    .GetLogical(view, sql, cluster)
+                    .Where(wanted => !sql.Slots.Any(slot => slot.Name == wanted.Name))
+                    .Select(wanted => new SlotChange.CreateLogical(wanted.Name, wanted.Database!, wanted.Plugin!)),
+            ];
+        }
+
+        return view.HasOtherLeader()
+            ? GetAdvances(sql, [.. WantedSlots.GetLogical(view, sql, cluster)], cluster.Status.Slots)
+            : [];
+    }
+
+    /// <summary>Advances the copies to the positions of the leader's slots.</summary>
+    /// <remarks>
+    /// A copy never moves past the local replay LSN. After a promotion, the subscriber would miss any changes before
+    /// the slot's position.
+    /// </remarks>
+    private static ImmutableArray<SlotChange> GetAdvances(
+        SqlReading.Answered sql,
+        ImmutableArray<PermanentSlot> wanted,
+        ImmutableDictionary<string, Lsn> leaderPositions
+    ) =>
+        [
+            .. from slot in sql.Slots
+            where
+                slot is { IsPhysical: false, Active: false, IsLost: false, IsFailover: false }
+                && wanted.Any(slot.Matches)
+            let to = SlotPositions.LimitToLocalWal(sql, leaderPositions.GetValueOrDefault(slot.Name))
+            where to > slot.ConfirmedFlush
+            select new SlotChange.AdvanceLogical(slot.Name, slot.Database!, to),
+        ];
+
+    private void StartRound(
+        NodeView view,
+        ImmutableArray<PermanentSlot> wanted,
+        ImmutableArray<SlotChange> changes,
+        Upstream? leader
+    )
+    {
+        if (!changes.IsEmpty || leader is not null)
+        {
+            _isBusy = true;
+            loop.Background.Run(RunAsync(() => RunRoundAsync(view, wanted, changes, leader)));
+        }
+        else
+        {
+            Report(refused: []);
+        }
+    }
+
+    private async Task RunAsync(Func<Task> work)
+    {
+        await loop.Faults.RunAsync(Activity, work);
+        await loop.Faults.BackOffAsync(Activity);
+        _isBusy = false;
+    }
+
+    private async Task RunRoundAsync(
+        NodeView view,
+        ImmutableArray<PermanentSlot> wanted,
+        ImmutableArray<SlotChange> changes,
+        Upstream? leader
+    )
+    {
+        var (problems, refused) = (new List<string>(), new List<string>());
+        if (leader is not null)
+        {
+            var (complete, fetching) = await FetchWalAsync(view, leader, problems);
+            await CompareWithLeaderAsync(view, wanted, leader, complete, problems, refused);
+
+            // Advancing a copy without its WAL fails, and the copy would be dropped.
+            changes =
+            [
+                .. changes.Where(change => !fetching.Contains(change.Name)),
+                .. GetRefreshes(view, complete, changes),
+            ];
+        }
+
+        if (!await recreated.RecordAsync(view, changes))
+        {
+            problems.Add("the DCS did not confirm the record of the lost slots, so they are not recreated yet");
+            changes = [];
+        }
+
+        if (!changes.IsEmpty)
+        {
+            var changed = await postgres.ChangeSlotsAsync(changes, CancellationToken.None);
+            problems.Add(changed.Detail);
+            refused.AddRange(
+                changes.OfType<SlotChange.CreateLogical>().Where(_ => !changed.Succeeded).Select(slot => slot.Name)
+            );
+            var created = changes.OfType<SlotChange.CreateLogical>().Where(_ => changed.Succeeded);
+            foreach (var slot in created.Where(slot => view.Cluster!.Status.Slots.ContainsKey(slot.Name)))
+            {
+                SlotLog.Recreated(loop.Logger, slot.Name);
+            }
+
+            postgres.RequestProbe();
+        }
+
+        Report(refused);
+        LogProblems(string.Join("; ", problems.Where(problem => problem.Length > 0)));
+    }
+
+    /// <summary>Fetches the missing WAL of the unverified copies.</summary>
+    /// <returns>The copies that have all their WAL, and the names of those that are still being fetched.</returns>
+    private async Task<(List<SlotReading> Complete, List<string> Fetching)> FetchWalAsync(
+        NodeView view,
+        Upstream leader,
+        List<string> problems
+    )
+    {
+        var (complete, fetching) = (new List<SlotReading>(), new List<string>());
+        _failedCopies.Clear();
+        // the server answered the probe
+        foreach (var copy in view.Sql()!.Slots.Where(slot => _verifier.IsUnverified(slot.Name)))
+        {
+            var fetch = await postgres.FetchSlotWalAsync(leader, copy.Name, CancellationToken.None);
+            if (fetch.Problem.Length > 0)
+            {
+                problems.Add($"the copy of {copy.Name} is not usable: {fetch.Problem}");
+                _failedCopies.Add(copy.Name);
+            }
+
+            if (fetch.State == SlotWalState.Complete)
+            {
+                complete.Add(copy);
+                _lackingWal.Remove(copy.Name);
+            }
+            else if (fetch.State != SlotWalState.Unknown)
+            {
+                _lackingWal.Add(copy.Name);
+            }
+
+            if (fetch.State == SlotWalState.Fetching)
+            {
+                fetching.Add(copy.Name);
+            }
+        }
+
+        return (complete, fetching);
+    }
+
+    private async Task CompareWithLeaderAsync(
+        NodeView view,
+        ImmutableArray<PermanentSlot> wanted,
+        Upstream leader,
+        List<SlotReading> complete,
+        List<string> problems,
+        List<string> refused
+    )
+    {
+        var physicalSlot = WantedSlots.FindSlotOnPrimary(view, view.Cluster!)!; // without it, no slots are wanted
+        var leaderSlots = await postgres.QueryLeaderSlotsAsync(leader, physicalSlot, wanted, CancellationToken.None);
+        if (leaderSlots.Detail.Length > 0)
+        {
+            problems.Add(leaderSlots.Detail);
+            refused.AddRange(WantedSlots.GetMissing(view).Select(slot => slot.Name));
+        }
+
+        var present = view.Sql()!.Slots.Select(copy => copy.Name); // the server answered the probe
+        foreach (
+            var slot in leaderSlots.Slots.Where(slot => slot.UnusableReason.Length > 0 && !present.Contains(slot.Name))
+        )
+        {
+            problems.Add($"{slot.Name} cannot be copied: {slot.UnusableReason}");
+            refused.Add(slot.Name);
+        }
+
+        var copyable = leaderSlots.Slots.Where(slot => slot.UnusableReason.Length == 0).Select(slot => slot.Name);
+        loop.Node.ApplyAndWake(new SlotsCompared([.. copyable]));
+        foreach (var name in _verifier.Verify(leaderSlots, complete))
+        {
+            SlotLog.CopyVerified(loop.Logger, name);
+        }
+    }
+
+    /// <summary>Advances copies that are not yet usable to their current position.</summary>
+    /// <remarks>
+    /// The first advance moves <c>catalog_xmin</c> only to its first candidate value. A second one moves it as far as
+    /// on the primary. Without this step, the copy for an idle consumer would never be verified.
+    /// </remarks>
+    private IEnumerable<SlotChange> GetRefreshes(
+        NodeView view,
+        List<SlotReading> complete,
+        ImmutableArray<SlotChange> planned
+    ) =>
+        from copy in complete
+        where !_verifier.Usable.Contains(copy.Name) && !planned.Any(change => change.Name == copy.Name)
+        where !copy.Active && copy.ConfirmedFlush <= view.Sql()!.Replayed
+        select new SlotChange.AdvanceLogical(copy.Name, copy.Database!, copy.ConfirmedFlush);
+
+    /// <summary>
+    /// Drops copies that were promoted without their WAL and can never be read. They are then recreated and reported as
+    /// lost.
+    /// </summary>
+    private IEnumerable<SlotChange> GetDropsAfterPromotion(NodeView view, SqlReading.Answered sql)
+    {
+        _lackingWal.IntersectWith(sql.Slots.Select(slot => slot.Name));
+        if (!sql.InRecovery && view.IsPaused())
+        {
+            _lackingWal.Clear(); // the operator may restore the WAL by hand
+        }
+
+        return !sql.InRecovery && view.HasLeaderKey() ? _lackingWal.Select(name => new SlotChange.Drop(name)) : [];
+    }
+
+    private void Report(List<string> refused)
+    {
+        if (!refused.SequenceEqual(loop.Node.State.Housekeeping.FailedSlots))
+        {
+            loop.Node.ApplyAndWake(new SlotCreationFailed([.. refused]));
+        }
+
+        var (verified, usable) = (loop.Node.State.Housekeeping.VerifiedSlots, _verifier.Usable.ToImmutableArray());
+        var isSame = usable.SequenceEqual(verified.Names) && _failedCopies.SequenceEqual(verified.Failed);
+        if (!isSame || (!usable.IsEmpty && verified.Pid != _verifier.Pid))
+        {
+            loop.Node.ApplyAndWake(new SlotCopiesVerified(_verifier.Pid, usable) { Failed = [.. _failedCopies] });
+        }
+    }
+
+    /// <summary>Logs problems only when they change, because they may last for days.</summary>
+    private void LogProblems(string problems)
+    {
+        if (problems != _lastProblems && problems.Length > 0)
+        {
+            SlotLog.SlotsOutOfSync(loop.Logger, problems);
+        }
+
+        _lastProblems = problems;
+    }
+
+    private void LogNameConflicts(NodeView view, ClusterState cluster)
+    {
+        var conflicts = string.Join(", ", WantedSlots.GetConflictingNames(view, cluster));
+        if (conflicts != _lastNameConflicts && conflicts.Length > 0)
+        {
+            SlotLog.NameConflict(loop.Logger, conflicts);
+        }
+
+        _lastNameConflicts = conflicts;
+    }
+}

@@ -1,0 +1,114 @@
+using System.Text.RegularExpressions;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Server;
+using HaAgent.Core.Status;
+
+namespace HaAgent.Core.Housekeeping;
+
+/// <summary>
+/// Publishes this node's member record: immediately if its state changes, and once per tick if only its LSNs change.
+/// </summary>
+internal static partial class MemberRecordTask
+{
+    private static readonly TimeSpan RewriteInterval = TimeSpan.FromSeconds(1);
+
+    public static HousekeepingTask? GetIfDue(NodeView view, NodeIdentity identity)
+    {
+        if (view.Cluster is not { } cluster)
+        {
+            return null;
+        }
+
+        var json = BuildJson(view, identity);
+        var missing =
+            cluster.FindMember(view.Self) is not { } own
+            || IsOverwritten(own)
+            || (view.HasLease() && view.State.Leadership.LeaseId != 0 && own.LeaseId != view.State.Leadership.LeaseId);
+
+        // The DCS client decides which lease the record is attached to, and may briefly disagree with the loop while
+        // the key moves to a new lease. Limit the rewrites, or they would repeat without pause.
+        missing &= view.State.Housekeeping.MemberWrittenAt is not { } at || view.At >= at + RewriteInterval;
+        if (json == view.State.Housekeeping.MemberWritten && !missing)
+        {
+            return null;
+        }
+
+        return
+            missing
+            || IsPeriodicWorkDue(view, view.State.Housekeeping.MemberWrittenAt)
+            || HasStateChanged(view.State.Housekeeping.MemberWritten, json)
+            ? new HousekeepingTask.WriteMember(json)
+            : null;
+    }
+
+    public static string BuildJson(NodeView view, NodeIdentity identity)
+    {
+        var state = PublishedState.GetState(view);
+        var fields = new MemberRecordFields
+        {
+            ConnUrl = identity.ConnUrl,
+            ApiUrl = view.Settings.ApiUrl ?? identity.ApiUrl,
+            ProxyUrl = identity.ProxyUrl,
+            State = state,
+            Role = PublishedState.GetRole(view),
+            CheckpointAfterPromoteMissing =
+                view.HasLease()
+                && (
+                    view.State.Housekeeping.Checkpoint != CheckpointState.NotNeeded
+                    || view.State.Server.IsPromotionIssued
+                ),
+            TagsJson = view.Settings.Tags.Json,
+            PendingRestart = view.State.Server.PendingRestart,
+            ScheduledRestart = view.State.ScheduledRestart,
+            Pause = view.Settings.Pause,
+            UsableLogicalSlots = SlotCopies.GetUsableCopies(view),
+            CopiedBytes = view.Postgres.CopiedBytes,
+            Problem = NodeProblem.Describe(view),
+            InvalidSettings = view.Settings.InvalidSettings,
+            ReportsDcsRollback = view.State.Dcs.Rollback is not null,
+            ClusterTimeline = view.State.Data.Record.HasNewerHistory ? default : view.State.Data.Record.ClusterTimeline,
+            RollbackReports = view.HasLease() ? CountRollbackReports(view) : 0,
+            IsDataUnverified = view.State.Data.Record.IsUnverified,
+            ShortTtl = view.State.Dcs.ShortTiming.IsActive ? view.Settings.Ttl : null,
+        };
+        return MemberRecordWriter.Write(
+            ShouldPublishPositions(view, state) && view.Sql() is { } sql ? WithPositions(fields, sql) : fields
+        );
+    }
+
+    /// <summary>Whether periodic work is due: at each tick, or if it has never run.</summary>
+    public static bool IsPeriodicWorkDue(NodeView view, Instant? last) => view.IsTick || last is null;
+
+    /// <summary>
+    /// Whether something else wrote the key. An agent writes only readable records, and always with a lease.
+    /// </summary>
+    private static bool IsOverwritten(Member own) =>
+        own.IsUnreadable || (own.LeaseId == 0 && own.KeyVersion != DcsVersion.Absent);
+
+    private static int CountRollbackReports(NodeView view) =>
+        view.Cluster?.Members.Count(member => member.ReportsDcsRollback && member.Name != view.Self) ?? 0;
+
+    private static bool ShouldPublishPositions(NodeView view, PostgresState state) =>
+        state is PostgresState.Running or PostgresState.Restarting or PostgresState.Starting
+        && view.Job is null or { Spec: JobSpec.Promote or JobSpec.CheckDivergence };
+
+    private static MemberRecordFields WithPositions(MemberRecordFields fields, SqlReading.Answered sql) =>
+        fields with
+        {
+            XlogLocation = sql.Position,
+            ReplayLsn = sql.InRecovery ? sql.Replayed : Lsn.Unknown,
+            ReceiveLsn = sql.InRecovery ? sql.Received : Lsn.Unknown,
+            ReplicationState = sql.InRecovery ? sql.ReplicationState : null,
+            Timeline = sql.Timeline,
+        };
+
+    // LSNs change with every commit, so they do not justify an immediate write.
+    private static bool HasStateChanged(string? before, string json) =>
+        before is null || PositionsRegex().Replace(before, "") != PositionsRegex().Replace(json, "");
+
+    [GeneratedRegex("\"(?:xlog_location|replay_lsn|receive_lsn|copied_bytes)\":[0-9]+,?")]
+    private static partial Regex PositionsRegex();
+}

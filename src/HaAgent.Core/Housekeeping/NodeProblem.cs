@@ -1,0 +1,161 @@
+using System.Globalization;
+using HaAgent.Core.Node;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Rules;
+using HaAgent.Core.Server;
+using HaAgent.Core.Status;
+
+namespace HaAgent.Core.Housekeeping;
+
+/// <summary>
+/// Describes a problem that this node has not been able to fix itself. The text is published in the member record and
+/// shown by <c>haagentctl list</c>.
+/// </summary>
+/// <remarks>
+/// The record is readable without authentication. The text therefore never quotes the output of a command, which may
+/// contain a password, and refers to the member's log instead.
+/// </remarks>
+internal static class NodeProblem
+{
+    private const string SeeLog = "see the member's log";
+
+    /// <summary>Returns the most important problem, without a final period; null if there is none.</summary>
+    public static string? Describe(NodeView view) =>
+        FindDataProblem(view) ?? FindRepairProblem(view) ?? FindServerProblem(view) ?? FindLogicalSlotProblem(view);
+
+    private static string? FindDataProblem(NodeView view)
+    {
+        if (view.State.Data.Record.HasNewerHistory)
+        {
+            return "the local history may be newer than the leader's, so it is neither rewound nor removed; "
+                + "decide which history to keep (docs/restore.md); haagentctl reinit discards the local one";
+        }
+
+        if (view.IsLeaderless() && view.IsReplica() && !view.IsPaused() && FindElectionBlocker(view) is { } reason)
+        {
+            return reason;
+        }
+
+        return view.HasLease() && view.State.Replication.Distrusted.Problem is { } problem
+            ? $"{problem}; that name cannot be a synchronous standby"
+            : null;
+    }
+
+    private static string? FindElectionBlocker(NodeView view)
+    {
+        if (LockReclaim.WaitForPrimary(view) is not null)
+        {
+            return "the DCS was restored or wiped: waiting up to one ttl for the primary to reclaim the leader lock";
+        }
+
+        return (Eligibility.CheckData(view) ?? Eligibility.CheckIncomingWal(view)) is { } reason
+            ? ReasonText.Render(view.Self, reason, isPaused: false) + "; haagentctl failover overrides this"
+            : null;
+    }
+
+    /// <summary>
+    /// Failures from before the server stopped are ignored, because they concerned another leader or timeline.
+    /// </summary>
+    private static bool HasRepairFailedSinceStop(NodeView view) =>
+        view.State.Server.RepairFailedAt >= ((view.Postgres.Process as ServerProcess.None)?.Since ?? default);
+
+    private static string? FindRepairProblem(NodeView view)
+    {
+        var server = view.State.Server;
+        var hasDiverged = view.HasOtherLeader() && view.HasDiverged();
+        if (hasDiverged && !RepairRules.IsRepairAllowed(view) && !view.IsPaused())
+        {
+            return view.State.Divergence is { State: RewindState.Failed, HasTimelineCollision: false }
+                ? "pg_rewind failed, and the settings do not allow removing the data directory; run haagentctl reinit"
+                : "the timeline has diverged from the leader, and automatic repair is disabled; run haagentctl reinit";
+        }
+
+        if (!view.IsRunning() && server.CreationBackoff.Count is > 0 and var count)
+        {
+            var attempts = count == 1 ? "attempt" : "attempts";
+            return string.Create(
+                CultureInfo.InvariantCulture,
+                $"replica creation failed after {count} {attempts}; {SeeLog}"
+            );
+        }
+
+        var isRepairPending =
+            view.State.Divergence.State is RewindState.CheckDue or RewindState.Needed or RewindState.Failed;
+        if (!view.IsRunning() && HasRepairFailedSinceStop(view) && isRepairPending)
+        {
+            return $"the data directory could not be rewound to the leader's timeline yet; {SeeLog}";
+        }
+
+        return server.RepairFailedAt is not null && PublishedState.MayHoldLostRows(view)
+            ? $"the timeline of this former primary cannot be compared with the leader's; {SeeLog}"
+            : null;
+    }
+
+    private static string? FindServerProblem(NodeView view)
+    {
+        if (!view.IsRunning() && view.State.Server.LastStartFailure is not null)
+        {
+            return $"PostgreSQL does not start; {SeeLog}";
+        }
+
+        if (
+            view.State.ReplicationStall is { } stall
+            && view.At >= stall.Since + view.Settings.Ttl
+            && view.Sql() is not { ReplicationState: "streaming" }
+        )
+        {
+            return $"no WAL has arrived after {stall.Position}; see the PostgreSQL log. "
+                + "If that WAL was removed, run haagentctl reinit";
+        }
+
+        if (SyncPolicy.AreCommitsDelayed(view) == true)
+        {
+            return "commits are blocked: no synchronous standby is available, and synchronous_mode_strict is on";
+        }
+
+        if (Disqualification.Find(view) is { Id: ReasonId.WatchdogUnusable or ReasonId.UnsupportedSettings } reason)
+        {
+            return ReasonText.Render(view.Self, reason, isPaused: false);
+        }
+
+        if (view.Sql()?.Slots.FirstOrDefault(slot => slot.Name == view.State.Housekeeping.OversizedSlot) is { } large)
+        {
+            return $"the replication slot {large.Name} retains more WAL than there is free disk space; "
+                + "let its consumer catch up, or free some space";
+        }
+
+        return view.HasLease() ? view.State.Housekeeping.StandbyShortfall : null;
+    }
+
+    private static string? FindLogicalSlotProblem(NodeView view)
+    {
+        var hasPermanentSlots = view.Settings.UseSlots && !view.Settings.PermanentSlots.IsEmpty;
+        if (!hasPermanentSlots || view.Sql() is not { } sql || view.Cluster is not { } cluster)
+        {
+            return null;
+        }
+
+        var failed = view.State.Housekeeping.VerifiedSlots.Failed;
+        var unusable = failed.Intersect(sql.Slots.Select(slot => slot.Name)).Except(SlotCopies.GetUsableCopies(view));
+        if (sql.InRecovery && unusable.FirstOrDefault() is { } copy)
+        {
+            return $"the copy of the logical slot {copy} is not usable; {SeeLog}";
+        }
+
+        var refused = view.State.Housekeeping.FailedSlots;
+        var missing = WantedSlots
+            .GetLogical(view, sql, cluster)
+            .FirstOrDefault(slot =>
+                refused.Contains(slot.Name) && !sql.Slots.Any(present => present.Name == slot.Name)
+            );
+        if (missing is not null)
+        {
+            return $"the logical slot {missing.Name} cannot be created on this member; {SeeLog}";
+        }
+
+        return view.HasLease() && WantedSlots.GetConflictingNames(view, cluster).FirstOrDefault() is { } conflict
+            ? $"the logical slot {conflict} is not created, because a member's slot has that name; rename it in slots"
+            : null;
+    }
+}

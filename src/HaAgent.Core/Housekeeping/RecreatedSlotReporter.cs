@@ -1,0 +1,77 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Server;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Core.Housekeeping;
+
+/// <summary>Records lost logical slots in the DCS, and logs them until an operator acknowledges the loss.</summary>
+internal sealed class RecreatedSlotReporter(IDcs dcs, ILogger logger)
+{
+    private static readonly TimeSpan ReminderInterval = TimeSpan.FromMinutes(10);
+
+    private ImmutableArray<RecreatedSlot> _logged = [];
+    private Instant _nextReminder;
+
+    /// <summary>Returns the slots that are about to be recreated and are not yet recorded as lost.</summary>
+    /// <remarks>
+    /// A slot existed before if <c>/status</c> has its position; see <see cref="SlotPositions.GetPublished"/>.
+    /// </remarks>
+    public static IEnumerable<string> FindUnrecorded(ClusterState cluster, IEnumerable<SlotChange> changes) =>
+        changes
+            .OfType<SlotChange.CreateLogical>()
+            .Select(change => change.Name)
+            .Where(name => cluster.Status.Slots.ContainsKey(name) && !cluster.RecreatedSlots.Contains(name));
+
+    /// <summary>
+    /// Records the lost slots. Call this before applying the changes, so that a crash in between cannot hide a loss.
+    /// </summary>
+    /// <returns>False if the DCS did not confirm the write. The slots must not be created in that case.</returns>
+    public async Task<bool> RecordAsync(NodeView view, ImmutableArray<SlotChange> changes)
+    {
+        if (view.Cluster is not { } cluster || !FindUnrecorded(cluster, changes).Any())
+        {
+            return true;
+        }
+
+        var at = IsoTime.Format(view.Utc.AddTicks(-(view.Utc.Ticks % TimeSpan.TicksPerSecond)));
+        var lost = FindUnrecorded(cluster, changes).Select(name => new RecreatedSlot(name, view.Self, at));
+        var outcome = await dcs.WriteAsync(
+            DcsRecord.RecreatedSlots,
+            RecreatedSlots.Write(cluster.RecreatedSlots.Slots.Concat(lost)),
+            cluster.RecreatedSlots.Version,
+            view.At + view.Settings.RetryTimeout,
+            CancellationToken.None
+        );
+        return outcome == WriteOutcome.Written;
+    }
+
+    /// <summary>
+    /// Logs the unacknowledged losses periodically. Every member does this, because the leader may run Patroni.
+    /// </summary>
+    public void Remind(NodeView view)
+    {
+        if (
+            view.Cluster is not { RecreatedSlots.Slots: var slots }
+            || (slots.SequenceEqual(_logged) && view.At < _nextReminder)
+        )
+        {
+            return;
+        }
+
+        foreach (var slot in _logged.Except(slots))
+        {
+            SlotLog.LossCleared(logger, slot.Name);
+        }
+
+        foreach (var slot in slots)
+        {
+            SlotLog.LossUnacknowledged(logger, slot.Name, slot.Member, slot.At);
+        }
+
+        (_logged, _nextReminder) = (slots, view.At + ReminderInterval);
+    }
+}

@@ -1,0 +1,104 @@
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Core.Housekeeping;
+
+/// <summary>Warns if a slot retains so much WAL that the disk may fill up, which would stop PostgreSQL.</summary>
+internal sealed class SlotSpaceMonitor(IPostgresServer postgres, LoopServices loop)
+{
+    /// <summary>The default size of a WAL segment. A slot that retains less is not the cause of a full disk.</summary>
+    private const ulong MinReportedBytes = 16 << 20;
+
+    private const string Activity = "the check of free disk space";
+
+    private bool _isChecking;
+    private readonly SlotSpaceWarning _warning = new();
+
+    public void Start(NodeView view)
+    {
+        if (!view.IsTick || _isChecking || view.Sql() is not { } sql)
+        {
+            return;
+        }
+
+        if (FindLargest(sql) is { } largest)
+        {
+            _isChecking = true;
+            var retained = sql.Position.Value - largest.Restart.Value;
+            loop.Background.RunContained(Activity, () => CheckFreeSpaceAsync(largest.Name, retained));
+        }
+        else
+        {
+            Report(tooLarge: null);
+        }
+    }
+
+    /// <summary>Returns the slot that retains the most WAL; null if no slot retains any.</summary>
+    public static SlotReading? FindLargest(SqlReading.Answered sql) =>
+        sql.Slots.Where(slot => slot.Restart.IsKnown && slot.Restart < sql.Position).MinBy(slot => slot.Restart.Value);
+
+    private async Task CheckFreeSpaceAsync(string slot, ulong retained)
+    {
+        var free = await loop.Faults.EvaluateAsync(
+            Activity,
+            () => postgres.GetFreeWalSpaceAsync(CancellationToken.None),
+            fallback: null
+        );
+        _isChecking = false;
+        if (free is not { Value: var bytes })
+        {
+            return;
+        }
+
+        // Use a lower limit for a slot that is already reported, so that the report does not flap.
+        var limit = slot == loop.Node.State.Housekeeping.OversizedSlot ? bytes / 2 : bytes;
+        Report(retained > Math.Max((ulong)limit, MinReportedBytes) ? slot : null);
+        if (_warning.IsDue(slot, retained, (ulong)bytes))
+        {
+            SlotLog.RetainsTooMuchWal(
+                loop.Logger,
+                slot,
+                (long)retained / ByteCount.FromMebibytes(1).Value,
+                bytes / ByteCount.FromMebibytes(1).Value
+            );
+        }
+    }
+
+    private void Report(string? tooLarge)
+    {
+        if (tooLarge != loop.Node.State.Housekeeping.OversizedSlot)
+        {
+            loop.Node.ApplyAndWake(new SlotsMeasured(tooLarge));
+        }
+    }
+}
+
+/// <summary>
+/// Decides when to warn about a slot: first when it retains more WAL than there is free space, and then each time the
+/// amount doubles.
+/// </summary>
+internal sealed class SlotSpaceWarning
+{
+    private string _slot = "";
+    private ulong _retained;
+
+    /// <summary>Whether to log a warning now.</summary>
+    /// <param name="retained">The bytes of WAL that the slot retains.</param>
+    /// <param name="free">The free bytes on that disk.</param>
+    public bool IsDue(string slot, ulong retained, ulong free)
+    {
+        if (slot != _slot || retained < _retained / 2)
+        {
+            (_slot, _retained) = (slot, 0); // a different slot, or its consumer has caught up
+        }
+
+        if (retained <= free || retained < _retained * 2)
+        {
+            return false;
+        }
+
+        _retained = retained;
+        return true;
+    }
+}

@@ -1,0 +1,203 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Operations;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Core.Housekeeping;
+
+/// <summary>
+/// Creates the physical slots that this server needs, advances those whose consumers stream from other servers, and
+/// drops obsolete slots.
+/// </summary>
+/// <remarks>
+/// An inactive slot retains WAL and old row versions until it is advanced or dropped. <see cref="LogicalSlotManager"/>
+/// creates and advances logical slots, because that can take long.
+/// </remarks>
+internal static class SlotsTask
+{
+    private static readonly TimeSpan MinChangeInterval = TimeSpan.FromSeconds(1);
+
+    public static HousekeepingTask? GetIfDue(NodeView view)
+    {
+        if (!CanChangeSlots(view) || view.Sql() is not { } sql)
+        {
+            return null;
+        }
+
+        // A primary creates the slot for a new member right away. Other changes wait for the next tick.
+        var isPeriodicRun = MemberRecordTask.IsPeriodicWorkDue(view, view.State.Housekeeping.SlotsChangedAt);
+        if (
+            !isPeriodicRun
+            && (sql.InRecovery || view.At < (view.State.Housekeeping.SlotsChangedAt ?? default) + MinChangeInterval)
+        )
+        {
+            return null;
+        }
+
+        var changes =
+            view.Cluster is { } cluster && !FailsafePolicy.UsesPositionsFromMembers(view)
+                ? GetChanges(view, sql, cluster)
+                : GetChangesWithoutDcs(view, sql);
+        return changes.Any(change => isPeriodicRun || change is SlotChange.CreatePhysical)
+            ? new HousekeepingTask.ChangeSlots(changes)
+            : null;
+    }
+
+    /// <summary>Whether slots are enabled and no job, fence or switchover is using the server.</summary>
+    public static bool CanChangeSlots(NodeView view) =>
+        view.Settings.UseSlots
+        && view.Job is null
+        && !view.State.Server.IsBeingFenced
+        && view.State.Operation is not Switchover;
+
+    /// <summary>
+    /// On the leader, returns the member slots to retain: those of members seen within <c>member_slots_ttl</c>, with
+    /// the time last seen. The list is published in <c>/status</c>, where the next leader picks it up.
+    /// </summary>
+    public static ImmutableSortedDictionary<string, Instant> GetRetainedSlots(NodeView view)
+    {
+        if (!view.HasLease())
+        {
+            return ImmutableSortedDictionary<string, Instant>.Empty;
+        }
+
+        var retained = view.State.Housekeeping.RetainedSlots;
+        if (view.Cluster is not { } cluster)
+        {
+            return retained;
+        }
+
+        if (retained.IsEmpty)
+        {
+            retained = retained.SetItems(cluster.Status.RetainSlots.Select(name => KeyValuePair.Create(name, view.At)));
+        }
+
+        // A key that was never readable may belong to no server, and its slot would retain WAL forever.
+        var members = cluster.Members.Where(member => member is not { IsUnreadable: true, ConnUrl: null });
+        var present = members
+            .Where(member => !member.Tags.NoStream)
+            .Select(member => member.Name.ToSlotName())
+            // permanent slots are kept anyway
+            .Except(view.Settings.PermanentSlots.Where(slot => slot.IsPhysical).Select(slot => slot.Name));
+        retained = retained.SetItems(present.Select(name => KeyValuePair.Create(name, view.At)));
+        return retained.RemoveRange(
+            retained.Where(entry => entry.Value + view.Settings.MemberSlotsTtl <= view.At).Select(entry => entry.Key)
+        );
+    }
+
+    /// <summary>
+    /// Returns the slot changes for the local server. A slot that must be recreated is dropped first.
+    /// </summary>
+    public static ImmutableArray<SlotChange> GetChanges(NodeView view, SqlReading.Answered sql, ClusterState cluster)
+    {
+        var wanted = WantedSlots.GetPhysical(view, sql, cluster);
+        var absent = WantedSlots.GetRetained(view, sql, cluster);
+        var present = sql.Slots.Where(slot => slot.IsPhysical).ToDictionary(slot => slot.Name);
+        var dropped = present.Values.Where(slot =>
+            !slot.Active && slot.Name != view.Self.ToSlotName() && IsObsolete(slot)
+        );
+        var changes = ImmutableArray.CreateBuilder<SlotChange>();
+        changes.AddRange(
+            sql.Slots.Where(slot => IsObsoleteLogical(view, sql, cluster, slot))
+                .Select(slot => new SlotChange.Drop(slot.Name))
+        );
+        foreach (var slot in dropped.ToArray())
+        {
+            changes.Add(new SlotChange.Drop(slot.Name));
+            present.Remove(slot.Name);
+        }
+
+        // Replicas also keep slots for absent members, in case they are promoted. The primary does not recreate such
+        // slots, because an operator may have dropped one to free disk space.
+        var missing = sql.InRecovery ? wanted.Keys.Union(absent) : wanted.Keys;
+        changes.AddRange(
+            missing.Where(name => !present.ContainsKey(name)).Select(name => new SlotChange.CreatePhysical(name))
+        );
+        foreach (var (name, consumer) in wanted)
+        {
+            if (
+                present.TryGetValue(name, out var slot)
+                && slot is { Active: false, IsLost: false, HasXmin: false }
+                && !consumer.IsUsedHere
+                && consumer.ConsumedLsn > slot.Restart
+            )
+            {
+                changes.Add(new SlotChange.Advance(name, consumer.ConsumedLsn));
+            }
+        }
+
+        return changes.ToImmutable();
+
+        bool IsObsolete(SlotReading slot)
+        {
+            if (wanted.TryGetValue(slot.Name, out var consumer))
+            {
+                return IsAbandoned(view, sql, consumer, slot) || (slot.IsLost && CanDrop(view, cluster, slot));
+            }
+
+            return (slot.IsLost || !absent.Contains(slot.Name)) && CanDrop(view, cluster, slot);
+        }
+    }
+
+    /// <summary>
+    /// During a DCS outage the membership is unknown, so slots are only advanced. In failsafe mode the members exchange
+    /// their positions for this purpose; otherwise a long outage would fill their disks.
+    /// </summary>
+    private static ImmutableArray<SlotChange> GetChangesWithoutDcs(NodeView view, SqlReading.Answered sql)
+    {
+        if (view.State.Failsafe.SlotPositions.IsEmpty || view.State.Dcs.LastWithLeader is not { } last)
+        {
+            return [];
+        }
+
+        var wanted = WantedSlots.GetPhysical(view, sql, last);
+        return
+        [
+            .. from slot in sql.Slots
+            where
+                slot is { IsPhysical: true, Active: false, IsLost: false, HasXmin: false, Restart.IsKnown: true }
+                && wanted.GetValueOrDefault(slot.Name) is { IsUsedHere: false }
+            let to = SlotPositions.LimitToLocalWal(sql, view.State.Failsafe.SlotPositions.GetValueOrDefault(slot.Name))
+            where to > slot.Restart
+            select new SlotChange.Advance(slot.Name, to),
+        ];
+    }
+
+    /// <summary>
+    /// Whether the slot's consumer has moved to another server and left the slot in a state that advancing cannot fix.
+    /// With <c>hot_standby_feedback</c>, a leftover <c>xmin</c> would block VACUUM in the whole cluster forever.
+    /// </summary>
+    private static bool IsAbandoned(NodeView view, SqlReading.Answered sql, WantedSlot consumer, SlotReading slot) =>
+        !consumer.IsUsedHere && (slot.HasXmin ? view.HasOtherLeader() || !sql.InRecovery : !slot.Restart.IsKnown);
+
+    /// <summary>
+    /// Whether a logical slot is invalidated, differs from its configuration, or blocks slot synchronization.
+    /// </summary>
+    private static bool IsObsoleteLogical(
+        NodeView view,
+        SqlReading.Answered sql,
+        ClusterState cluster,
+        SlotReading slot
+    )
+    {
+        if (slot.IsPhysical || slot.Active || !CanDrop(view, cluster, slot))
+        {
+            return false;
+        }
+
+        if (slot.IsFailover)
+        {
+            return slot.BlocksSynchronization && view.HasOtherLeader();
+        }
+
+        // If no logical slot is configured, the operator manages logical slots by hand.
+        var managesLogicalSlots = view.Settings.PermanentSlots.Any(wanted => !wanted.IsPhysical);
+        return managesLogicalSlots && (slot.IsLost || !WantedSlots.GetLogical(view, sql, cluster).Any(slot.Matches));
+    }
+
+    private static bool CanDrop(NodeView view, ClusterState cluster, SlotReading slot) =>
+        !view.IsPaused() && cluster.Leader is not null && !view.Settings.IgnoredSlots.Any(slot.MatchesPattern);
+}

@@ -1,0 +1,88 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Cluster.Records;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Replication;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Core.Housekeeping;
+
+/// <summary>
+/// Publishes the leader's WAL and slot positions in <c>/status</c>, once per tick if they have changed.
+/// </summary>
+internal static class StatusRecordTask
+{
+    public static HousekeepingTask? GetIfDue(NodeView view)
+    {
+        var isIdleLeader = view.HasLease() && view.HasLeaderKey() && view.Job is null;
+        if (
+            !isIdleLeader
+            || view.Sql() is not { Position.IsKnown: true } sql
+            || (sql.InRecovery && !view.IsStandbyLeader())
+        )
+        {
+            return null;
+        }
+
+        if (!MemberRecordTask.IsPeriodicWorkDue(view, view.State.Housekeeping.StatusWrittenAt))
+        {
+            return null;
+        }
+
+        // A lower position on the same timeline would erase the evidence that this primary has lost WAL.
+        var cluster = view.Cluster!; // a leader key implies a snapshot
+        var timeline = sql.InRecovery ? Timeline.Unknown : sql.Timeline;
+        var isSameTimeline = timeline.IsKnown && cluster.Status.Timeline == timeline;
+        if (isSameTimeline && cluster.Status.Flushed.GetValueOrDefault(view.Self.Value) > sql.Position)
+        {
+            return null;
+        }
+
+        var flushed = GetFlushedLsns(view, sql, cluster, isSameTimeline ? cluster.Status.Flushed : []);
+        var retained = view.State.Housekeeping.RetainedSlots.Keys;
+        var json = StatusRecordWriter.Write(
+            sql.Position,
+            SlotPositions.GetPublished(view, sql),
+            retained,
+            timeline,
+            flushed
+        );
+        return json == cluster.Status.Raw ? null : new HousekeepingTask.WriteStatus(json);
+    }
+
+    /// <summary>
+    /// Returns the highest LSN that each member has flushed. An entry remains after the member disconnects.
+    /// </summary>
+    private static Dictionary<string, Lsn> GetFlushedLsns(
+        NodeView view,
+        SqlReading.Answered sql,
+        ClusterState cluster,
+        IEnumerable<KeyValuePair<string, Lsn>> previous
+    )
+    {
+        var flushed = new Dictionary<string, Lsn>(previous, StringComparer.Ordinal);
+        Raise(view.Self.Value, sql.Flushed);
+        foreach (
+            var name in cluster.Members.Where(member => member.Name != view.Self).Select(member => member.Name.Value)
+        )
+        {
+            if (
+                StandbyTrust.GetSenders(sql, name) is [var sender]
+                && StandbyTrust.FindMismatch(sql, name, view.Settings.UseSlots) is null
+            )
+            {
+                Raise(name, Lsn.Min(sender.Flushed, sql.Flushed));
+            }
+        }
+
+        return flushed;
+
+        void Raise(string name, Lsn position)
+        {
+            if (position.IsRecordEnd && position > flushed.GetValueOrDefault(name))
+            {
+                flushed[name] = position;
+            }
+        }
+    }
+}

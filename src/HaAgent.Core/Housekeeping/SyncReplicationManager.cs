@@ -1,0 +1,168 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Cluster.Records;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Replication;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Core.Housekeeping;
+
+/// <summary>Executes the synchronous replication plan, one step at a time.</summary>
+/// <remarks>
+/// It runs independently of the other housekeeping tasks. Commits may be waiting for a failed standby to be replaced,
+/// and a task that hangs must not delay that.
+/// </remarks>
+internal sealed class SyncReplicationManager(IDcs dcs, IPostgresServer postgres, LoopServices loop)
+{
+    /// <summary>The backoff after a failed step.</summary>
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(500);
+
+    private const string Activity = "a change of the synchronous standbys";
+
+    private readonly SyncWarnings _warnings = new(loop.Logger);
+    private string? _lastError;
+    private WriteOutcome _lastWrite;
+
+    public void Start(NodeView view)
+    {
+        _warnings.Update(view);
+        if (_warnings.Shortfall != view.State.Housekeeping.StandbyShortfall)
+        {
+            loop.Node.Apply(new StandbysCounted(_warnings.Shortfall));
+        }
+
+        if (SyncPolicy.GetNextChange(view) is { } change)
+        {
+            _warnings.Expect(view, change);
+            loop.Node.Apply(CreateStartEvent(view, change));
+            loop.Background.Run(RunStepAsync(view, change));
+        }
+    }
+
+    private static SyncStepStarted CreateStartEvent(NodeView view, SyncPolicy.SyncChange change)
+    {
+        if (change is not SyncPolicy.SyncChange.SetStandbyNames names)
+        {
+            return new SyncStepStarted(view.Cluster?.Sync.Version);
+        }
+
+        var isPrimary = view.Sql() is { InRecovery: false };
+        return new SyncStepStarted(Overwrites: null, isPrimary ? names.Value : null);
+    }
+
+    private async Task RunStepAsync(NodeView view, SyncPolicy.SyncChange change)
+    {
+        var isWritten = await loop.Faults.EvaluateAsync(Activity, () => ApplyAsync(view, change), fallback: false);
+        await loop.Faults.BackOffAsync(Activity);
+
+        // Report first, because the next step is planned only from a probe that began after this step ended.
+        loop.Node.ApplyAndWake(new SyncStepEnded(isWritten, Instant.Now(loop.Clock)));
+        postgres.RequestProbe();
+    }
+
+    /// <returns>True if <c>/sync</c> was written.</returns>
+    private async Task<bool> ApplyAsync(NodeView view, SyncPolicy.SyncChange change)
+    {
+        var isWritten = false;
+        switch (change)
+        {
+            case SyncPolicy.SyncChange.WriteSyncKey sync:
+                Log(view, sync);
+                isWritten = await WriteAsync(
+                    view,
+                    SyncRecordWriter.Write(view.Self, sync.Quorum, sync.Standbys),
+                    sync.ExpectedVersion
+                );
+                break;
+            case SyncPolicy.SyncChange.ClearSyncKey none:
+                SyncLog.Disabled(loop.Logger);
+                isWritten = await WriteAsync(view, value: null, none.ExpectedVersion);
+                break;
+            case SyncPolicy.SyncChange.SetStandbyNames names:
+                var result = await postgres.SetSyncStandbyNamesAsync(names.Value, CancellationToken.None);
+                if (!result.Succeeded)
+                {
+                    if (result.Detail != _lastError)
+                    {
+                        SyncLog.NamesNotSet(loop.Logger, result.Detail);
+                    }
+
+                    await Task.Delay(RetryDelay, loop.Clock);
+                }
+
+                _lastError = result.Succeeded ? null : result.Detail;
+                break;
+        }
+
+        return isWritten;
+    }
+
+    private void Log(NodeView view, SyncPolicy.SyncChange.WriteSyncKey sync)
+    {
+        var standbys = string.Join(',', sync.Standbys);
+        if (view.Cluster is { Sync.IsActive: false })
+        {
+            SyncLog.Enabled(loop.Logger);
+        }
+        else if (view.Settings.Sync.Mode == SyncMode.Quorum)
+        {
+            SyncLog.Assigned(loop.Logger, view.Self, sync.Quorum, standbys);
+        }
+        else
+        {
+            SyncLog.StatusAssigned(loop.Logger, standbys);
+        }
+    }
+
+    /// <summary>Writes or deletes <c>/sync</c>.</summary>
+    /// <returns>Whether the DCS confirmed the write.</returns>
+    /// <remarks>
+    /// A request with an unknown outcome may still arrive, so no further step can be planned. The same request is
+    /// therefore repeated until it has a definite outcome. After that, a delayed request fails its version check. It
+    /// also fails once this node has lost the leader lock.
+    /// </remarks>
+    private async Task<bool> WriteAsync(NodeView view, string? value, DcsVersion expected)
+    {
+        for (var mayArrive = false; ; await Task.Delay(RetryDelay, loop.Clock))
+        {
+            var notAfter = Instant.Min(
+                Instant.Now(loop.Clock) + view.Settings.RetryTimeout,
+                loop.Node.State.Leadership.Authority.FenceAt
+            );
+
+            // An exception does not show that the request was never sent.
+            var outcome = await loop.Faults.EvaluateAsync(
+                Activity,
+                () => dcs.WriteIfLeaderAsync(DcsRecord.Sync, value, expected, notAfter, CancellationToken.None),
+                WriteOutcome.Unknown
+            );
+            LogOutcome(outcome);
+            mayArrive |= outcome == WriteOutcome.Unknown;
+            if (
+                outcome is WriteOutcome.Written or WriteOutcome.Conflict
+                || !mayArrive
+                || !loop.Node.State.Leadership.HasConfirmedAuthority
+            )
+            {
+                return outcome == WriteOutcome.Written;
+            }
+        }
+    }
+
+    /// <summary>Logs a failed write. Repeated timeouts and denials are logged only once.</summary>
+    private void LogOutcome(WriteOutcome outcome)
+    {
+        if (outcome == WriteOutcome.Conflict)
+        {
+            SyncLog.WrittenByAnother(loop.Logger);
+        }
+        else if (outcome != WriteOutcome.Written && outcome != _lastWrite)
+        {
+            SyncLog.SyncNotWritten(loop.Logger, outcome);
+        }
+
+        _lastWrite = outcome;
+    }
+}

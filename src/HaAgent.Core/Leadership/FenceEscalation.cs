@@ -1,0 +1,99 @@
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+using HaAgent.Core.Threading;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Core.Leadership;
+
+/// <summary>
+/// Fences the local server: ensures that it cannot acknowledge a write after a deadline (S1 and S2 in
+/// docs/invariants.md).
+/// </summary>
+/// <param name="clock">A clock whose timers fire even if the thread pool is exhausted.</param>
+/// <remarks>
+/// The escalation has three steps: a fast shutdown, an immediate shutdown after half of the remaining time, and SIGKILL
+/// at the deadline. The server is fenced once no client backend is left and none can start. A slow checkpoint or
+/// archiver cannot acknowledge commits.
+/// </remarks>
+internal sealed class FenceEscalation(IPostgresServer postgres, ILeaseGuard guard, TimeProvider clock, ILogger logger)
+{
+    /// <summary>A fast shutdown is attempted only if more than this time remains.</summary>
+    internal static readonly TimeSpan MinFastShutdownTime = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>The minimum time that an immediate shutdown gets before SIGKILL.</summary>
+    internal static readonly TimeSpan ImmediateShutdownGrace = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>The time that an immediate shutdown gets if the deadline had passed before fencing began.</summary>
+    private static readonly TimeSpan OverdueShutdownGrace = TimeSpan.FromMilliseconds(20);
+
+    internal static readonly TimeSpan KillInterval = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>How long a server without client backends may take to finish its shutdown checkpoint.</summary>
+    private static readonly TimeSpan ShutdownCheckpointTimeout = TimeSpan.FromSeconds(60);
+
+    /// <summary>Fences the server and completes when the postmaster has exited.</summary>
+    public async Task RunAsync(Instant deadline, CancellationToken cancellationToken)
+    {
+        var startedAt = Instant.Now(clock);
+        var remaining = deadline - startedAt;
+        if (
+            remaining > MinFastShutdownTime
+            && postgres.Signal(StopMode.Fast)
+            && await WaitUntilAsync(startedAt + (remaining / 2), limit =>
+                postgres.WaitForNoClientBackendsAsync(limit, cancellationToken)
+            )
+        )
+        {
+            LeadershipLog.Fenced(logger, StopMode.Fast, Instant.Now(clock) - startedAt);
+
+            // No client backend can start any more, so the rest of the shutdown needs no deadline.
+            guard.TryDisarm(onlyIfNothingRuns: false);
+            if (await HasExitedByAsync(Instant.Now(clock) + ShutdownCheckpointTimeout, cancellationToken))
+            {
+                return;
+            }
+        }
+
+        postgres.Signal(StopMode.Immediate);
+        var gracePeriod = remaining > TimeSpan.Zero ? ImmediateShutdownGrace : OverdueShutdownGrace;
+        if (await HasExitedByAsync(Instant.Max(deadline, Instant.Now(clock) + gracePeriod), cancellationToken))
+        {
+            LeadershipLog.Fenced(logger, StopMode.Immediate, Instant.Now(clock) - startedAt);
+
+            // Disarm here, because on a busy host the deadline may pass before the loop's next iteration.
+            guard.TryDisarm(onlyIfNothingRuns: true);
+            return;
+        }
+
+        LeadershipLog.Killing(logger, Instant.Now(clock) - startedAt);
+        do
+        {
+            postgres.Kill();
+        } while (!await HasExitedByAsync(Instant.Now(clock) + KillInterval, cancellationToken));
+        guard.TryDisarm(onlyIfNothingRuns: true);
+    }
+
+    private Task<bool> HasExitedByAsync(Instant limit, CancellationToken cancellationToken) =>
+        WaitUntilAsync(limit, until => postgres.WaitForExitAsync(until, cancellationToken));
+
+    /// <summary>
+    /// Returns the result of <paramref name="wait"/>, or false if <paramref name="limit"/> passes first.
+    /// </summary>
+    /// <remarks>
+    /// The server's wait methods enforce their deadlines through the thread pool. Fencing must work even if the pool is
+    /// exhausted.
+    /// </remarks>
+    private async Task<bool> WaitUntilAsync(Instant limit, Func<Instant, Task<bool>> wait)
+    {
+        var result = wait(limit);
+        var completed = new WakeUp();
+        _ = result.ContinueWith(
+            _ => completed.Set(),
+            CancellationToken.None,
+            TaskContinuationOptions.ExecuteSynchronously,
+            TaskScheduler.Default
+        );
+        await completed.SleepAsync(clock, limit);
+        return result.IsCompleted && await result;
+    }
+}

@@ -1,0 +1,39 @@
+using HaAgent.Core.Model;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Core.Leadership;
+
+/// <summary>
+/// Measures the delay and the latency of lease renewals, which show whether other work stalls the loop.
+/// </summary>
+internal sealed class RenewalMeter(ILogger logger)
+{
+    private static readonly TimeSpan WarningThreshold = TimeSpan.FromSeconds(1);
+
+    /// <summary>The time from when each renewal was due until it was sent.</summary>
+    public DelayHistogram Delays { get; private set; } = DelayHistogram.Empty;
+
+    /// <summary>The time from when each renewal was sent until it completed or timed out.</summary>
+    public DelayHistogram Latencies { get; private set; } = DelayHistogram.Empty;
+
+    /// <summary>Records that a renewal was sent.</summary>
+    /// <param name="due">When the renewal was due; zero if it was requested immediately.</param>
+    public void RecordSent(Instant due, Instant now, WriteAuthority authority)
+    {
+        if (authority is not WriteAuthority.Lease || due == Instant.Zero)
+        {
+            return;
+        }
+
+        var late = now - due;
+        Delays = Delays.With(late);
+        if (late > WarningThreshold)
+        {
+            LeadershipLog.LateRenewal(logger, late);
+        }
+    }
+
+    /// <summary>Records that a renewal has completed.</summary>
+    /// <param name="sentAt">When the renewal was passed to the DCS client.</param>
+    public void RecordCompleted(Instant sentAt, Instant now) => Latencies = Latencies.With(now - sentAt);
+}

@@ -1,0 +1,437 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Effects;
+using HaAgent.Core.Housekeeping;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Server;
+using HaAgent.Core.Threading;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Core.Loop;
+
+/// <summary>
+/// The HA loop of one node. It runs a cycle at every <c>loop_wait</c> tick, after every wake-up, and at each deadline
+/// of its write authority.
+/// </summary>
+public sealed class HaLoop : IDisposable
+{
+    /// <summary>A probe starts this long before each tick, so that the tick has a fresh reading.</summary>
+    private static readonly TimeSpan ProbeLead = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>The shortest sleep, unless the loop is woken.</summary>
+    private static readonly TimeSpan MinimumSleep = TimeSpan.FromMilliseconds(5);
+
+    /// <summary>
+    /// The delay after a cycle that did not settle. Such a cycle wakes the loop itself and would starve timers and
+    /// responses.
+    /// </summary>
+    private static readonly TimeSpan UnsettledBackoff = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>
+    /// How often to probe a replica whose upstream server has changed. There is no notification when it starts to
+    /// stream.
+    /// </summary>
+    private static readonly TimeSpan UpstreamChangeProbeInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>The timeout of the first probe at startup.</summary>
+    private static readonly TimeSpan FirstProbeTimeout = TimeSpan.FromSeconds(3);
+
+    private readonly HaLoopDependencies _dependencies;
+    private readonly WakeUp _wake = new();
+    private readonly NodeContext _node;
+    private readonly FaultBarrier _faults;
+    private readonly BackgroundTasks _background;
+    private readonly JobRunner _jobs;
+    private readonly FenceEscalation _fenceEscalation;
+    private readonly Cycle _cycle;
+    private readonly FailsafeEffects _failsafe;
+    private readonly NodeRecordSaver _nodeRecord;
+    private readonly LoopMeter _meter = new();
+    private readonly ILogger _logger;
+    private Instant _nextTick;
+    private GuardOrder? _lastOrder;
+    private bool _shutdownRequested;
+    private bool _nameIsTaken;
+
+    public HaLoop(HaLoopDependencies dependencies)
+    {
+        ArgumentNullException.ThrowIfNull(dependencies);
+        _dependencies = dependencies;
+        _logger = dependencies.Loggers.CreateLogger("HaAgent.Loop");
+        _node = new NodeContext(dependencies.Identity, _wake);
+        _faults = new FaultBarrier(dependencies.Clock, _logger);
+        _background = new BackgroundTasks(_wake, _faults);
+        var loop = new LoopServices(_node, _background, dependencies.Clock, _logger);
+        var renewalMeter = new RenewalMeter(_logger);
+        var handlers = CreateEffectHandlers(loop, renewalMeter);
+        var housekeepers = CreateHousekeepers(loop);
+        _jobs = handlers.Jobs;
+        _failsafe = handlers.Failsafe;
+        _nodeRecord = housekeepers.NodeRecord;
+        _fenceEscalation = new FenceEscalation(
+            dependencies.Postgres,
+            dependencies.Guard,
+            dependencies.AlarmClock,
+            _logger
+        );
+        var executor = new DecisionExecutor(handlers, _fenceEscalation, dependencies.Settings, loop);
+        var publisher = new StatusPublisher(
+            dependencies.StatusCache,
+            dependencies.Identity,
+            renewalMeter,
+            _meter,
+            _faults,
+            dependencies.Clock
+        );
+        _cycle = new Cycle(dependencies, handlers, executor, housekeepers, publisher, loop);
+
+        _jobs.Changed += _wake.Set;
+        _jobs.AboutToBecomeWritable += job => _node.Apply(new AboutToBecomeWritable(job));
+        _jobs.Ended += OnJobEnded;
+        _jobs.Ended += (job, result, _) =>
+            _faults.Run("the response to a request", () => handlers.Requests.OnJobEnded(job, result));
+        _node.EventApplied += ExtendGuardDeadline;
+        dependencies.Dcs.Changed += _ => _wake.Set();
+        dependencies.Postgres.Changed += _wake.Set;
+        dependencies.Requests.Enqueued += _wake.Set;
+        dependencies.Guard.Changed += _wake.Set;
+    }
+
+    /// <summary>Raised on the loop thread after each cycle, as a sign of life. Handlers must return quickly.</summary>
+    public event Action? CycleCompleted;
+
+    /// <summary>Raised on the loop thread for each event, together with the resulting state.</summary>
+    public event Action<NodeEvent, NodeState>? EventApplied
+    {
+        add => _node.EventApplied += value;
+        remove => _node.EventApplied -= value;
+    }
+
+    /// <summary>Starts the shutdown sequence, after which <see cref="RunAsync"/> returns. Thread-safe.</summary>
+    public void RequestShutdown()
+    {
+        Volatile.Write(ref _shutdownRequested, true);
+        _wake.Set();
+    }
+
+    /// <summary>
+    /// Makes the agent exit without stopping PostgreSQL, because another agent uses this node's name. Thread-safe.
+    /// </summary>
+    public void ExitOnDuplicateName()
+    {
+        Volatile.Write(ref _nameIsTaken, true);
+        _wake.Set();
+    }
+
+    /// <summary>Wakes the loop after a change that raises no other event. Thread-safe.</summary>
+    public void Wake() => _wake.Set();
+
+    /// <summary>Runs the loop until the agent exits. Must be called on the event loop.</summary>
+    /// <returns>The exit code of the process.</returns>
+    public async Task<int> RunAsync()
+    {
+        try
+        {
+            await AdoptAsync();
+            while (_node.ExitCode is null)
+            {
+                await CycleAsync();
+            }
+        }
+        catch (Exception exception)
+        {
+            // All other work runs behind the fault barrier, so the lease or fencing has failed: writes must stop.
+            LoopLog.FatalError(_logger, exception);
+            await FenceBeforeExitAsync();
+            throw;
+        }
+
+        await Task.WhenAll(
+            _faults.RunAsync("the member record", _cycle.WriteFinalStatusAsync),
+            _nodeRecord.FlushAsync()
+        );
+        return _node.ExitCode.Value;
+    }
+
+    public void Dispose() => _jobs.Dispose();
+
+    private EffectHandlers CreateEffectHandlers(LoopServices loop, RenewalMeter renewalMeter)
+    {
+        var jobs = new JobRunner(
+            _dependencies.Postgres,
+            _dependencies.Scripts,
+            _dependencies.Settings,
+            _dependencies.Guard,
+            loop
+        )
+        {
+            GetGuardOrder = GetOrderToBecomeWritable,
+        };
+        var failsafe = new FailsafeEffects(
+            _dependencies.Peers,
+            _dependencies.PromiseFile,
+            _node,
+            _background,
+            _dependencies.Clock,
+            _logger
+        );
+        var history = new HistoryPublisher(_dependencies.Dcs, _dependencies.Postgres);
+        return new EffectHandlers(
+            new DcsEffects(
+                _dependencies.Dcs,
+                history,
+                renewalMeter,
+                () => GetOrderToBecomeWritable().ApplyTo(_dependencies.Guard),
+                loop
+            ),
+            new RequestEffects(_dependencies.Dcs, _dependencies.Settings, _dependencies.Requests, failsafe, jobs, loop),
+            failsafe,
+            jobs,
+            new PeerPoller(_dependencies.Peers, _dependencies.Postgres, loop)
+        );
+    }
+
+    private Housekeepers CreateHousekeepers(LoopServices loop)
+    {
+        var callbacks = new CallbackDispatcher(_dependencies.Scripts, _dependencies.Settings, _node);
+        return new Housekeepers(
+            callbacks,
+            new HousekeepingRunner(_dependencies.Dcs, _dependencies.Postgres, _dependencies.Peers, callbacks, loop),
+            new SyncReplicationManager(_dependencies.Dcs, _dependencies.Postgres, loop),
+            new LogicalSlotManager(_dependencies.Postgres, new RecreatedSlotReporter(_dependencies.Dcs, _logger), loop),
+            new NodeRecordSaver(_dependencies.NodeRecordFile, loop)
+        );
+    }
+
+    /// <summary>
+    /// Takes over from the previous agent process. A server that is still running keeps the deadline that was set then.
+    /// </summary>
+    private async Task AdoptAsync()
+    {
+        // Limit the probe to half of the remaining lease, to leave time for the DCS request.
+        var inheritedDeadline = _dependencies.Guard.InheritedDeadline;
+        var remaining = inheritedDeadline - Now;
+        await _dependencies.Postgres.ProbeAsync(
+            Now + (remaining < FirstProbeTimeout * 2 ? remaining.Value / 2 : FirstProbeTimeout),
+            CancellationToken.None
+        );
+        _failsafe.LoadPromise();
+        _nodeRecord.Load();
+        var view = _cycle.BuildView();
+        _node.Apply(new ServerAdopted(view, inheritedDeadline));
+        if (_node.State.Leadership.Authority is WriteAuthority.Provisional provisional)
+        {
+            LoopLog.Adopted(
+                _logger,
+                view.Postgres.InRecovery == false ? "primary" : "possibly primary",
+                provisional.Deadline - view.At,
+                inheritedDeadline is not null
+            );
+        }
+
+        _nextTick = Now;
+    }
+
+    private async Task CycleAsync()
+    {
+        _background.ThrowIfFaulted();
+        var now = Now;
+        var isTick = now >= _nextTick;
+        if (isTick)
+        {
+            Reschedule(now);
+        }
+
+        _node.Apply(new LoopWoken(now, Volatile.Read(ref _shutdownRequested), Volatile.Read(ref _nameIsTaken)));
+        var until = _cycle.Run(isTick, _nextTick);
+        UpdateGuard();
+        ApplyLoweredLoopWait();
+        _meter.RecordCycle(Now - now);
+        if (_node.ExitCode is not null)
+        {
+            return;
+        }
+
+        _faults.Run("the status for the service manager", () => CycleCompleted?.Invoke());
+        await SleepAsync(until);
+    }
+
+    private async Task SleepAsync(Instant? until)
+    {
+        if (_cycle.IsUnsettled)
+        {
+            await new WakeUp().SleepAsync(_dependencies.AlarmClock, Now + UnsettledBackoff);
+        }
+
+        var next = until is { } early ? Instant.Min(early, _nextTick) : _nextTick;
+        var restartAt = _faults.Evaluate("the time of the scheduled restart", GetScheduledRestartTime, Instant.Never);
+        next = Instant.Min(next, Instant.Min(GetNextAuthorityDeadline(), restartAt));
+
+        if (_node.State.Server.UpstreamChangedAt is { } since && Now < since + LoopWait)
+        {
+            _dependencies.Postgres.RequestProbe();
+            next = Instant.Min(next, Now + UpstreamChangeProbeInterval);
+        }
+
+        if (_faults.Evaluate("the next probe of the standbys", GetStandbyProbeDelay, fallback: null) is { } delay)
+        {
+            _dependencies.Postgres.RequestProbe();
+            next = Instant.Min(next, Now + delay);
+        }
+
+        // This cycle has already handled everything that was due. Do not spin on a deadline that has passed.
+        next = Instant.Max(next, Now + MinimumSleep);
+        var probeAt = _nextTick - ProbeLead;
+        if (Now < probeAt && probeAt < next)
+        {
+            if (await _wake.SleepAsync(_dependencies.AlarmClock, probeAt))
+            {
+                return;
+            }
+
+            _dependencies.Postgres.RequestProbe();
+        }
+
+        await _wake.SleepAsync(_dependencies.AlarmClock, next);
+    }
+
+    /// <summary>
+    /// Returns the next deadline related to write authority: a renewal, a failsafe request or fencing.
+    /// </summary>
+    private Instant GetNextAuthorityDeadline()
+    {
+        var state = _node.State;
+        if (
+            _cycle.LastView is not { } lastView
+            || state.Server.IsBeingFenced
+            || state.Leadership.Authority
+                is not (WriteAuthority.Lease or WriteAuthority.FailsafePromises or WriteAuthority.Provisional)
+        )
+        {
+            return Instant.Never;
+        }
+
+        var renewal =
+            state.Leadership.Pending == DcsRequest.None ? IfUpcoming(state.Leadership.RenewAt) : Instant.Never;
+        var fence = Instant.Min(
+            IfUpcoming(state.Leadership.Authority.FenceAt),
+            IfUpcoming(state.Leadership.Authority.Until)
+        );
+        var unguarded = lastView.Guard.MissingSince is { } since
+            ? IfUpcoming(since + NodeViewExtensions.GuardStartTimeout)
+            : Instant.Never;
+        var failsafe = FailsafePolicy.GetNextRequestTime(lastView with { State = state }) is { } requestAt
+            ? IfUpcoming(requestAt)
+            : Instant.Never;
+        return Instant.Min(Instant.Min(renewal, failsafe), Instant.Min(fence, unguarded));
+
+        // The last iteration handled all deadlines up to its own time. Later deadlines still count, even if they have
+        // passed.
+        Instant IfUpcoming(Instant at) => at > lastView.At ? at : Instant.Never;
+    }
+
+    /// <summary>
+    /// Returns the time of a scheduled restart that is not due yet. Each cycle recomputes it, because the wall clock
+    /// may be adjusted.
+    /// </summary>
+    private Instant GetScheduledRestartTime() =>
+        _cycle.LastView is { } lastView && _node.State.ScheduledRestart is { } plan && plan.At > lastView.Utc
+            ? lastView.ToInstant(plan.At)
+            : Instant.Never;
+
+    private TimeSpan? GetStandbyProbeDelay() =>
+        _cycle.LastView is { } lastView ? SyncPolicy.GetProbeInterval(lastView) : null;
+
+    private void Reschedule(Instant now)
+    {
+        if (now - _nextTick > LoopWait)
+        {
+            LoopLog.LoopTimeExceeded(_logger);
+        }
+
+        var next = _nextTick + LoopWait;
+        _nextTick = next > now ? next : now + LoopWait;
+    }
+
+    /// <summary>
+    /// Moves the next tick forward if it was planned with a longer <c>loop_wait</c>, so that the member key does not
+    /// expire.
+    /// </summary>
+    private void ApplyLoweredLoopWait()
+    {
+        if (_cycle.LastView?.Settings is { } settings && _nextTick - Now > settings.LoopWait + settings.RetryTimeout)
+        {
+            _nextTick = Now;
+        }
+    }
+
+    private TimeSpan LoopWait => (_cycle.LastView?.Settings ?? _dependencies.Settings.Current).LoopWait;
+
+    private void OnJobEnded(JobSpec spec, JobResult result, TimeSpan duration)
+    {
+        _node.Apply(new JobEnded(spec, result, _dependencies.Settings.Current, Now, duration));
+        _dependencies.Postgres.RequestProbe();
+    }
+
+    private GuardOrder GetOrderToBecomeWritable()
+    {
+        _lastOrder = null; // the next cycle must send its command again
+        return GuardPolicy.GetCommandForPrimary(_cycle.BuildView());
+    }
+
+    /// <summary>
+    /// Extends the guard's deadline as soon as a renewal is confirmed. The next cycle may be late, and the guard must
+    /// not fire on a valid lease.
+    /// </summary>
+    private void ExtendGuardDeadline(NodeEvent nodeEvent, NodeState after)
+    {
+        if (nodeEvent is not LeaseRequestCompleted { Result.Outcome: LeaseOutcome.Held })
+        {
+            return;
+        }
+
+        var view = _cycle.BuildView();
+
+        // A snapshot that shows the lock as lost is newer than the response.
+        if (!view.HasOtherLeader() && !view.IsLeaderless() && GuardPolicy.GetCommand(view) is GuardOrder.Arm order)
+        {
+            _lastOrder = order.ApplyTo(_dependencies.Guard) ? order : null;
+        }
+    }
+
+    /// <summary>Sends the lease guard its command if the command has changed.</summary>
+    private void UpdateGuard()
+    {
+        if (_cycle.LastView is not { } view)
+        {
+            return;
+        }
+
+        var order = GuardPolicy.GetCommand(view);
+        if (order == _lastOrder)
+        {
+            return;
+        }
+
+        // A rejected command is sent again in the next cycle. If the guard has fired meanwhile, that cycle starts
+        // immediately.
+        _lastOrder = order.ApplyTo(_dependencies.Guard) && order is not GuardOrder.Reset ? order : null;
+        if (_dependencies.Guard.Latest.HasFired != view.Guard.HasFired)
+        {
+            _wake.Set();
+        }
+    }
+
+    private async Task FenceBeforeExitAsync()
+    {
+        var view = _cycle.BuildView(); // a server may have come up since the last cycle
+        if ((view.MayBeWritable() || view.Job is { Spec: JobSpec.StartPrimary or JobSpec.Promote }) && !view.IsPaused())
+        {
+            await _fenceEscalation.RunAsync(Now, CancellationToken.None);
+        }
+    }
+
+    private Instant Now => Instant.Now(_dependencies.Clock);
+}

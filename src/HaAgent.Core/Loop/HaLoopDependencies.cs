@@ -1,0 +1,43 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Election;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Requests;
+using HaAgent.Core.Server;
+using HaAgent.Core.Status;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Core.Loop;
+
+/// <summary>
+/// The dependencies of the HA loop: its interfaces to the outside world, its clocks and its random number generator.
+/// </summary>
+public sealed record HaLoopDependencies
+{
+    public required NodeIdentity Identity { get; init; }
+    public required IDcs Dcs { get; init; }
+    public required IPostgresServer Postgres { get; init; }
+    public required IPeers Peers { get; init; }
+    public required ILeaseGuard Guard { get; init; }
+    public required IPromiseFile PromiseFile { get; init; }
+    public required INodeRecordFile NodeRecordFile { get; init; }
+
+    public required IOperatorScripts Scripts { get; init; }
+    public required ISettingsSource Settings { get; init; }
+    public required StatusCache StatusCache { get; init; }
+    public required RequestQueue Requests { get; init; }
+
+    /// <summary>
+    /// A monotonic clock that keeps running during suspension: CLOCK_BOOTTIME, or virtual time in tests.
+    /// </summary>
+    public required TimeProvider Clock { get; init; }
+
+    /// <summary>
+    /// The same clock as <see cref="Clock"/>, with timers that fire even if the thread pool is exhausted.
+    /// </summary>
+    /// <remarks>Timer callbacks must return quickly.</remarks>
+    public required TimeProvider AlarmClock { get; init; }
+
+    /// <summary>Seeded by the host, which logs the seed.</summary>
+    public required Random Random { get; init; }
+    public required ILoggerFactory Loggers { get; init; }
+}

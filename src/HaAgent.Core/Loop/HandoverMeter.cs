@@ -1,0 +1,76 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Server;
+using HaAgent.Core.Status;
+
+namespace HaAgent.Core.Loop;
+
+/// <summary>
+/// Measures the phases of a leader change, on the old or the new leader, from the views and decisions.
+/// </summary>
+internal sealed class HandoverMeter
+{
+    private ImmutableArray<HandoverPhaseTiming> _phases = [];
+    private HandoverPhase? _current;
+    private Instant _since;
+
+    /// <summary>The phases of the last completed leader change; empty if there was none.</summary>
+    public ImmutableArray<HandoverPhaseTiming> Last { get; private set; } = [];
+
+    public void Update(NodeView view, Decision decision)
+    {
+        if (_current is { } phase)
+        {
+            UpdatePhase(view, phase);
+        }
+
+        switch (decision)
+        {
+            case Decision.StartJob { Job: JobSpec.StopForHandover }:
+                StartFirstPhase(HandoverPhase.Stop, view.At);
+                break;
+            case Decision.ReleaseLock when _current is HandoverPhase.Confirm:
+                StartNextPhase(HandoverPhase.Release, view.At);
+                break;
+            case Decision.AcquireLock when _current is not HandoverPhase.Acquire:
+                StartFirstPhase(HandoverPhase.Elect, view.State.Dcs.Loss?.At ?? view.At);
+                StartNextPhase(HandoverPhase.Acquire, view.At);
+                break;
+            case Decision.StartJob { Job: JobSpec.Promote } when _current is HandoverPhase.Acquire:
+                StartNextPhase(HandoverPhase.Promote, view.At);
+                break;
+        }
+    }
+
+    private void UpdatePhase(NodeView view, HandoverPhase phase)
+    {
+        switch (phase)
+        {
+            case HandoverPhase.Stop when view.State.Operation?.ShutdownCompletedAt is { } downAt:
+                StartNextPhase(HandoverPhase.Confirm, downAt);
+                break;
+            case HandoverPhase.Stop when view.Job is not { Spec: JobSpec.StopForHandover }:
+            case HandoverPhase.Confirm when view.State.Operation?.ShutdownCompletedAt is null:
+            case HandoverPhase.Acquire when view.HasOtherLeader():
+            case HandoverPhase.Promote when !view.IsRunning():
+                _current = null; // the leader change was aborted
+                break;
+            case HandoverPhase.Release when view.State.Leadership.Pending == DcsRequest.None:
+            case HandoverPhase.Promote when view.Sql() is { InRecovery: false }:
+                Last = _phases.Add(new HandoverPhaseTiming(phase, view.At - _since));
+                _current = null;
+                break;
+        }
+    }
+
+    private void StartFirstPhase(HandoverPhase phase, Instant at) => (_phases, _current, _since) = ([], phase, at);
+
+    private void StartNextPhase(HandoverPhase phase, Instant at)
+    {
+        _phases = _phases.Add(new HandoverPhaseTiming(_current!.Value, at - _since));
+        (_current, _since) = (phase, at);
+    }
+}

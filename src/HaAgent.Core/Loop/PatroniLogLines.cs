@@ -1,0 +1,84 @@
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Election;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Server;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Core.Loop;
+
+/// <summary>
+/// Writes the log lines that Patroni writes in addition to its per-cycle status, with the same text and on the same
+/// occasions, because monitoring tools match them.
+/// </summary>
+internal sealed class PatroniLogLines(ILogger logger)
+{
+    private bool _wasDcsUnavailable;
+    private DateTimeOffset? _loggedSchedule;
+    private (ReasonId Why, NodeName Peer) _yieldedTo;
+
+    public void Write(NodeView view, Decision decision)
+    {
+        if (view.IsDcsUnavailable() && !_wasDcsUnavailable && view.State.Dcs.HasJoined)
+        {
+            LoopLog.DcsUnavailable(logger);
+        }
+
+        _wasDcsUnavailable = view.IsDcsUnavailable();
+        _yieldedTo = view.IsLeaderless() ? _yieldedTo : default;
+        switch (decision)
+        {
+            case Decision.StartJob { Job: JobSpec.StopForHandover { ForShutdown: false } }:
+                LoopLog.Demoting(logger, "graceful");
+                break;
+            case Decision.Fence fence:
+                LoopLog.Demoting(logger, GetDemotionMode(fence.Reason.Id));
+                break;
+            case Decision.ClearFailoverRequest:
+                LoopLog.ClearingRequest(logger);
+                break;
+            case Decision.Wait { Reason.Id: ReasonId.RequestAwaitsSchedule }
+                when view.Cluster?.Failover.ScheduledAt is { } at && at != _loggedSchedule:
+                _loggedSchedule = at;
+                LoopLog.AwaitingSwitchover(logger, IsoTime.Format(at), (int)(at - view.Utc).TotalSeconds);
+                break;
+            case Decision.Wait { Reason: var reason } when (reason.Id, reason.Facts.Node) != _yieldedTo:
+                LogYield(view, reason);
+                break;
+        }
+    }
+
+    /// <summary>Logs that this node yields to another candidate, once per election and candidate.</summary>
+    private void LogYield(NodeView view, Reason reason)
+    {
+        var (peer, mine, theirs) = (reason.Facts.Node, reason.Facts.LocalLsn, reason.Facts.OtherLsn);
+        if (reason.Id == ReasonId.PeerIsAhead && theirs > mine)
+        {
+            LoopLog.PeerIsAhead(logger, peer);
+        }
+        else if (
+            reason.Id == ReasonId.PeerHasHigherPriority
+            && Candidates.GetReading(view, peer)?.Response is PeerResponse.Answered response
+        )
+        {
+            LoopLog.PeerHasPriority(logger, peer, response.Tags.FailoverPriority, view.Settings.Tags.FailoverPriority);
+        }
+        else
+        {
+            return;
+        }
+
+        _yieldedTo = (reason.Id, peer);
+    }
+
+    private static string GetDemotionMode(ReasonId reason) =>
+        reason switch
+        {
+            ReasonId.LockHeldByOtherMember or ReasonId.LeaderKeyMissing => "immediate-nolock",
+            ReasonId.WriteAuthorityExpired or ReasonId.LeaseAboutToExpire or ReasonId.LockNotConfirmed => "offline",
+            _ => "immediate",
+        };
+}

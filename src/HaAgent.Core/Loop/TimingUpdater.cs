@@ -1,0 +1,99 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Core.Loop;
+
+/// <summary>
+/// Applies changed timing settings to the write authority, the lease guard and the DCS client in a safe order, and logs
+/// whether short timing is in use.
+/// </summary>
+internal sealed class TimingUpdater(HaLoopDependencies dependencies, NodeContext node, ILogger logger)
+{
+    private (Timing? Short, NodeName? Because) _lastLogged;
+
+    /// <summary>Applies any change. Called before each decision.</summary>
+    /// <returns>The view, updated with the new deadlines.</returns>
+    public NodeView Update(NodeView view)
+    {
+        LogShortTiming(view);
+        var timing = view.Settings.Timing;
+        if (
+            timing == view.State.Leadership.DcsTiming
+            || (timing.Ttl < view.State.Leadership.DcsTiming?.Ttl && MustKeepLongerLease(view))
+        )
+        {
+            return view;
+        }
+
+        // Once the DCS client has a shorter ttl, it may move the leader key to a shorter lease, and the response may be
+        // lost. So shorten the write authority and the guard's deadline first, and configure the client last.
+        var timingEvent = new TimingConfigured(timing, view.At);
+        var updated = view with { State = view.State.After(timingEvent) };
+        if (GuardPolicy.GetCommand(updated) is GuardOrder.Arm arm && !arm.ApplyTo(dependencies.Guard))
+        {
+            return view; // the guard has fired; the next iteration handles that
+        }
+
+        node.Apply(timingEvent);
+        dependencies.Dcs.Configure(timing.Ttl, timing.LoopWait, timing.RetryTimeout);
+        return updated;
+    }
+
+    /// <summary>Logs why short timing is or is not in use, whenever the reason changes.</summary>
+    private void LogShortTiming(NodeView view)
+    {
+        var shortTiming = view.State.Dcs.ShortTiming;
+        if (view.Settings.ShortTiming is not { } configured)
+        {
+            _lastLogged = default;
+            return;
+        }
+
+        if (!shortTiming.IsActive && shortTiming.BlockingMember.IsNone && (view.Cluster is null || view.IsLeaderless()))
+        {
+            return; // the reason is not known yet
+        }
+
+        var waitingFor = shortTiming.BlockingMember.IsNone ? view.LeaderName() : shortTiming.BlockingMember;
+        NodeName? blocker = shortTiming.IsActive ? null : waitingFor;
+        if (_lastLogged == (configured, blocker))
+        {
+            return;
+        }
+
+        _lastLogged = (configured, blocker);
+        switch (blocker)
+        {
+            case null:
+                LoopLog.ShortTimingActive(logger, configured);
+                break;
+            case { } member when member == shortTiming.BlockingMember:
+                LoopLog.ShortTimingBlocked(logger, configured, member, view.Settings.Timing);
+                break;
+            case { } leader when leader == view.Self:
+                LoopLog.ShortTimingPending(
+                    logger,
+                    configured,
+                    (ShortTimingState.WaitingPeriodInTtls * view.Settings.Ttl).TotalSeconds,
+                    view.Settings.Timing
+                );
+                break;
+            case { } leader:
+                LoopLog.ShortTimingWaitsForLeader(logger, configured, leader, view.Settings.Timing);
+                break;
+        }
+    }
+
+    /// <summary>
+    /// Whether fencing or a job is using a deadline from the longer lease. The key must stay on that lease until it
+    /// ends.
+    /// </summary>
+    private static bool MustKeepLongerLease(NodeView view) =>
+        view.State.Server.IsBeingFenced || view.Job is { Spec: JobSpec.StartPrimary or JobSpec.Promote };
+}

@@ -1,0 +1,15 @@
+using HaAgent.Core.Model;
+
+namespace HaAgent.Core.Node;
+
+/// <summary>The state of the local server that was last reported to the callback scripts.</summary>
+/// <param name="Role">The reported role.</param>
+/// <param name="Pid">The PID of the postmaster, or 0 if the server was reported as stopped.</param>
+/// <param name="IsRestarting">
+/// True during a requested restart, when the stop and the following start are not reported separately.
+/// </param>
+public sealed record CallbackState(PostgresRole Role, int Pid, bool IsRestarting = false)
+{
+    /// <summary>A primary that a previous agent process reported, and whose stop has not been reported yet.</summary>
+    internal static readonly CallbackState FromPreviousAgent = new(PostgresRole.Primary, Pid: -1);
+}

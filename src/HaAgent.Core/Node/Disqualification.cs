@@ -1,0 +1,47 @@
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Core.Node;
+
+/// <summary>
+/// Finds lasting reasons why this node must not be the leader. The election, the promotion and the published
+/// <c>nofailover</c> tag all use this check.
+/// </summary>
+internal static class Disqualification
+{
+    /// <summary>Returns the reason, or null if there is none.</summary>
+    public static Reason? Find(NodeView view) => Find(view.State, view.Settings, view.Guard);
+
+    /// <inheritdoc cref="Find(NodeView)"/>
+    public static Reason? Find(NodeState state, HaSettings settings, GuardReading guard)
+    {
+        if (state.Divergence.State is RewindState.Needed or RewindState.Failed)
+        {
+            return ReasonId.RewindNeeded;
+        }
+
+        var unsafeSettings = settings
+            .Unsupported.Where(setting => setting.EndangersCommits)
+            .Select(setting => setting.Name)
+            .ToList();
+        if (unsafeSettings.Count > 0)
+        {
+            return new Reason(ReasonId.UnsupportedSettings, new Facts { Text = string.Join(", ", unsafeSettings) });
+        }
+
+        if (settings.Standby is null && guard.WatchdogProblem is { } problem)
+        {
+            return new Reason(ReasonId.WatchdogUnusable, new Facts { Text = problem });
+        }
+
+        // Check this before the tag, because an unlisted node also publishes nofailover.
+        if (state.Failsafe.IsUnlisted)
+        {
+            return ReasonId.NotListedInFailsafe;
+        }
+
+        return settings.Tags.NoFailover ? ReasonId.NoFailoverTag : null;
+    }
+}

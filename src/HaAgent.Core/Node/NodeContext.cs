@@ -1,0 +1,43 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Core.Threading;
+
+namespace HaAgent.Core.Node;
+
+/// <summary>
+/// The mutable state that the parts of the HA loop share. It must be accessed only on the loop thread.
+/// </summary>
+internal sealed class NodeContext(NodeIdentity identity, WakeUp wake)
+{
+    public NodeIdentity Identity { get; } = identity;
+
+    public NodeState State { get; private set; } = new();
+
+    /// <summary>The exit code of the process. Setting it ends the HA loop.</summary>
+    public int? ExitCode { get; set; }
+
+    /// <summary>The exit code to use when the shutdown sequence in progress has finished.</summary>
+    public int PendingExitCode { get; set; }
+
+    /// <summary>Raised after each event, with the resulting state.</summary>
+    public event Action<NodeEvent, NodeState>? EventApplied;
+
+    /// <summary>
+    /// Applies an event from within the current iteration. The loop is already running and need not be woken.
+    /// </summary>
+    public void Apply(NodeEvent nodeEvent)
+    {
+        State = State.After(nodeEvent);
+        EventApplied?.Invoke(nodeEvent, State);
+    }
+
+    /// <summary>Applies an event from outside an iteration, such as a completed request, and wakes the loop.</summary>
+    public void ApplyAndWake(NodeEvent nodeEvent)
+    {
+        Apply(nodeEvent);
+        wake.Set();
+    }
+
+    /// <summary>Wakes the loop without an event.</summary>
+    public void Wake() => wake.Set();
+}

@@ -1,0 +1,207 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Election;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
+using HaAgent.Core.Replication;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Core.Node;
+
+/// <summary>The state transitions. Each event is dispatched to the parts of the state that it affects.</summary>
+public sealed partial record NodeState
+{
+    /// <summary>Returns the state after an event. This is a pure function.</summary>
+    /// <exception cref="ArgumentException">The event type is unknown.</exception>
+    public NodeState After(NodeEvent nodeEvent)
+    {
+        var state = ApplyEvent(nodeEvent);
+        return state.Operation?.After(nodeEvent, state) switch
+        {
+            { IsFinished: true } ended => state with { Operation = null, LastOperation = ended },
+            var operation => state with { Operation = operation },
+        };
+    }
+
+    private NodeState ApplyEvent(NodeEvent nodeEvent) =>
+        ApplyLoopEvent(nodeEvent)
+        ?? ApplyLeadershipEvent(nodeEvent)
+        ?? ApplyPeerEvent(nodeEvent)
+        ?? ApplyServerEvent(nodeEvent)
+        ?? ApplyHousekeepingEvent(nodeEvent)
+        ?? throw new ArgumentException($"The event {nodeEvent.GetType().Name} has no handler.", nameof(nodeEvent));
+
+    private NodeState? ApplyLoopEvent(NodeEvent nodeEvent) =>
+        nodeEvent switch
+        {
+            Observed observed => AfterReadings(observed.View with { State = this }),
+            ServerAdopted adopted => AfterAdoption(adopted.View with { State = this }, adopted.Deadline),
+            LoopWoken woken => this with
+            {
+                Leadership = Leadership.AfterWakeUp(woken.At),
+                IsShutdownRequested = IsShutdownRequested || woken.IsShutdownRequested,
+                IsNameTaken = woken.IsNameTaken,
+            },
+            RecordLoaded loaded => this with { Data = DataEvidence.From(loaded.Record) },
+            ShutdownStarted => this with { IsShutdownRequested = true },
+            OperationStarted started => this with
+            {
+                Operation = started.Operation,
+                Server = started.Operation.IsOperatorRequested ? Server.WithoutBackoff() : Server,
+            },
+            RestartScheduled scheduled => this with { ScheduledRestart = scheduled.Plan },
+            _ => null,
+        };
+
+    private NodeState? ApplyLeadershipEvent(NodeEvent nodeEvent) =>
+        nodeEvent switch
+        {
+            LockAttemptStarted attempt => this with { Leadership = Leadership.WithOrigin(attempt.Origin) },
+            LeaseRequestSent sent => this with { Leadership = Leadership.WithPendingRequest(sent.Request) },
+            RecordWriteCompleted => this with { Leadership = Leadership.WithPendingRequest(DcsRequest.None) },
+            LeaseRequestCompleted completed => AfterLeaseRequest(completed),
+            TimelineReservationCompleted completed => this with
+            {
+                Promotion = Promotion.WithReservationResult(completed),
+            },
+            LockReleaseStarted => this with
+            {
+                Leadership = Leadership.BeforeRelease(),
+                Promotion = Promotion.BeforeLockRelease(),
+            },
+            LockReleased { IsConfirmed: true } released => this with
+            {
+                Leadership = Leadership.AfterRelease(released),
+                Server = Server.WithoutStartBackoff(),
+                Promotion = Promotion.WithStep(PromotionStep.NotAttempted),
+            },
+            LockReleased released => this with
+            {
+                Leadership = Leadership.AfterRelease(released),
+                Housekeeping = Housekeeping.WithLeaseAbandoned(),
+            },
+            BootstrapClaimed => this with { Leadership = Leadership.WithBootstrapAuthority() },
+            FirstLockRequested requested => this with
+            {
+                Leadership = Leadership.WithProvisionalAuthority(requested.WritableUntil),
+            },
+            TimingConfigured configured => this with
+            {
+                Leadership = Leadership.WithTiming(configured.Timing, configured.At),
+                Housekeeping =
+                    Leadership.DcsTiming?.Ttl == configured.Timing.Ttl
+                        ? Housekeeping
+                        : Housekeeping.WithMemberKeyOutdated(),
+            },
+            _ => null,
+        };
+
+    private NodeState AfterLeaseRequest(LeaseRequestCompleted completed)
+    {
+        if (completed.Result.Outcome != LeaseOutcome.Held)
+        {
+            return this with { Leadership = Leadership.WithLeaseResult(completed) };
+        }
+
+        return this with
+        {
+            Leadership = Leadership.WithLeaseResult(completed),
+            Failsafe = Leadership.HasConfirmedAuthority ? Failsafe : Failsafe.WithNewAuthority(),
+            Server = Server.AsLeader(),
+
+            // A new lease voids the reserved timeline ID: another leader may have used it in the meantime.
+            Promotion = completed.Request == DcsRequest.Renewing ? Promotion : PromotionState.None,
+        };
+    }
+
+    private NodeState? ApplyPeerEvent(NodeEvent nodeEvent) =>
+        nodeEvent switch
+        {
+            FailsafeRequestSent sent => this with { Failsafe = Failsafe.WithRequestSent(sent.At) },
+            FailsafeResponsesReceived responses when !Failsafe.IsWaitingFor(responses) => this,
+            FailsafeResponsesReceived responses => this with
+            {
+                Failsafe = Failsafe.Apply(responses),
+                Leadership = responses.PromisedFor is { } duration
+                    ? Leadership.WithFailsafeAuthority(LeaseTimes.From(responses.SentAt, duration), responses.At)
+                    : Leadership,
+            },
+            SlotPositionsReceived slots => this with { Failsafe = Failsafe.Apply(slots) },
+            PromiseGiven given => this with { Failsafe = Failsafe.WithPromise(given.Promise) },
+            FailsafeListWriteStarted => this with { Failsafe = Failsafe.WithListWriteStarted() },
+            FailsafeListWriteEnded listed => this with { Failsafe = Failsafe.WithListWritten(listed.Members) },
+            PeerPollStarted started => this with { Peers = Peers.WithPollStarted(started.At) },
+            PeerResponded response => this with { Peers = Peers.WithReading(response.Reading) },
+            PeerPollEnded => this with { Peers = Peers.WithPollEnded() },
+            _ => null,
+        };
+
+    private NodeState? ApplyServerEvent(NodeEvent nodeEvent) =>
+        nodeEvent switch
+        {
+            JobEnded ended => AfterJob(ended),
+            AboutToBecomeWritable { Job: var job } => this with
+            {
+                Server = Server.BeforeBecomingWritable(byPromotion: job is JobSpec.Promote),
+                Housekeeping = job is JobSpec.Promote ? Housekeeping.WithCheckpoint(CheckpointState.Due) : Housekeeping,
+            },
+            FenceStarted { IsStartTimeout: true } started => this with
+            {
+                Server = Server
+                    .AfterStartFailed(asPrimary: true, "the start took longer than primary_start_timeout", started.At)
+                    .FenceStarted(),
+            },
+            FenceStarted => this with { Server = Server.FenceStarted() },
+            FenceEnded ended => this with
+            {
+                Server = Server.FenceEnded(ended.DuringDcsOutage),
+                Divergence = Divergence.WithCheckDueUnlessDiverged(),
+                Leadership = Leadership.AfterFence(ended.MayKeepLease, ended.At),
+            },
+            SyncStepStarted started => this with { Replication = Replication.WithStepStarted(started) },
+            SyncStepEnded ended => this with { Replication = Replication.WithStepEnded(ended) },
+            ConfigurationStarted => this with { Server = Server.ConfigurationStarted() },
+            ConfigurationApplied applied => this with { Server = Server.Configured(applied) },
+            _ => null,
+        };
+
+    private NodeState? ApplyHousekeepingEvent(NodeEvent nodeEvent) =>
+        nodeEvent switch
+        {
+            MemberRecordWritten written => AfterMemberKeyWrite(written),
+            SessionRenewed renewed => this with { Housekeeping = Housekeeping.WithSessionRenewed(renewed.At) },
+            StatusWritten written => this with { Housekeeping = Housekeeping.WithStatusWritten(written.At) },
+            StandbysCounted counted => this with
+            {
+                Housekeeping = Housekeeping.WithStandbyShortfall(counted.Shortfall),
+            },
+            SlotsChanged changed => this with { Housekeeping = Housekeeping.WithSlotsChanged(changed.At) },
+            SlotsCompared compared => this with { Housekeeping = Housekeeping.WithSlotsToCopy(compared.ToCopy) },
+            SlotCreationFailed failed => this with { Housekeeping = Housekeeping.WithFailedSlots(failed.Names) },
+            SlotCopiesVerified verified => this with { Housekeeping = Housekeeping.WithVerifiedSlots(verified) },
+            SlotsMeasured measured => this with
+            {
+                Housekeeping = Housekeeping.WithOversizedSlot(measured.OversizedSlot),
+            },
+            SlotsRetained retained => this with { Housekeeping = Housekeeping.WithRetainedSlots(retained.Slots) },
+            CheckpointStarted => this with { Housekeeping = Housekeeping.WithCheckpoint(CheckpointState.Running) },
+            CheckpointEnded ended when Housekeeping.Checkpoint == CheckpointState.Running => this with
+            {
+                Housekeeping = Housekeeping.WithCheckpoint(
+                    ended.IsDone ? CheckpointState.NotNeeded : CheckpointState.Due
+                ),
+            },
+            CheckpointEnded => this,
+            ConnectionsOpened opened => this with { Housekeeping = Housekeeping.WithConnectionsOpened(opened.Request) },
+            CallbackStateChanged reported => this with
+            {
+                Housekeeping = Housekeeping.WithCallbackState(reported.State),
+            },
+            _ => null,
+        };
+
+    private NodeState AfterMemberKeyWrite(MemberRecordWritten written)
+    {
+        var isCurrent = written.IsWritten && Leadership.DcsTiming == written.DcsTiming;
+        return this with { Housekeeping = Housekeeping.WithMemberWritten(isCurrent ? written.Json : null, written.At) };
+    }
+}

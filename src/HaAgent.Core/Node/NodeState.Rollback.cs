@@ -1,0 +1,282 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Core.Node;
+
+/// <summary>
+/// Detects from the readings whether the DCS or the data directory has been restored to an older state.
+/// </summary>
+public sealed partial record NodeState
+{
+    /// <summary>
+    /// Returns whether this <c>/config</c> was brought back by a rollback and is older than the one in use.
+    /// </summary>
+    /// <remarks>The HA loop calls this before it applies the reading to the state.</remarks>
+    internal bool RejectsConfigOf(ClusterState cluster, NodeName self, Instant at) =>
+        (DetectRollback(cluster, self, at) ?? Dcs.Rollback)?.StaleConfig == cluster.ConfigVersion;
+
+    private DcsRollback? DetectRollback(ClusterState cluster, NodeName self, Instant at)
+    {
+        var rollback = Dcs.Last is { } last
+            ? DcsRollback.Detect(last, cluster, at)
+            : DcsRollback.DetectAtStartup(Data.Record.Dcs, Data.Record.ClusterTimeline, cluster, at);
+        if (rollback is null)
+        {
+            return null;
+        }
+
+        // One restore can show in two successive readings.
+        var earlier = Dcs.Rollback;
+        return rollback with
+        {
+            WasLeader = earlier?.WasLeader ?? Dcs.LastWithLeader?.LeaderName == self,
+            WasMissed = rollback.WasMissed || earlier?.WasMissed == true,
+            StaleConfig = rollback.StaleConfig ?? earlier?.StaleConfig,
+            StaleRequest = rollback.StaleRequest ?? earlier?.StaleRequest,
+        };
+    }
+
+    private NodeState AfterDcsRollback(NodeView view)
+    {
+        if (view.Cluster is not { } cluster)
+        {
+            return this;
+        }
+
+        if (DetectRollback(cluster, view.Self, view.At) is not { } rollback)
+        {
+            return this with { Dcs = Dcs.WithSnapshot(cluster, IsRollbackOver(view, cluster) ? null : Dcs.Rollback) };
+        }
+
+        var leadership = Leadership.WithOrigin(LockOrigin.Inherited);
+        if (view.MayBeWritable() && !Server.IsBeingFenced)
+        {
+            leadership = leadership.AfterDcsRollback(view.At);
+        }
+        else if (view.Settings.Standby is not null && rollback.WasLeader)
+        {
+            leadership = leadership.WithReclaimDeadline(view.At + view.Settings.Ttl);
+        }
+
+        // The member key may have been restored to an older value on the same lease, so it must be written again.
+        return this with
+        {
+            Dcs = Dcs.WithSnapshot(cluster, rollback),
+            Leadership = leadership,
+            Replication = Replication.DcsRolledBack(),
+            Housekeeping = Housekeeping.WithMemberKeyOutdated(),
+        };
+    }
+
+    private bool IsRollbackOver(NodeView view, ClusterState cluster)
+    {
+        if (Dcs.Rollback is not { } rollback || cluster is not { Leader: { } key, LeaderMember: { } leader })
+        {
+            return false;
+        }
+
+        if (key.Name == view.Self)
+        {
+            return Leadership is { Origin: LockOrigin.Incumbent, ReclaimUntil: null } && rollback.IsRepairedIn(cluster);
+        }
+
+        // Restored keys look like live ones until they are written again or their lease has had time to expire.
+        var isLive =
+            (key.Version, leader.KeyVersion) != rollback.LeaderVersions
+            || view.At >= rollback.NoticedAt + (2 * view.Settings.Ttl);
+        return isLive
+            && leader.LeaseId == key.LeaseId
+            && leader is { IsRunning: true, Role: "primary" or "standby_leader", ReportsDcsRollback: false };
+    }
+
+    private NodeState AfterLockOrigin(NodeView view)
+    {
+        if (view.HasOtherLeader())
+        {
+            return this with { Leadership = Leadership.WithOrigin(LockOrigin.Inherited) };
+        }
+
+        var hasLeaderRole = view.Sql() is { } sql && (!sql.InRecovery || view.Settings.Standby is not null);
+        return view.HoldsLock() && hasLeaderRole
+            ? this with
+            {
+                Leadership = Leadership.WithOrigin(LockOrigin.Incumbent),
+            }
+            : this;
+    }
+
+    private NodeState AfterData(NodeView view)
+    {
+        if (view.Directory() is not { IsUnfinished: false } directory || view.HasSystemIdMismatch())
+        {
+            return this;
+        }
+
+        if (directory.SystemIdentifier != Data.Record.SystemIdentifier)
+        {
+            return view.Cluster is { } currentCluster ? WithFirstRecord(view, directory, currentCluster) : this;
+        }
+
+        var data = Data.WithCopy(directory.CopyId);
+        if (view.Cluster is { } cluster && view.Settings.Standby is null)
+        {
+            data = data.WithReportedPosition(GetFlushedFromStatus(view, directory, cluster.Status), view.At);
+        }
+
+        data = WithMeasuredWalEnd(data, view, directory);
+        return this with { Data = view.Cluster is { } current ? WithClusterFacts(data, view, current) : data };
+    }
+
+    /// <summary>
+    /// Creates the node record when this node has none for the cluster. A running server and the last leader are
+    /// trusted, as Patroni trusts them. A stopped standby is not, because it may be a backup restored on a new host.
+    /// </summary>
+    private NodeState WithFirstRecord(NodeView view, DataDirectory.Initialized directory, ClusterState cluster)
+    {
+        var record = new NodeRecord
+        {
+            SystemIdentifier = directory.SystemIdentifier,
+            CopyId = directory.CopyId,
+            IsUnverified = !view.IsRunning() && cluster.Sync.Leader != view.Self,
+        };
+
+        // If the old record belongs to another cluster, the apparent rollback was the removal of that cluster.
+        var isAnotherCluster = Data.Record.SystemIdentifier.Length > 0;
+        var state = this with
+        {
+            Data = DataEvidence.From(record),
+            Dcs = isAnotherCluster ? Dcs.WithSnapshot(cluster, rollback: null) : Dcs,
+        };
+        return state.AfterData(view with { State = state });
+    }
+
+    /// <summary>
+    /// Returns the position that this node has flushed according to <c>/status</c>, or an unknown position.
+    /// </summary>
+    private WalPosition GetFlushedFromStatus(NodeView view, DataDirectory.Initialized directory, ClusterStatus status)
+    {
+        // The optime may be inside a record, so only the WAL files of a stopped server can be compared with it.
+        var isStoppedLeader = view.HasLeaderKey() && !view.IsRunning() && !directory.HasStandbySignal;
+        if (isStoppedLeader && directory.WalEnd is { Lsn.IsKnown: true } end && end.Lsn < status.Optime)
+        {
+            var isFromPatroni = !status.Timeline.IsKnown && Leadership.Origin == LockOrigin.Inherited;
+            if (isFromPatroni || status.Timeline == end.Timeline)
+            {
+                return end with { Lsn = status.Optime };
+            }
+        }
+
+        return status.Flushed.TryGetValue(view.Self.Value, out var lsn)
+            ? new WalPosition(status.Timeline, lsn)
+            : default;
+    }
+
+    private static DataEvidence WithMeasuredWalEnd(
+        DataEvidence data,
+        NodeView view,
+        DataDirectory.Initialized directory
+    )
+    {
+        if (view.Sql() is { } sql)
+        {
+            var durable = sql.InRecovery ? sql.Replayed : sql.Flushed;
+            return data.WithWalEnd(sql.WalPosition, sql.IsReplayingLocalWal ? null : sql.QueriedAt, durable);
+        }
+
+        if (view.IsRunning() || view.Job is not null || directory.WalEnd is not { } end)
+        {
+            return data;
+        }
+
+        var isFlushed = directory.State is ControlState.ShutDown or ControlState.ShutDownInRecovery;
+        return data.WithWalEnd(end, view.At, isFlushed ? end.Lsn : Lsn.Unknown);
+    }
+
+    private DataEvidence WithClusterFacts(DataEvidence data, NodeView view, ClusterState cluster)
+    {
+        var record = data.Record;
+        if (Dcs.Rollback is null && cluster.HasValidInitialize && !cluster.Sync.IsUnreadable)
+        {
+            var sync = record.Sync.HasContentOf(cluster.Sync) ? record.Sync : cluster.Sync with { Version = default };
+            record = record with { Dcs = cluster.Mark, Sync = sync };
+        }
+
+        var isLeading = view.HasLease() && view.Sql() is { InRecovery: false } && data.BehindAt is null;
+        var isCaughtUp = HasCaughtUp(view, cluster);
+        data = data.With(
+            record with
+            {
+                ClusterTimeline =
+                    isLeading || isCaughtUp ? view.Timeline() : GetLastLeaderTimeline(view, record, cluster),
+                IsUnverified = record.IsUnverified && !isLeading && MustStayUnverified(view, data, record.Sync),
+                HasNewerHistory = record.HasNewerHistory && !isLeading,
+            }
+        );
+        return isCaughtUp && record.Reached.Timeline > view.Timeline() ? data.WithoutPosition() : data;
+    }
+
+    private Timeline GetLastLeaderTimeline(NodeView view, NodeRecord record, ClusterState cluster)
+    {
+        if (view.Settings.Standby is null)
+        {
+            return Timeline.Max(record.ClusterTimeline, cluster.ClusterTimeline, cluster.Status.Timeline);
+        }
+
+        // A standby cluster has no timeline of its own once it streams from its source.
+        return IsStreamingWithoutDivergence(view) ? Timeline.Unknown : record.ClusterTimeline;
+    }
+
+    /// <summary>Returns whether the data directory remains unverified.</summary>
+    /// <remarks>
+    /// A leader adds a standby to <c>/sync</c> only after it has caught up. Once this node's name has been absent, a
+    /// later entry therefore refers to the current directory. A leader without standbys cannot be verified that way and
+    /// is judged by its WAL position alone.
+    /// </remarks>
+    private static bool MustStayUnverified(NodeView view, DataEvidence data, SyncState sync)
+    {
+        var isListed = !sync.Voters.IsEmpty && sync.Lists(view.Self);
+        var mayBeListed = isListed || view.Cluster is { Sync.IsUnreadable: true };
+        return view.MustRespectSyncKey() && (mayBeListed || data.BehindAt is not null);
+    }
+
+    /// <summary>
+    /// Returns whether the server streams on the primary's timeline and has reached the position in <c>/status</c>.
+    /// </summary>
+    private bool HasCaughtUp(NodeView view, ClusterState cluster)
+    {
+        if (Dcs.Rollback is not null || !view.IsLeaderRunningPrimary() || !IsStreamingWithoutDivergence(view))
+        {
+            return false;
+        }
+
+        return view.Sql() is { Timeline.IsKnown: true } sql
+            && sql.Timeline == cluster.LeaderMember?.Timeline
+            && sql.Replayed >= cluster.Status.Optime;
+    }
+
+    private bool IsStreamingWithoutDivergence(NodeView view) =>
+        view.Sql() is { ReplicationState: "streaming" } && Divergence.State is (RewindState.Idle or RewindState.Done);
+
+    /// <summary>Records whether a divergence check found local history that is newer than the leader's.</summary>
+    /// <param name="facts">The result of the check.</param>
+    /// <param name="hasTimelineCollision">
+    /// Whether the leader's history has a different timeline with the same ID as the local one.
+    /// </param>
+    private DataEvidence GetDataAfterComparison(DivergenceFacts facts, bool hasTimelineCollision)
+    {
+        var record = Data.Record;
+        if (!hasTimelineCollision && DivergenceDetector.HasDiverged(facts) == false)
+        {
+            return Data.With(record with { HasNewerHistory = false });
+        }
+
+        // An operator who turns a cluster into a standby cluster has decided to discard the cluster's own timeline.
+        // A restored configuration is no such decision.
+        var isDiscardedByOperator =
+            Remote is not null && !Dcs.HasRolledBack && facts.Local.Timeline == record.ClusterTimeline;
+        var isNewer = (hasTimelineCollision || facts.Local.Timeline > facts.LeaderTimeline) && !isDiscardedByOperator;
+        return Data.With(record with { HasNewerHistory = record.HasNewerHistory || isNewer });
+    }
+}

@@ -1,0 +1,361 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Core.Node;
+
+/// <summary>Values and conditions that are derived from a <see cref="NodeView"/> and shared by the rules.</summary>
+internal static class NodeViewExtensions
+{
+    /// <summary>
+    /// How long the lease guard may take to start. On an overloaded machine this can be several seconds.
+    /// </summary>
+    public static readonly TimeSpan GuardStartTimeout = TimeSpan.FromSeconds(20);
+
+    public static bool IsPaused(this NodeView view) => view.Settings.Pause;
+
+    public static bool IsDcsUnavailable(this NodeView view) => view.Dcs is DcsReading.Unavailable;
+
+    /// <summary>
+    /// Returns whether the leader key contains this node's name, whether or not its lease is confirmed.
+    /// </summary>
+    public static bool HasLeaderKey(this NodeView view) =>
+        view.Cluster is { Leader: { } leader } && leader.Name == view.Self;
+
+    public static bool HasOtherLeader(this NodeView view) =>
+        view.Cluster is { Leader: { } leader } && leader.Name != view.Self;
+
+    /// <summary>Returns whether the DCS is available and has no leader key.</summary>
+    public static bool IsLeaderless(this NodeView view) => view.Cluster is { Leader: null };
+
+    /// <summary>
+    /// Returns whether the cluster has had no leader for a whole <c>ttl</c> during which this node was registered in
+    /// the DCS. By then, every member that can reach the DCS has registered too.
+    /// </summary>
+    public static bool IsLeaderlessForTtl(this NodeView view) =>
+        view.IsLeaderless()
+        && view.State.Dcs.RegisteredSince is { } since
+        && view.At >= Instant.Max(since, view.State.Dcs.Loss?.At ?? since) + view.Settings.Ttl;
+
+    public static NodeName LeaderName(this NodeView view) => view.Cluster?.LeaderName ?? NodeName.None;
+
+    /// <summary>Returns whether this node has a confirmed lease that has not expired on the local clock.</summary>
+    public static bool HasLease(this NodeView view) =>
+        view.State.Leadership.Authority is WriteAuthority.Lease lease
+        && !lease.HasExpired(view.At)
+        && !view.Guard.HasFired;
+
+    /// <summary>Returns whether the leader key contains this node's name and its lease is valid.</summary>
+    public static bool HoldsLock(this NodeView view) => view.HasLeaderKey() && view.HasLease();
+
+    /// <summary>
+    /// Returns whether this node has write authority from its lease or from failsafe acknowledgements.
+    /// </summary>
+    public static bool HasValidAuthority(this NodeView view) =>
+        view.State.Leadership is { HasConfirmedAuthority: true } leadership
+        && !leadership.Authority.HasExpired(view.At)
+        && !view.Guard.HasFired;
+
+    /// <summary>
+    /// Returns whether all members have had time to register again. Member keys expire during a DCS outage.
+    /// </summary>
+    public static bool IsMemberListComplete(this NodeView view) =>
+        view.State.Dcs.RegisteredSince is { } since && view.At >= since + view.Settings.Ttl;
+
+    /// <summary>Returns whether a postmaster is running in the data directory.</summary>
+    public static bool IsRunning(this NodeView view) => view.Postgres.IsRunning;
+
+    /// <summary>
+    /// Returns the result of the last SQL probe, or null if the server is not running or did not respond.
+    /// </summary>
+    public static SqlReading.Answered? Sql(this NodeView view) =>
+        view.IsRunning() ? view.Postgres.Sql as SqlReading.Answered : null;
+
+    /// <summary>Returns the data directory, or null if it is empty, unreadable or invalid.</summary>
+    public static DataDirectory.Initialized? Directory(this NodeView view) =>
+        view.Postgres.Directory as DataDirectory.Initialized;
+
+    /// <summary>
+    /// Returns whether the server runs as primary. If it cannot be queried, its last known role is used.
+    /// </summary>
+    public static bool IsPrimary(this NodeView view) =>
+        view.IsRunning() && (view.Sql() is { } sql ? !sql.InRecovery : view.State.Server.Role == LocalRole.Primary);
+
+    public static bool IsReplica(this NodeView view) => view.Sql() is { InRecovery: true };
+
+    /// <summary>
+    /// Returns whether the server accepts writes or could start to do so without further action by the agent. A server
+    /// in an unknown state counts as writable (invariant S6 of docs/invariants.md).
+    /// </summary>
+    public static bool MayBeWritable(this NodeView view)
+    {
+        if (!view.IsRunning() || view.IsShuttingDown())
+        {
+            return false;
+        }
+
+        var server = view.State.Server;
+        if (view.Sql() is { InRecovery: false } || server.Role == LocalRole.Primary || server.MayBePromoting)
+        {
+            return true;
+        }
+
+        var isStandby = view.IsBeingStartedAsReplica() || view.Directory() is { HasStandbySignal: true };
+        return server.Role == LocalRole.Unknown && view.Sql() is null && !isStandby;
+    }
+
+    /// <summary>
+    /// Returns whether the server has completed its shutdown checkpoint for a handover, but its postmaster has not
+    /// exited yet.
+    /// </summary>
+    public static bool IsShuttingDown(this NodeView view) =>
+        view.State.Operation?.ShutdownCompletedAt is { } downAt
+        && view.Postgres.Process is ServerProcess.Running { Since: var since }
+        && since < downAt;
+
+    /// <summary>
+    /// The job has written <c>standby.signal</c>, but the last reading of the directory may not show it yet.
+    /// </summary>
+    private static bool IsBeingStartedAsReplica(this NodeView view) =>
+        view.Job is { Spec: JobSpec.StartReplica or JobSpec.BaseBackup };
+
+    /// <summary>
+    /// Returns whether no server is running and no job or fencing is in progress that could start one.
+    /// </summary>
+    public static bool IsStoppedAndIdle(this NodeView view) =>
+        !view.IsRunning() && view.Job is null && !view.State.Server.IsBeingFenced;
+
+    /// <summary>
+    /// Returns the identity of the data directory that the server last ran from. Only that directory may be started as
+    /// the leader's.
+    /// </summary>
+    /// <remarks>
+    /// The current reading is only a fallback, because a mount can stop the server and replace the directory at the
+    /// same time.
+    /// </remarks>
+    public static FileIdentity GetExpectedDirectory(this NodeView view) =>
+        view.State.Server.LastPostmaster.Directory.IsKnown
+            ? view.State.Server.LastPostmaster.Directory
+            : view.Directory()?.Identity ?? default;
+
+    /// <summary>
+    /// Returns whether the local data directory is complete and belongs to a different cluster than the one in the DCS.
+    /// </summary>
+    public static bool IsForeignCluster(this NodeView view) =>
+        view.HasSystemIdMismatch()
+        && view.Directory() is { IsUnfinished: false }
+        && view.State.Operation is not { CreatesCluster: true };
+
+    /// <summary>
+    /// Returns whether the system identifier in the DCS differs from that of the local data directory.
+    /// </summary>
+    public static bool HasSystemIdMismatch(this NodeView view) =>
+        view.Cluster is { HasValidInitialize: true } cluster
+        && view.Directory() is { } directory
+        && cluster.Initialize != directory.SystemIdentifier;
+
+    /// <summary>Returns whether the data directory is intact, belongs to this cluster, and has not diverged.</summary>
+    public static bool MayBeStarted(this NodeView view) =>
+        view.Directory() is { IsDamaged: false, IsUnfinished: false }
+        && !view.State.Server.IsDirectoryReplaced
+        && !view.HasDiverged()
+        && !view.IsForeignCluster();
+
+    /// <summary>Converts a wall-clock time to an instant on the monotonic clock.</summary>
+    public static Instant ToInstant(this NodeView view, DateTimeOffset at) => view.At + (at - view.Utc);
+
+    /// <summary>Returns how late a scheduled switchover or restart may still start.</summary>
+    public static TimeSpan GetScheduleTolerance(this NodeView view) => view.Settings.LoopWait * 1.5;
+
+    /// <summary>Returns whether the lease guard has been missing for so long that its start must have failed.</summary>
+    public static bool HasGuardFailedToStart(this NodeView view) =>
+        view.Guard.MissingSince is { } since && view.At >= since + GuardStartTimeout;
+
+    /// <summary>
+    /// Checks that the lease guard and any required watchdog would stop the server if this agent froze.
+    /// </summary>
+    /// <returns>The reason why they would not, or null.</returns>
+    public static Reason? CheckGuard(this NodeView view)
+    {
+        if (view.HasGuardFailedToStart())
+        {
+            return ReasonId.GuardUnavailable;
+        }
+
+        return view.Guard.WatchdogProblem is { } problem
+            ? new Reason(ReasonId.WatchdogUnusable, new Facts { Text = problem })
+            : null;
+    }
+
+    /// <summary>Returns whether it is time for the next attempt to renew or acquire the lock.</summary>
+    public static bool IsRenewalDue(this NodeView view) => view.At >= view.State.Leadership.RenewAt;
+
+    public static Lsn Position(this NodeView view) => view.Sql()?.Position ?? Lsn.Unknown;
+
+    public static Timeline Timeline(this NodeView view) => view.Sql()?.Timeline ?? Model.Timeline.Unknown;
+
+    /// <summary>
+    /// Returns the switchover or failover request in the DCS, or null if there is none, it is scheduled, or a rollback
+    /// has brought it back.
+    /// </summary>
+    public static FailoverRequest? GetFailoverRequest(this NodeView view) =>
+        view.Cluster is { Failover: { IsPresent: true, IsScheduled: false } request } && !view.HasStaleRequest()
+            ? request
+            : null;
+
+    /// <summary>Returns whether a rollback of the DCS has brought back the request in <c>/failover</c>.</summary>
+    public static bool HasStaleRequest(this NodeView view) =>
+        view.State.Dcs.Rollback?.StaleRequest is { } stale && view.Cluster?.Failover.Version == stale;
+
+    public static bool IsRequestedCandidate(this NodeView view) =>
+        view.GetFailoverRequest() is { } request && request.Candidate == view.Self;
+
+    /// <summary>
+    /// Returns the connection to the leader, or null if no other member leads or the leader publishes no
+    /// <c>conn_url</c>.
+    /// </summary>
+    public static Upstream? GetLeaderUpstream(this NodeView view) =>
+        view.HasOtherLeader() && view.Cluster?.LeaderMember is { ConnUrl: { } url } member
+            ? new Upstream(member.Name, url)
+            : null;
+
+    /// <summary>Returns the remote primary of a standby cluster, or null if this is not a standby cluster.</summary>
+    public static Upstream? GetRemotePrimary(this NodeView view)
+    {
+        if (view.Settings.Standby is not { } standby)
+        {
+            return null;
+        }
+
+        return standby.Address.Length > 0
+            ? new Upstream(new NodeName(standby.Address), $"postgres://{standby.Address}", standby)
+            : new Upstream(new NodeName("the archive"), "", standby);
+    }
+
+    /// <summary>
+    /// Returns whether this node is the standby leader, which follows the remote primary and is followed by the other
+    /// members.
+    /// </summary>
+    public static bool IsStandbyLeader(this NodeView view) =>
+        view.Settings.Standby is not null && (view.HasLeaderKey() || (view.IsDcsUnavailable() && view.HasLease()));
+
+    /// <summary>Returns the server that this replica should stream from, or null if it should not stream.</summary>
+    /// <remarks>
+    /// After a collision of timeline IDs the server must not stream, because the leader's WAL would overwrite the
+    /// records that show the divergence.
+    /// </remarks>
+    public static Upstream? GetUpstream(this NodeView view)
+    {
+        var tags = view.Settings.Tags;
+        if (tags.NoStream || view.HasTimelineCollision() || view.Cluster is not { } cluster)
+        {
+            return null;
+        }
+
+        var mayFollowRemote = view.HasLeaderKey() || (view.IsLeaderless() && !view.IsPaused());
+        if (view.GetRemotePrimary() is { } remote && mayFollowRemote)
+        {
+            return remote;
+        }
+
+        if (
+            !tags.ReplicateFrom.IsNone
+            && tags.ReplicateFrom != view.Self
+            && cluster.FindMember(tags.ReplicateFrom) is { ConnUrl: { } url } source
+        )
+        {
+            return new Upstream(source.Name, url);
+        }
+
+        return view.GetLeaderUpstream();
+    }
+
+    /// <summary>Returns whether another member leads, and its member key shows a running primary.</summary>
+    public static bool IsLeaderRunningPrimary(this NodeView view) =>
+        view.HasOtherLeader()
+        && view.Cluster?.LeaderMember is { IsRunning: true, IsPrimaryByRole: true, ConnUrl: not null };
+
+    /// <summary>
+    /// Returns the primary against which the local timeline is checked and from which it is repaired, or null if there
+    /// is none.
+    /// </summary>
+    /// <remarks>
+    /// In a standby cluster this is the remote primary. It publishes no state, so every job that changes or removes
+    /// data must query it first (invariant S5 of docs/invariants.md).
+    /// </remarks>
+    public static Upstream? GetRunningPrimary(this NodeView view)
+    {
+        if (view.GetRemotePrimary() is { } remote)
+        {
+            return remote.HasAddress && view.Cluster is not null ? remote : null;
+        }
+
+        return view.IsLeaderRunningPrimary() ? view.GetLeaderUpstream() : null;
+    }
+
+    /// <summary>
+    /// Returns whether the local timeline has diverged or pg_rewind has failed. Promoting such a server would lose
+    /// commits.
+    /// </summary>
+    public static bool HasDiverged(this NodeView view) =>
+        view.State.Divergence.State is RewindState.Needed or RewindState.Failed;
+
+    /// <summary>
+    /// Returns the newest timeline on which the data directory has a checkpoint or, if the server is stopped, WAL.
+    /// </summary>
+    public static Timeline GetDirectoryTimeline(this NodeView view) =>
+        view.Directory() is { } directory
+            ? Model.Timeline.Max(directory.Checkpoint.Timeline, directory.WalEnd?.Timeline ?? default)
+            : Model.Timeline.Unknown;
+
+    /// <summary>
+    /// Returns whether the local data may be newer than the leader's, and must therefore not be rewound or removed
+    /// automatically.
+    /// </summary>
+    public static bool HasNewerHistory(this NodeView view)
+    {
+        if (view.State.Data.Record.HasNewerHistory)
+        {
+            return true;
+        }
+
+        var hasLocalPrimary = view.GetRemotePrimary() is null && view.IsLeaderRunningPrimary();
+        return hasLocalPrimary
+            && view.Cluster?.LeaderMember?.Timeline is { IsKnown: true } leaderTimeline
+            && view.GetDirectoryTimeline() > leaderTimeline;
+    }
+
+    /// <summary>
+    /// Returns whether the local timeline and one of the leader's have the same ID but different WAL.
+    /// </summary>
+    public static bool HasTimelineCollision(this NodeView view) =>
+        view.State is { Divergence.State: RewindState.Failed, Divergence.HasTimelineCollision: true };
+
+    public static bool IsStartingUp(this NodeView view) =>
+        view.IsRunning() && view.Postgres.Sql is SqlReading.Rejecting;
+
+    /// <summary>Returns whether the server is starting up and can only come up as a standby.</summary>
+    public static bool IsStartingStandby(this NodeView view) =>
+        view.IsStartingUp()
+        && view.State is { Server.Role: not LocalRole.Primary, Server.MayBePromoting: false }
+        && view.Directory() is { HasStandbySignal: true };
+
+    /// <summary>Returns whether less than one <c>loop_wait</c> has passed since a failure.</summary>
+    public static bool IsBackingOff(this NodeView view, Instant? failedAt) =>
+        failedAt is { } at && view.At < at + view.Settings.LoopWait;
+
+    /// <summary>Returns whether the settings require an election to respect <c>/sync</c>.</summary>
+    public static bool MustRespectSyncKey(this NodeView view)
+    {
+        // If synchronous_mode is invalid, this node's last valid value may be older than the one that the leader used.
+        var isModeInvalid = view.Settings.InvalidSettings.Any(setting => setting.Path is ["synchronous_mode"]);
+        return view.Settings.Sync.IsOn || view.Settings.Standby is not null || isModeInvalid;
+    }
+
+    /// <summary>Returns whether <c>/sync</c> lists the member as the leader or as a synchronous standby.</summary>
+    public static bool Lists(this SyncState sync, NodeName name) =>
+        sync.Leader == name
+        || sync.Voters.Any(voter => string.Equals(voter, name.Value, StringComparison.OrdinalIgnoreCase));
+}

@@ -1,0 +1,24 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Election;
+
+namespace HaAgent.Core.Operations;
+
+/// <summary>The result of checking whether a request from the REST API can be carried out.</summary>
+internal abstract record AdmissionResult
+{
+    private AdmissionResult() { }
+
+    public sealed record Admitted : AdmissionResult;
+
+    /// <summary>The request is rejected with this HTTP status and response text.</summary>
+    public sealed record Rejected(int Code, string Text) : AdmissionResult;
+
+    /// <summary>The request can be decided only after these members have been polled.</summary>
+    public sealed record PollFirst(ImmutableArray<PeerAddress> Peers) : AdmissionResult;
+
+    /// <summary>The running job must be canceled first.</summary>
+    public sealed record CancelJobFirst : AdmissionResult;
+
+    /// <summary>The request is checked again when a job that is being canceled has ended.</summary>
+    public sealed record Deferred : AdmissionResult;
+}

@@ -1,0 +1,41 @@
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Core.Operations;
+
+/// <summary>
+/// Handles <c>POST /failsafe</c>, in which a leader without DCS access asks this node to promise not to become leader
+/// for a limited time.
+/// </summary>
+internal static class FailsafePromiseCheck
+{
+    /// <summary>Admits the request only if this node has no write authority and is not about to obtain it.</summary>
+    /// <remarks>Rule L05 delays this check while a request for the leader lock is pending.</remarks>
+    public static AdmissionResult Evaluate(NodeView view, NodeName requester)
+    {
+        if (!view.Settings.Failsafe)
+        {
+            return new AdmissionResult.Rejected(502, "failsafe mode is not enabled");
+        }
+
+        if (view.MayBeWritable() || view.State.Server.IsBeingFenced)
+        {
+            return new AdmissionResult.Rejected(500, "Running as a leader");
+        }
+
+        var hasAuthority = view.HasLeaderKey() || view.State.Leadership.Authority is not WriteAuthority.None;
+        var isBecomingPrimary =
+            view.State.Operation is { CreatesCluster: true }
+            || view.Job is { Spec: JobSpec.Promote or JobSpec.StartPrimary or JobSpec.Bootstrap };
+        if (hasAuthority || isBecomingPrimary)
+        {
+            return new AdmissionResult.Rejected(503, "About to run as a leader");
+        }
+
+        return view.HasOtherLeader() && view.LeaderName() != requester
+            ? new AdmissionResult.Rejected(503, $"{view.LeaderName()} holds the leader key")
+            : new AdmissionResult.Admitted();
+    }
+}

@@ -1,0 +1,96 @@
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Node;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Server;
+using static HaAgent.Core.Decisions.Decision;
+
+namespace HaAgent.Core.Operations;
+
+/// <summary>
+/// Builds the decisions that start a primary or a repair, with the checks and timeouts that all rules share.
+/// </summary>
+internal static class JobDecisions
+{
+    /// <summary>
+    /// Starts the stopped server as primary if the lease lasts long enough, the lease guard runs, and the write gate
+    /// agrees. During a pause no guard is required.
+    /// </summary>
+    /// <param name="view">The current view.</param>
+    /// <param name="timeout">How long the start may take.</param>
+    /// <param name="label">The name of the job in the log and the REST API.</param>
+    /// <param name="reason">The reason to report if the server is started.</param>
+    /// <returns>
+    /// The decision to start the server, or the step that must come first. In a standby cluster, the server is started
+    /// as a standby.
+    /// </returns>
+    public static Decision StartPrimary(NodeView view, TimeSpan timeout, string label, Reason reason)
+    {
+        if (view.Settings.Standby is not null)
+        {
+            return new StartJob(
+                new JobSpec.StartReplica(view.GetUpstream(), timeout, label),
+                ReasonId.StartAsStandbyLeader
+            );
+        }
+
+        if (view.Guard.MissingSince is not null && !view.IsPaused())
+        {
+            return new Wait(ReasonId.GuardUnavailable);
+        }
+
+        var precedingStep = WaitIfLeaseEndsSoon(view) ?? WriteGate.CheckBeforeStart(view);
+        if (precedingStep is not null)
+        {
+            return precedingStep;
+        }
+
+        var notAfter = view.State.Leadership.Authority.FenceAt;
+        return new StartJob(
+            new JobSpec.StartPrimary(
+                notAfter,
+                timeout,
+                label,
+                view.GetExpectedDirectory(),
+                SyncPolicy.GetStandbyNamesForRestart(view)
+            ),
+            reason
+        );
+    }
+
+    /// <summary>Checks that a server that became writable now would not have to be fenced immediately.</summary>
+    /// <returns>A wait for the next renewal of the lease, or null if enough time is left.</returns>
+    public static Decision? WaitIfLeaseEndsSoon(NodeView view)
+    {
+        var authority = view.State.Leadership.Authority;
+        return view.At >= authority.FenceAt
+            ? new Wait(new Reason(ReasonId.LeaseTooShortToStart, new Facts { Deadline = authority.Until }))
+            : null;
+    }
+
+    /// <summary>Starts a job that checks, changes or creates the data directory.</summary>
+    /// <returns>Null during the backoff after a failed repair.</returns>
+    public static Decision? StartRepair(NodeView view, JobSpec job, Reason reason) =>
+        view.IsBackingOff(view.State.Server.RepairFailedAt) ? null : new StartJob(job, reason);
+
+    /// <summary>Waits until the backoff after a failed repair is over.</summary>
+    public static Decision WaitForRepair(NodeView view, Reason reason) =>
+        new Wait(reason, view.State.Server.RepairFailedAt + view.Settings.LoopWait);
+
+    /// <summary>Returns the timeout for a start as primary, or for the start that completes a restart.</summary>
+    public static TimeSpan GetStartTimeout(NodeView view)
+    {
+        if (view.State.Operation is Restart { Timeout: { } requestedTimeout })
+        {
+            return requestedTimeout;
+        }
+
+        return view.Settings.PrimaryStartTimeout > TimeSpan.Zero
+            ? view.Settings.PrimaryStartTimeout
+            : view.Settings.PgCtlTimeout;
+    }
+
+    /// <summary>Returns <c>primary_stop_timeout</c>, or null if a shutdown of the primary has no time limit.</summary>
+    public static TimeSpan? GetStopTimeout(NodeView view) =>
+        view.Settings.PrimaryStopTimeout > TimeSpan.Zero ? view.Settings.PrimaryStopTimeout : null;
+}

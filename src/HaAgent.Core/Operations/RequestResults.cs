@@ -1,0 +1,59 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Core.Requests;
+
+namespace HaAgent.Core.Operations;
+
+/// <summary>
+/// Builds the REST response for a request that has finished. The status codes and texts are Patroni's; see
+/// docs/rest-api.md.
+/// </summary>
+internal static class RequestResults
+{
+    public static (int Code, string Text) ForRestart(RestartOutcome outcome) =>
+        outcome switch
+        {
+            RestartOutcome.Done => (200, "restarted successfully"),
+            RestartOutcome.StillStarting => (503, "postgres is still starting"),
+            _ => (503, "restart failed"),
+        };
+
+    /// <summary>Derives the result of a switchover or manual failover from the state of the cluster.</summary>
+    /// <returns>Null while the request is still in progress.</returns>
+    public static (int Code, string Text)? ForLeaderChange(
+        ClusterState cluster,
+        OperatorRequest request,
+        NodeName oldLeader
+    )
+    {
+        var leader = cluster.LeaderName;
+        if (leader.IsNone)
+        {
+            return null;
+        }
+
+        if (leader != oldLeader)
+        {
+            return (200, DescribeSuccess(request, leader));
+        }
+
+        if (cluster.Failover.IsPresent)
+        {
+            return null;
+        }
+
+        // The request was cleared, but the leader has not changed.
+        return (503, request is OperatorRequest.Switchover ? "Switchover failed" : "Failover failed");
+    }
+
+    private static string DescribeSuccess(OperatorRequest request, NodeName leader) =>
+        request switch
+        {
+            OperatorRequest.Switchover { Candidate: var candidate } when !candidate.IsNone && candidate != leader =>
+                $"Switched over to \"{leader}\" instead of \"{candidate}\"",
+            OperatorRequest.Switchover => $"Successfully switched over to \"{leader}\"",
+            OperatorRequest.Failover { Candidate: var candidate } when !candidate.IsNone && candidate != leader =>
+                $"Failed over to \"{leader}\" instead of \"{candidate}\"",
+            _ => $"Successfully failed over to \"{leader}\"",
+        };
+}

@@ -1,0 +1,137 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Election;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Core.Policy;
+
+/// <summary>
+/// Detects WAL positions on a timeline branch that the cluster has abandoned. A higher LSN on such a branch does not
+/// mean that the server has more of the cluster's commits.
+/// </summary>
+internal static class AbandonedBranch
+{
+    /// <summary>Returns whether a member's position lies on an abandoned branch.</summary>
+    /// <param name="view">The current view.</param>
+    /// <param name="name">This node, or a peer that has reported its position.</param>
+    /// <param name="reportedTimeline">The timeline that was reported with the position.</param>
+    /// <param name="position">The reported LSN.</param>
+    /// <remarks>
+    /// Always false in a standby cluster, because the DCS does not hold the timeline history of the remote primary.
+    /// </remarks>
+    public static bool Contains(NodeView view, NodeName name, Timeline reportedTimeline, Lsn position)
+    {
+        if (view.Settings.Standby is not null)
+        {
+            return false;
+        }
+
+        var isPastSwitchPoint =
+            view.Cluster?.IsOnAbandonedBranch(GetNewestTimeline(view, name, reportedTimeline), position) == true;
+        return isPastSwitchPoint || (name == view.Self && HasMissedPromotion(view));
+    }
+
+    /// <summary>
+    /// Returns whether this replica must omit its position from REST responses during an election. It will not take the
+    /// lock, so the other candidates must not yield to it.
+    /// </summary>
+    public static bool MustWithholdPosition(NodeView view)
+    {
+        if (!view.IsLeaderless() || !view.IsReplica())
+        {
+            return false;
+        }
+
+        return view.HasDiverged()
+            || (view.Settings.Standby is null && (HasMissedPromotion(view) || view.HasGuardFailedToStart()));
+    }
+
+    /// <summary>
+    /// Detects a promotion that is missing from <c>/history</c> because that leader stopped before it could record it.
+    /// The evidence is a peer on a newer timeline with a lower LSN than this node.
+    /// </summary>
+    /// <remarks>
+    /// The result is true for at most one <c>ttl</c> after the loss of the leader, because the peer may have been
+    /// promoted by hand and may be waiting for this node.
+    /// </remarks>
+    private static bool HasMissedPromotion(NodeView view)
+    {
+        var (timeline, position) = (GetNewestTimeline(view, view.Self, view.Timeline()), view.Position());
+        if (!MayHaveMissedPromotion(view) || !timeline.IsKnown || !position.IsKnown)
+        {
+            return false;
+        }
+
+        if (
+            view.State.Dcs.Loss is not { } loss
+            || view.At >= loss.At + view.Settings.Ttl
+            || view.Cluster?.HasSwitchPointFor(timeline) != false
+        )
+        {
+            return false;
+        }
+
+        return view.State.Peers.Readings.Values.Any(reading => ShowsUnrecordedPromotion(view, loss, reading, timeline));
+    }
+
+    /// <summary>
+    /// True for a former primary that has not streamed since, for a server whose divergence check is still due, and for
+    /// every replica if the last leader was never seen as primary.
+    /// </summary>
+    private static bool MayHaveMissedPromotion(NodeView view) =>
+        view.State.Divergence.LastPrimaryTimeline.IsKnown
+        || view.State.Divergence.State == RewindState.CheckDue
+        || HasLeaderExpiredDuringPromotion(view);
+
+    private static bool ShowsUnrecordedPromotion(
+        NodeView view,
+        LeaderLoss loss,
+        PeerReading reading,
+        Timeline localTimeline
+    )
+    {
+        if (
+            reading.Response
+            is not PeerResponse.Answered { InRecovery: true, Position.IsKnown: true, Tags.NoFailover: false } peer
+        )
+        {
+            return false;
+        }
+
+        // Ignore a peer that has just released the lock, and one that was already on its timeline while this node led.
+        var hasReleasedLock = loss.Leader == reading.Name && loss.ByExpiry == false;
+        var wasAlreadyOnTimeline =
+            loss.Leader == view.Self
+            && view.State.Dcs.LastWithLeader?.FindMember(reading.Name)?.Timeline >= peer.Timeline;
+        var hasForkedEarlier = peer.Timeline > localTimeline && peer.Position < view.Position();
+        return hasForkedEarlier && !hasReleasedLock && !wasAlreadyOnTimeline;
+    }
+
+    /// <summary>
+    /// Returns whether the last leader acquired the lock as a replica and let it expire before publishing the primary
+    /// role. Any newer timeline is then assumed to come from its promotion.
+    /// </summary>
+    /// <remarks>
+    /// It cannot be known whether that leader accepted a write. If it released the lock instead, its agent was working,
+    /// and the usual comparison of positions applies.
+    /// </remarks>
+    private static bool HasLeaderExpiredDuringPromotion(NodeView view) =>
+        view.State.Dcs
+            is { LastWithLeader.LeaderMember: { Role: "replica" or "promoted" } leader, Loss: { ByExpiry: true } loss }
+        && leader.Name == loss.Leader
+        && leader.Name != view.Self;
+
+    /// <summary>
+    /// A server that is not streaming may report a timeline that it left minutes ago, so a newer timeline in its member
+    /// key takes precedence.
+    /// </summary>
+    private static Timeline GetNewestTimeline(NodeView view, NodeName name, Timeline reportedTimeline)
+    {
+        var published = Timeline.Max(
+            view.Cluster?.FindMember(name)?.Timeline ?? Timeline.Unknown,
+            view.State.Dcs.LastWithLeader?.FindMember(name)?.Timeline ?? Timeline.Unknown
+        );
+        return reportedTimeline.IsKnown && published > reportedTimeline ? published : reportedTimeline;
+    }
+}

@@ -1,0 +1,216 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Election;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Core.Policy;
+
+/// <summary>
+/// Selects the members to poll in an election or a switchover, and decides whether their responses are recent enough to
+/// use.
+/// </summary>
+internal static class Candidates
+{
+    /// <summary>How long the responses of a completed poll remain usable.</summary>
+    public static readonly TimeSpan MaxResponseAge = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long to wait for a peer's response.</summary>
+    public static readonly TimeSpan PollTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>
+    /// The previous leader has probably failed, so an election waits less long for it than for the other members.
+    /// </summary>
+    private static readonly TimeSpan FormerLeaderTimeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// Returns the members that may be ahead of this node, sorted by name: the current members and those of the last
+    /// snapshot that had a leader.
+    /// </summary>
+    public static ImmutableArray<PeerAddress> GetOthers(NodeView view)
+    {
+        var candidates = new SortedDictionary<string, PeerAddress>(StringComparer.Ordinal);
+        AddMembers(candidates, view.State.Dcs.LastWithLeader, view);
+        AddMembers(candidates, view.Cluster, view);
+        return [.. candidates.Values];
+    }
+
+    /// <summary>
+    /// Returns the other candidates that could be elected, and whose responses an election therefore waits for.
+    /// </summary>
+    public static ImmutableArray<PeerAddress> GetElectable(NodeView view) =>
+        GetOthers(view).RemoveAll(peer => SyncElection.MayLackCommits(view, peer.Name));
+
+    /// <summary>Returns the members that could take over from this node.</summary>
+    /// <param name="view">The current view.</param>
+    /// <param name="requested">The only member to consider, or <see cref="NodeName.None"/> for all members.</param>
+    public static ImmutableArray<PeerAddress> GetFailoverTargets(NodeView view, NodeName requested)
+    {
+        if (view.Cluster is not { } cluster)
+        {
+            return [];
+        }
+
+        return
+        [
+            .. from member in cluster.Members
+            where member.Name != view.Self && member.ApiUrl is not null && !member.Tags.NoFailover
+            where requested.IsNone || member.Name == requested
+            select new PeerAddress(member.Name, member.ApiUrl!), // The filter excludes null.
+        ];
+    }
+
+    /// <summary>Returns all members that could take over from this node.</summary>
+    public static ImmutableArray<PeerAddress> GetAllFailoverTargets(NodeView view) =>
+        GetFailoverTargets(view, NodeName.None);
+
+    /// <summary>
+    /// Like <see cref="GetFailoverTargets"/>, but without the members that synchronous mode would not let become
+    /// leader.
+    /// </summary>
+    public static ImmutableArray<PeerAddress> GetSwitchoverTargets(NodeView view, NodeName requested = default) =>
+        GetFailoverTargets(view, requested).RemoveAll(peer => SyncElection.MayLackCommits(view, peer.Name));
+
+    /// <summary>Polls the members, or waits for a poll in progress.</summary>
+    /// <param name="view">The current view.</param>
+    /// <param name="peers">The members to poll.</param>
+    /// <param name="since">Responses to polls before this instant are ignored.</param>
+    /// <param name="reason">The reason for the returned decision.</param>
+    /// <returns>Null if there is a recent result for every member.</returns>
+    public static Decision? PollIfStale(NodeView view, ImmutableArray<PeerAddress> peers, Instant since, Reason reason)
+    {
+        if (view.State.Peers.PollingSince is { } pollStart && view.At < pollStart + PollTimeout)
+        {
+            return new Decision.Wait(reason, pollStart + PollTimeout);
+        }
+
+        return AreFresh(view, peers, since) ? null : new Decision.PollPeers(peers, PollTimeout, reason);
+    }
+
+    /// <summary>
+    /// Returns whether all <paramref name="peers"/> were polled recently, and not before <paramref name="since"/>.
+    /// </summary>
+    /// <remarks>
+    /// The age limit includes the poll timeout. Otherwise the responses of the reachable members would always be too
+    /// old by the time an unreachable member has timed out.
+    /// </remarks>
+    public static bool AreFresh(NodeView view, ImmutableArray<PeerAddress> peers, Instant since) =>
+        peers.All(peer => IsFresh(view, peer.Name, since));
+
+    public static bool IsFresh(NodeView view, NodeName name, Instant since) =>
+        view.State.Peers.Readings.TryGetValue(name, out var reading)
+        && reading.PolledAt >= since
+        && view.At < reading.PolledAt + PollTimeout + MaxResponseAge;
+
+    /// <summary>
+    /// Returns whether the election can be decided: the local server and all electable peers have been polled at or
+    /// after <paramref name="since"/>.
+    /// </summary>
+    public static bool HaveAllResponded(NodeView view, Instant since)
+    {
+        var formerLeader = view.State.Dcs.Loss?.Leader ?? NodeName.None;
+        var hasFormerLeaderTimedOut =
+            view.State.Peers.PollingSince is { } pollStart && view.At >= pollStart + FormerLeaderTimeout;
+        var members = GetElectable(view);
+        return view.Postgres.Sql is SqlReading.Answered sql
+            && sql.QueriedAt >= since
+            && AreFresh(
+                view,
+                hasFormerLeaderTimedOut ? members.RemoveAll(peer => peer.Name == formerLeader) : members,
+                since
+            );
+    }
+
+    /// <summary>Returns when to check a poll in progress again.</summary>
+    public static Instant GetNextCheckTime(NodeView view)
+    {
+        var pollStart = view.State.Peers.PollingSince ?? view.At;
+        if (view.At < pollStart + FormerLeaderTimeout)
+        {
+            return pollStart + FormerLeaderTimeout;
+        }
+
+        // A poll that was started by another rule may have a longer timeout.
+        return view.At < pollStart + PollTimeout ? pollStart + PollTimeout : view.At + MaxResponseAge;
+    }
+
+    /// <summary>Returns the result of the last poll of a member, or null if there is none.</summary>
+    public static PeerReading? GetReading(NodeView view, NodeName name) =>
+        view.State.Peers.Readings.GetValueOrDefault(name);
+
+    /// <summary>
+    /// Returns those of the <paramref name="peers"/> that are healthy and have reached the LSN
+    /// <paramref name="target"/>, if that is known.
+    /// </summary>
+    public static ImmutableArray<NodeName> GetAbleToTakeOver(
+        NodeView view,
+        ImmutableArray<PeerAddress> peers,
+        Lsn target
+    ) =>
+        [
+            .. peers
+                .Select(peer => peer.Name)
+                .Where(name =>
+                    CandidateRanking.CanTakeOver(
+                        GetReading(view, name),
+                        target,
+                        view.Cluster?.Status.Optime ?? Lsn.Unknown,
+                        view.Settings.MaximumLagOnFailover,
+                        GetRequiredTimeline(view)
+                    )
+                ),
+        ];
+
+    /// <summary>
+    /// Returns the timeline that <c>check_timeline</c> requires of a candidate, or unknown if any timeline is accepted.
+    /// </summary>
+    public static Timeline GetRequiredTimeline(NodeView view) =>
+        view.Settings.CheckTimeline && view.Cluster is { } cluster ? cluster.ClusterTimeline : Timeline.Unknown;
+
+    /// <summary>Returns whether a peer's response must be considered in the election.</summary>
+    public static bool IsRelevant(NodeView view, PeerReading reading)
+    {
+        // A primary always counts, because electing another one would cause a split brain.
+        if (reading.Response is PeerResponse.Answered { InRecovery: false })
+        {
+            return true;
+        }
+
+        // An asynchronous standby cannot be elected. The previous leader of a synchronous cluster may have more WAL
+        // than its standbys, but that WAL contains no acknowledged commit.
+        if (SyncElection.MayLackCommits(view, reading.Name) || SyncElection.IsFormerSyncLeader(view, reading))
+        {
+            return false;
+        }
+
+        // A peer that responds but has no member key cannot reach the DCS. It gets one ttl to reconnect.
+        return view.Cluster?.FindMember(reading.Name) is not null || !view.IsLeaderlessForTtl();
+    }
+
+    public static bool IsOtherCandidate(NodeView view, NodeName name) => GetOthers(view).Any(peer => peer.Name == name);
+
+    /// <summary>
+    /// Skips members with <c>nofailover</c>, except for the previous leader, which may still be a primary.
+    /// </summary>
+    private static void AddMembers(
+        SortedDictionary<string, PeerAddress> candidates,
+        ClusterState? cluster,
+        NodeView view
+    )
+    {
+        foreach (var member in cluster?.Members ?? [])
+        {
+            if (
+                member.Name != view.Self
+                && member.ApiUrl is { } url
+                && (!member.Tags.NoFailover || member.Name == view.State.Dcs.Loss?.Leader)
+            )
+            {
+                candidates[member.Name.Value] = new PeerAddress(member.Name, url);
+            }
+        }
+    }
+}

@@ -1,0 +1,330 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Election;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+
+namespace HaAgent.Core.Policy;
+
+/// <summary>
+/// Checks for evidence that the local server must not become primary. The election and the write gate use the same
+/// checks, so that a node does not acquire a lock that it would have to release.
+/// </summary>
+/// <remarks>
+/// Each <c>Check</c> method returns the reason for its objection, or null if it has none. See
+/// docs/adr/0027-write-gate.md.
+/// </remarks>
+internal static class Eligibility
+{
+    /// <summary>
+    /// The longest time that the WAL position must stay unchanged before a connected primary is presumed dead.
+    /// </summary>
+    private static readonly TimeSpan MaxWalIdleTime = TimeSpan.FromSeconds(5);
+
+    /// <summary>Returns whether an operator has named this node in a manual failover.</summary>
+    public static bool IsManualFailoverCandidate(NodeView view) =>
+        view.IsRequestedCandidate() && view.GetFailoverRequest() is { IsSwitchover: false };
+
+    /// <summary>Returns whether this node has detected a rollback of the DCS, or another member reports one.</summary>
+    public static bool IsDcsInDoubt(NodeView view) =>
+        view.State.Dcs.Rollback is not null
+        || (view.Cluster?.Members.Any(member => member.ReportsDcsRollback && member.Name != view.Self) ?? false);
+
+    /// <summary>
+    /// Checks whether this node may try to acquire the lock now. These checks also apply to a requested candidate.
+    /// </summary>
+    public static Reason? CheckCandidacy(NodeView view)
+    {
+        if ((Disqualification.Find(view) ?? FailsafePolicy.CheckRestrictions(view)) is { } reason)
+        {
+            return reason;
+        }
+
+        if (!view.Position().IsKnown)
+        {
+            return ReasonId.PositionUnknown;
+        }
+
+        if (
+            view.IsRequestedCandidate()
+            && view.GetFailoverRequest() is { IsSwitchover: true }
+            && SyncElection.MayLackCommits(view)
+        )
+        {
+            return ReasonId.NotSynchronous;
+        }
+
+        var leadership = view.State.Leadership;
+        if (view.At < leadership.AbstainUntil && !view.IsRequestedCandidate())
+        {
+            return new Reason(ReasonId.Abstaining, new Facts { Deadline = leadership.AbstainUntil });
+        }
+
+        // Back off after a failed attempt to acquire the lock.
+        return view.IsRenewalDue()
+            ? null
+            : new Reason(ReasonId.Abstaining, new Facts { Deadline = leadership.RenewAt });
+    }
+
+    /// <summary>
+    /// Checks the conditions for an automatic failover: synchronous mode, <c>maximum_lag_on_failover</c> and
+    /// <c>check_timeline</c>.
+    /// </summary>
+    /// <param name="view">A view in which the DCS is available.</param>
+    public static Reason? CheckAutomaticFailover(NodeView view)
+    {
+        if (SyncElection.MayLackCommits(view))
+        {
+            return ReasonId.NotSynchronous;
+        }
+
+        // In a standby cluster the lag is not checked, because the last leader's WAL may have been rewound since.
+        var cluster = view.Cluster!;
+        var optime = view.Settings.Standby is null ? cluster.Status.Optime : Lsn.Unknown;
+        if (optime.IsKnown && optime.AheadOf(view.Position()) > view.Settings.MaximumLagOnFailover)
+        {
+            var facts = new Facts
+            {
+                LocalLsn = view.Position(),
+                OtherLsn = optime,
+                MaximumLag = view.Settings.MaximumLagOnFailover,
+            };
+            return new Reason(ReasonId.LagTooLarge, facts);
+        }
+
+        if (view.Settings.CheckTimeline && (!view.Timeline().IsKnown || view.Timeline() < cluster.ClusterTimeline))
+        {
+            var facts = new Facts { LocalTimeline = view.Timeline(), OtherTimeline = cluster.ClusterTimeline };
+            return new Reason(ReasonId.TimelineBehind, facts);
+        }
+
+        return null;
+    }
+
+    /// <summary>
+    /// Checks that the data has not been restored to an older state, and that the DCS has not lost track of a later
+    /// leader.
+    /// </summary>
+    public static Reason? CheckData(NodeView view)
+    {
+        if (view.Settings.Standby is not null)
+        {
+            return null;
+        }
+
+        if ((CheckPosition(view) ?? CheckOwnTimeline(view)) is { } behind)
+        {
+            return behind;
+        }
+
+        if (view.State.Data.Record.IsUnverified)
+        {
+            return ReasonId.DataUnverified;
+        }
+
+        // If the DCS knows the newest timeline, then /history, /sync and maximum_lag_on_failover decide instead.
+        var newest = GetNewestTimeline(view);
+        return view.Timeline().IsKnown && newest > view.Cluster?.HighestTimeline
+            ? CheckTimeline(view.Timeline(), newest)
+            : null;
+    }
+
+    /// <summary>
+    /// Returns whether this node must omit its position from REST responses, so that the other members neither wait for
+    /// it nor count it toward a quorum.
+    /// </summary>
+    public static bool MustWithholdPosition(NodeView view) =>
+        !IsManualFailoverCandidate(view)
+        && CheckData(view) is { } reason
+        && (reason.Id == ReasonId.DataUnverified || !view.HasOtherLeader());
+
+    /// <summary>Checks that the local WAL reaches the highest position that this node is known to have had.</summary>
+    public static Reason? CheckPosition(NodeView view)
+    {
+        if (view.State.Data is not { BehindAt: { } end, Record.Reached: var reached })
+        {
+            return null;
+        }
+
+        var facts = new Facts
+        {
+            LocalLsn = end.Lsn,
+            LocalTimeline = end.Timeline,
+            OtherLsn = reached.Lsn,
+            OtherTimeline = reached.Timeline,
+        };
+        return new Reason(ReasonId.DataBehind, facts);
+    }
+
+    public static Reason? CheckTimeline(Timeline local, Timeline newest) =>
+        newest > local
+            ? new Reason(ReasonId.NewerTimelineKnown, new Facts { LocalTimeline = local, OtherTimeline = newest })
+            : null;
+
+    /// <summary>
+    /// Returns the timeline of the most recent leader according to this node's record, the member keys, and the polled
+    /// members.
+    /// </summary>
+    public static Timeline GetNewestTimeline(NodeView view)
+    {
+        var fromMemberKeys = (view.Cluster?.Members ?? []).Select(member => member.ClusterTimeline);
+        var fromResponses = GetResponses(view)
+            .Where(peer => !IsDiverged(peer.Answer))
+            .Select(peer => GetReportedClusterTimeline(view, peer.Answer));
+        return Timeline.Max([view.State.Data.Record.ClusterTimeline, .. fromMemberKeys, .. fromResponses]);
+    }
+
+    /// <summary>
+    /// Checks that no other member is a primary. A member's poll response takes precedence over its member key.
+    /// </summary>
+    public static Reason? CheckOtherPrimaries(NodeView view)
+    {
+        var responses = GetFreshResponses(view).ToDictionary(peer => peer.Name, peer => peer.Answer);
+        var fromResponses = responses.Where(peer => !peer.Value.InRecovery).Select(peer => peer.Key);
+        var fromMemberKeys = (view.Cluster?.Members ?? [])
+            .Where(member => MayAcceptWrites(view, member) && !responses.ContainsKey(member.Name))
+            .Select(member => member.Name);
+        var primary = fromResponses
+            .Concat(fromMemberKeys)
+            .Where(name => name != view.Self)
+            .OrderBy(name => name.Value, StringComparer.Ordinal);
+        return primary.FirstOrDefault() is { IsNone: false } other
+            ? new Reason(ReasonId.PeerIsPrimary, new Facts { Node = other })
+            : null;
+    }
+
+    /// <summary>Checks that the previous primary is not still running without an agent to fence it.</summary>
+    public static Reason? CheckIncomingWal(NodeView view)
+    {
+        if (view.Settings.Standby is not null || HasSteppedDown(view))
+        {
+            return null;
+        }
+
+        return IsReceivingWal(view) || IsConnectedToPrimaryWithoutAgent(view) ? ReasonId.StillReceivingWal : null;
+    }
+
+    /// <summary>Returns the responses of the last poll that are still recent.</summary>
+    public static IEnumerable<(NodeName Name, PeerResponse.Answered Answer)> GetFreshResponses(NodeView view) =>
+        GetResponses(view).Where(peer => Candidates.IsFresh(view, peer.Name, since: default));
+
+    public static bool IsDiverged(PeerResponse.Answered response) =>
+        response.State == WireFormat.StateText(PostgresState.Diverged);
+
+    private static IEnumerable<(NodeName Name, PeerResponse.Answered Answer)> GetResponses(NodeView view) =>
+        from reading in view.State.Peers.Readings.Values
+        where reading.Response is PeerResponse.Answered
+        orderby reading.Name.Value
+        select (reading.Name, (PeerResponse.Answered)reading.Response);
+
+    /// <summary>
+    /// Returns the cluster's timeline according to a member. Patroni reports only its own timeline, which may come from
+    /// a manual promotion, so that value is used only if the DCS or the lock is in doubt.
+    /// </summary>
+    private static Timeline GetReportedClusterTimeline(NodeView view, PeerResponse.Answered response)
+    {
+        if (response.ClusterTimeline is { IsKnown: true } known)
+        {
+            return known;
+        }
+
+        var isInherited = view.HasLeaderKey() && view.State.Leadership.Origin == LockOrigin.Inherited;
+        return (isInherited || IsDcsInDoubt(view)) && !response.Tags.NoFailover ? response.Timeline : Timeline.Unknown;
+    }
+
+    /// <summary>
+    /// Returns whether the last leader is this node, is in recovery, or has released the lock and stopped its server.
+    /// </summary>
+    /// <remarks>A leader key that was deleted by hand also looks like a release.</remarks>
+    private static bool HasSteppedDown(NodeView view)
+    {
+        if (view.State.Dcs.Loss is not { } loss)
+        {
+            return false;
+        }
+
+        var response = Candidates.GetReading(view, loss.Leader)?.Response;
+        var isDown =
+            view.Cluster?.FindMember(loss.Leader) is { IsRunning: false, IsUnreadable: false }
+            || response is PeerResponse.Unreachable { Failure: PeerFailure.NoPosition };
+        return loss.Leader == view.Self
+            || response is PeerResponse.Answered { InRecovery: true }
+            || (loss.ByExpiry == false && isDown);
+    }
+
+    /// <summary>
+    /// A <c>stopping</c> primary is harmless in a switchover, because it stops before the lock is released. If it was
+    /// running when it lost the lock, it is still being fenced and may accept writes.
+    /// </summary>
+    private static bool MayAcceptWrites(NodeView view, Member member)
+    {
+        var wasRunning = view.State.Dcs.LastWithLeader?.FindMember(member.Name) is { IsRunning: true };
+        var isBeingFenced = wasRunning && view.At < view.State.Dcs.Loss?.At + view.Settings.RetryTimeout;
+        var isUp = member.State is "running" or "restarting" || (member.State == "stopping" && isBeingFenced);
+        return member.IsPrimaryByRole && isUp;
+    }
+
+    /// <summary>
+    /// If another member has more WAL on a timeline that this server wrote, then this server has lost WAL.
+    /// </summary>
+    private static Reason? CheckOwnTimeline(NodeView view)
+    {
+        if (
+            view.Sql() is not { InRecovery: true, Position.IsKnown: true } sql
+            || sql.Timeline != view.State.Divergence.LastPrimaryTimeline
+        )
+        {
+            return null;
+        }
+
+        var ahead = view.Cluster?.Members.FirstOrDefault(member =>
+            member is { IsRunning: true, Position.IsRecordEnd: true }
+            && member.Name != view.Self
+            && member.Timeline == sql.Timeline
+            && member.Position > sql.Position
+        );
+        return ahead is null
+            ? null
+            : new Reason(
+                ReasonId.PeerHasMoreWal,
+                new Facts
+                {
+                    Node = ahead.Name,
+                    LocalLsn = sql.Position,
+                    OtherLsn = ahead.Position,
+                }
+            );
+    }
+
+    private static bool IsReceivingWal(NodeView view)
+    {
+        var idleTime = TimeSpan.FromTicks(Math.Min(MaxWalIdleTime.Ticks, view.Settings.Ttl.Ticks / 4));
+        return view.Sql() is { ReplicationState: "streaming" } sql
+            && view.State.Standstill is { } standstill
+            && sql.QueriedAt < standstill.Since + idleTime;
+    }
+
+    /// <summary>Returns whether the agent of the last primary is down while its PostgreSQL still runs.</summary>
+    /// <remarks>
+    /// A refused connection to the agent shows that the host is up. That host would have closed the replication
+    /// connections if PostgreSQL had exited.
+    /// </remarks>
+    private static bool IsConnectedToPrimaryWithoutAgent(NodeView view)
+    {
+        if (
+            view.State.Dcs is not { Loss.Leader: var leader, LastWithLeader.LeaderMember.IsPrimaryByRole: true }
+            || Candidates.GetReading(view, leader)?.Response
+                is not PeerResponse.Unreachable { Failure: PeerFailure.Refused }
+        )
+        {
+            return false;
+        }
+
+        var isLocalStreaming =
+            view.Sql() is { ReplicationState: "streaming" } && view.State.Server.Applied?.Follow?.Name == leader;
+        return isLocalStreaming
+            || GetFreshResponses(view)
+                .Any(peer => peer.Answer is { IsStreaming: true, Tags.ReplicateFrom.IsNone: true });
+    }
+}

@@ -1,0 +1,109 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Election;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+
+namespace HaAgent.Core.Policy;
+
+/// <summary>
+/// The timing and the restrictions of <c>failsafe_mode</c>, in which a primary keeps running without the DCS as long as
+/// all members promise not to become leader.
+/// </summary>
+/// <remarks>See docs/adr/0022-failsafe-mode.md.</remarks>
+internal static class FailsafePolicy
+{
+    /// <summary>The longest time to wait for the members' acknowledgements.</summary>
+    private static readonly TimeSpan MaxRequestTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>Returns this node's failsafe promise, or null if it has none that is still valid.</summary>
+    public static FailsafePromise? GetFailsafePromise(this NodeView view) =>
+        view.State.Failsafe.Promise is { } promise && view.At < promise.Until ? promise : null;
+
+    /// <summary>
+    /// Returns whether positions come from failsafe requests, because this node or the leader cannot reach the DCS and
+    /// the values there are stale.
+    /// </summary>
+    public static bool UsesPositionsFromMembers(NodeView view) =>
+        view.IsDcsUnavailable() || (view.IsLeaderless() && view.GetFailsafePromise() is not null);
+
+    /// <summary>Checks whether another leader may be running in failsafe mode.</summary>
+    /// <returns>The reason why this node must not acquire or keep the lock, or null.</returns>
+    public static Reason? CheckRestrictions(NodeView view)
+    {
+        if (view.GetFailsafePromise() is { } promise)
+        {
+            return new Reason(
+                ReasonId.FailsafePromiseActive,
+                new Facts { Node = promise.To, Deadline = promise.Until }
+            );
+        }
+
+        return view.State.Failsafe.IsUnlisted ? ReasonId.NotListedInFailsafe : null;
+    }
+
+    /// <summary>Returns when to send the next failsafe request, or null if none is needed.</summary>
+    /// <remarks>
+    /// With a lease, the request is sent halfway between the first missed renewal and the fencing deadline. A short DCS
+    /// outage then does not bind the members by a promise, and there is still time for a retry.
+    /// </remarks>
+    public static Instant? GetNextRequestTime(NodeView view)
+    {
+        if (
+            !NeedsFailsafe(view)
+            || view.State.Failsafe is not { RequestSentAt: null, WrittenMembers: { } listed }
+            || !listed.ContainsKey(view.Self.Value)
+        )
+        {
+            return null;
+        }
+
+        return view.State.Leadership.Authority switch
+        {
+            WriteAuthority.Lease { Times: var times } => Instant.Max(
+                view.State.Failsafe.NextRequestAt,
+                GetRenewalTime(times) + ((times.FenceAt - GetRenewalTime(times)) / 2)
+            ),
+            WriteAuthority.FailsafePromises { Times: var times } => Instant.Max(
+                view.State.Failsafe.NextRequestAt,
+                GetRenewalTime(times)
+            ),
+            _ => null,
+        };
+
+        Instant GetRenewalTime(LeaseTimes times) =>
+            times.SentAt + times.GetRenewalInterval(view.Settings.LoopWait, view.Settings.RetryTimeout);
+    }
+
+    /// <summary>
+    /// Returns the other members in <c>/failsafe</c>. A member that is not listed there does not become leader.
+    /// </summary>
+    public static ImmutableArray<PeerAddress> GetOtherMembers(NodeView view) =>
+        [
+            .. from member in view.State.Failsafe.WrittenMembers ?? ImmutableSortedDictionary<string, string>.Empty
+            where member.Key != view.Self.Value
+            select new PeerAddress(new NodeName(member.Key), member.Value),
+        ];
+
+    /// <summary>
+    /// Returns the timeout of a failsafe request, which is at most a quarter of the remaining write authority.
+    /// </summary>
+    public static TimeSpan GetRequestTimeout(NodeView view)
+    {
+        var quarter = (view.Authority.Until - view.At) / 4;
+        return quarter < MaxRequestTimeout ? quarter : MaxRequestTimeout;
+    }
+
+    private static bool NeedsFailsafe(NodeView view)
+    {
+        // An operation such as a switchover needs the lease itself; failsafe mode cannot replace it.
+        if (!view.Settings.Failsafe || view.IsPaused() || view.State.Operation is not null)
+        {
+            return false;
+        }
+
+        var isBeingStopped = view.Guard.HasFired || view.State.Server.IsBeingFenced;
+        return view.MayBeWritable() && !isBeingStopped && !view.HasOtherLeader();
+    }
+}

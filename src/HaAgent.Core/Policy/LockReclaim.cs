@@ -1,0 +1,55 @@
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+
+namespace HaAgent.Core.Policy;
+
+/// <summary>Lets a running leader write its name back into the leader key after a rollback of the DCS.</summary>
+/// <remarks>See docs/adr/0028-dcs-rollback.md.</remarks>
+internal static class LockReclaim
+{
+    /// <summary>
+    /// Returns whether this node may overwrite the leader key because its content was restored from an older state.
+    /// </summary>
+    public static bool IsAllowed(NodeView view)
+    {
+        var isInTime =
+            view.At < view.State.Leadership.ReclaimUntil && !view.Guard.HasFired && !view.State.Server.IsBeingFenced;
+        var isSameCluster = view.Cluster is not null && !view.HasSystemIdMismatch();
+        return isInTime && view.IsRunning() && isSameCluster && !HasSuccessor(view);
+    }
+
+    /// <summary>
+    /// Waits for one <c>ttl</c> after a rollback. The DCS has lost the primary's lease, but the primary may rely on it
+    /// for that long.
+    /// </summary>
+    /// <returns>Null if there was no rollback, or if the time has passed.</returns>
+    public static Decision.Wait? WaitForPrimary(NodeView view)
+    {
+        if (view.State.Dcs.Rollback?.NoticedAt + view.Settings.Ttl is not { } until || view.At >= until)
+        {
+            return null;
+        }
+
+        var reason = new Reason(ReasonId.WaitingForReclaim, new Facts { Remaining = until - view.At });
+        return new Decision.Wait(reason, Instant.Min(until, view.At + Candidates.MaxResponseAge));
+    }
+
+    /// <summary>Returns whether the member in the leader key was promoted after this server.</summary>
+    private static bool HasSuccessor(NodeView view)
+    {
+        if (
+            !view.HasOtherLeader()
+            || view.Settings.Standby is not null
+            || view.Cluster is not { LeaderMember: { } holder } cluster
+        )
+        {
+            return false;
+        }
+
+        var localTimeline = Timeline.Max(view.Timeline(), view.State.Divergence.LastPrimaryTimeline);
+        var isHolderPrimary = holder is { IsRunning: true, IsPrimaryByRole: true } && holder.Timeline >= localTimeline;
+        return cluster.HighestTimeline > localTimeline || holder.Role == "promoted" || isHolderPrimary;
+    }
+}

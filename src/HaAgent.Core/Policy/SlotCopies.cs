@@ -1,0 +1,97 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Election;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Core.Policy;
+
+/// <summary>
+/// Makes elections and switchovers prefer candidates that have usable copies of the permanent logical slots.
+/// </summary>
+internal static class SlotCopies
+{
+    /// <summary>How long a better candidate has to acquire the lock. It needs one round of peer polls.</summary>
+    private static readonly TimeSpan YieldTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>Returns the names of the slot copies that this replica publishes as usable.</summary>
+    public static ImmutableArray<string> GetUsableCopies(NodeView view)
+    {
+        var verified = view.State.Housekeeping.VerifiedSlots;
+        var isSameServer = view.Postgres.Process is ServerProcess.Running { Pid: var pid } && pid == verified.Pid;
+        var names = isSameServer ? verified.Names : [];
+        if (view.Sql() is not { } sql)
+        {
+            return names;
+        }
+
+        // A slot that is ahead of this server would skip changes. Slots that PostgreSQL synchronizes itself need no
+        // verification by the agent.
+        return
+        [
+            .. from slot in sql.Slots
+            where sql.InRecovery && !slot.IsLost && slot.ConfirmedFlush <= sql.Position
+            where names.Contains(slot.Name) || slot is { IsFailover: true, BlocksSynchronization: false }
+            select slot.Name,
+        ];
+    }
+
+    /// <summary>
+    /// Returns the logical slots that a candidate should have. The primary uses its actual slots, because
+    /// <c>/status</c> lags by one cycle.
+    /// </summary>
+    public static RequiredSlots GetRequired(NodeView view)
+    {
+        var cluster = view.Cluster ?? ClusterState.Empty;
+        if (!view.Settings.UseSlots || view.Sql() is not { InRecovery: false } sql)
+        {
+            return RequiredSlots.FromStatus(cluster, view.Settings);
+        }
+
+        var present = WantedSlots
+            .GetLogical(view, sql, cluster)
+            .Where(wanted => sql.Slots.Any(slot => slot.Matches(wanted) && !slot.IsLost));
+        return new RequiredSlots(cluster, [.. present.Select(slot => slot.Name)]);
+    }
+
+    /// <summary>Finds a candidate that is equal to this node in the election but has more slot copies.</summary>
+    /// <returns>The candidate and until when to yield to it, or null if there is none or the time is over.</returns>
+    /// <remarks>
+    /// This criterion ranks below the WAL position, so it never loses a commit. It also ranks below
+    /// <c>failover_priority</c>: Patroni yields by priority alone, and any other order could make the candidates wait
+    /// for each other.
+    /// </remarks>
+    public static (NodeName Name, Instant Until)? FindBetterCandidate(NodeView view)
+    {
+        if (view.State.Dcs.Loss is not { } loss || view.IsRequestedCandidate())
+        {
+            return null;
+        }
+
+        var until = loss.At + view.Settings.PrimaryRaceBackoff + YieldTimeout;
+        var required = GetRequired(view);
+        var better = Candidates
+            .GetOthers(view)
+            .Select(peer => peer.Name)
+            .FirstOrDefault(name =>
+                name != loss.Leader && required.Rank(name) < required.Rank(view.Self) && TiesWithThisNode(view, name)
+            );
+        return view.At < until && !better.IsNone ? (better, until) : null;
+    }
+
+    private static bool TiesWithThisNode(NodeView view, NodeName name)
+    {
+        if (
+            Candidates.GetReading(view, name) is not { Response: PeerResponse.Answered peer } reading
+            || !Candidates.IsRelevant(view, reading)
+        )
+        {
+            return false;
+        }
+
+        var canLead = peer is { Tags.NoFailover: false, WatchdogFailed: false, ReplayPaused: false };
+        var hasSameWal = peer.Position == view.Position() && peer.Timeline == view.Timeline();
+        return canLead && hasSameWal && peer.Tags.FailoverPriority == view.Settings.Tags.FailoverPriority;
+    }
+}

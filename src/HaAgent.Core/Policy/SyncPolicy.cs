@@ -1,0 +1,335 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Node;
+using HaAgent.Core.Replication;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Core.Policy;
+
+/// <summary>
+/// Connects <see cref="SyncPlan"/> to the local server: it translates between member names and the planner's sets, and
+/// returns the next change to make.
+/// </summary>
+/// <remarks>See docs/adr/0020-one-plan-for-synchronous-replication.md.</remarks>
+internal static class SyncPolicy
+{
+    private static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan FastProbeInterval = TimeSpan.FromMilliseconds(150);
+
+    /// <summary>How long after a change the server is probed at the fast interval, at most.</summary>
+    private static readonly TimeSpan SettlingTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>One change to <c>/sync</c> or to <c>synchronous_standby_names</c>.</summary>
+    internal abstract record SyncChange
+    {
+        /// <summary>Write <c>/sync</c> if the key still has the expected version.</summary>
+        public sealed record WriteSyncKey(int Quorum, ImmutableArray<string> Standbys, DcsVersion ExpectedVersion)
+            : SyncChange;
+
+        /// <summary>Clear <c>/sync</c> because synchronous replication no longer applies.</summary>
+        public sealed record ClearSyncKey(DcsVersion ExpectedVersion) : SyncChange;
+
+        /// <summary>Set <c>synchronous_standby_names</c>.</summary>
+        public sealed record SetStandbyNames(string Value) : SyncChange;
+    }
+
+    /// <summary>Returns the next change, or null if none is needed or the last one has not been observed yet.</summary>
+    /// <remarks>
+    /// Planning continues during the stop for a switchover or a restart, because clients keep writing during the
+    /// preceding checkpoint, which can take long.
+    /// </remarks>
+    public static SyncChange? GetNextChange(NodeView view)
+    {
+        var state = view.State.Replication;
+        var isOtherJobRunning = view.Job is not (null or { Spec: JobSpec.StopForHandover or JobSpec.StopForRestart });
+        if (
+            view.Sql() is not { } sql
+            || isOtherJobRunning
+            || state.IsStepInProgress
+            || sql.QueriedAt < state.LastStepEndedAt
+        )
+        {
+            return null;
+        }
+
+        if (sql.InRecovery)
+        {
+            return GetChangeForStandby(view, sql);
+        }
+
+        if (!view.HoldsLock() || view.Cluster is not { } cluster || state.OverwrittenVersion == cluster.Sync.Version)
+        {
+            return null;
+        }
+
+        if (!view.Settings.Sync.IsOn)
+        {
+            return cluster.Sync.IsActive ? new SyncChange.ClearSyncKey(cluster.Sync.Version) : null;
+        }
+
+        if (
+            state.MustEmptySync
+            || cluster.Sync.IsUnreadable
+            || view.State.Dcs.Rollback?.StaleSync == cluster.Sync.Version
+        )
+        {
+            return new SyncChange.WriteSyncKey(Quorum: 0, Standbys: [], cluster.Sync.Version);
+        }
+
+        // The plan is safe only if at most two values of synchronous_standby_names are in use at a time, so the
+        // previous reload must be complete.
+        return state.IsReloadComplete ? PlanChange(view, sql, cluster) : null;
+    }
+
+    private static SyncChange? GetChangeForStandby(NodeView view, SqlReading.Answered sql)
+    {
+        if (view.IsStandbyLeader())
+        {
+            // A leftover /sync key must not restrict the election after the standby cluster is promoted again.
+            return
+                view.HasLease()
+                && view.Cluster is { Sync: { IsActive: true } sync }
+                && view.State.Replication.OverwrittenVersion != sync.Version
+                ? new SyncChange.ClearSyncKey(sync.Version)
+                : null;
+        }
+
+        // Commits after a promotion wait for standbys only if the checkpointer has already loaded a non-empty value.
+        return view.Settings.Sync.IsOn && sql.SynchronousStandbyNames.Length == 0
+            ? new SyncChange.SetStandbyNames(SyncStandbyNamesSyntax.Placeholder)
+            : null;
+    }
+
+    private static SyncChange? PlanChange(NodeView view, SqlReading.Answered sql, ClusterState cluster)
+    {
+        var state = view.State.Replication;
+        var current = state.ParsedNames;
+        var active = GetActiveStandbys(view, sql, cluster, current);
+        var index = new MemberIndex(
+            [.. cluster.Sync.Voters, cluster.Sync.Leader.Value, .. current.Names, .. active],
+            view.Self.Value
+        );
+        var settings = view.Settings.Sync;
+        var situation = new SyncSituation(
+            IsLeaderInSyncKey: cluster.Sync.Leader == view.Self,
+            index.ToElectionQuorum(cluster.Sync),
+            new SyncCommitQuorum(index.ToSet(current.Names), current.RequiredCount, current.IsQuorum),
+            index.ToSet(active),
+            index.ToSet(state.CaughtUp.Intersect(current.Names)),
+            settings.NodeCount,
+            RequiresAllStandbys: settings.Mode == SyncMode.On,
+            settings.IsStrict
+        );
+        if (
+            state.NamesWritten != sql.SynchronousStandbyNames
+            && SyncPlan.QuorumsOverlap(situation.Election, situation.Commit)
+        )
+        {
+            // The configuration files may hold a different value, which any reload would activate. Resolve that before
+            // planning further.
+            return new SyncChange.SetStandbyNames(state.NamesWritten ?? sql.SynchronousStandbyNames);
+        }
+
+        return SyncPlan.GetNextStep(situation) switch
+        {
+            SyncStep.WriteElectionQuorum { To: var to } => new SyncChange.WriteSyncKey(
+                to.Quorum,
+                index.ToNames(to.Voters),
+                cluster.Sync.Version
+            ),
+            SyncStep.SetCommitQuorum { To: var to } => new SyncChange.SetStandbyNames(FormatStandbyNames(to, index)),
+            _ => null,
+        };
+    }
+
+    /// <summary>Returns the name of a synchronous standby that is connected but confirms no WAL, or null.</summary>
+    public static string? FindStalledStandby(NodeView view) =>
+        view.State.Replication.ParsedNames.Names.FirstOrDefault(view.State.Replication.HasStalled);
+
+    /// <summary>
+    /// Returns whether commits are blocked because strict mode has no standby, or null if that is currently unknown.
+    /// </summary>
+    public static bool? AreCommitsDelayed(NodeView view)
+    {
+        if (view.Settings.Sync is not { IsOn: true, IsStrict: true })
+        {
+            return false;
+        }
+
+        return view.HasLease() && view.Cluster is { } cluster && view.Sql() is { InRecovery: false } sql
+            ? GetTrustedStandbys(view, sql, cluster).IsEmpty
+            : null;
+    }
+
+    /// <summary>
+    /// Returns whether commits after a promotion would wait for standbys wherever that is required. This is false only
+    /// briefly after synchronous mode is turned on, until the checkpointer has reloaded the configuration.
+    /// </summary>
+    public static bool IsReadyForSyncCommits(NodeView view) =>
+        view.State.Replication.CommitsWait || string.IsNullOrEmpty(GetInitialStandbyNames(view));
+
+    /// <summary>
+    /// Returns how soon the leader of a synchronous cluster probes its server again, or null for the normal interval.
+    /// </summary>
+    /// <remarks>
+    /// Commits block while a synchronous standby is missing, so the leader probes often, and most often while a change
+    /// is taking effect.
+    /// </remarks>
+    public static TimeSpan? GetProbeInterval(NodeView view)
+    {
+        if (!view.Settings.Sync.IsOn || !view.HasLease() || view.Sql() is not { } sql)
+        {
+            return null;
+        }
+
+        if (sql.InRecovery)
+        {
+            return IsReadyForSyncCommits(view) ? null : FastProbeInterval;
+        }
+
+        var isSettling =
+            view.State.Replication.LastStepEndedAt is { } changedAt
+            && view.At < changedAt + SettlingTimeout
+            && (sql.QueriedAt < changedAt || !IsSettled(view));
+        return !view.State.Replication.IsReloadComplete || isSettling ? FastProbeInterval : ProbeInterval;
+    }
+
+    /// <summary>
+    /// Returns whether all listed standbys have caught up with the WAL that was written before they were listed.
+    /// </summary>
+    private static bool IsSettled(NodeView view) =>
+        view.State.Replication is { CatchUpLsn.IsKnown: true } state
+        && state.ParsedNames.Names.All(state.CaughtUp.Contains);
+
+    /// <summary>
+    /// Returns the <c>synchronous_standby_names</c> with which this node may start to accept writes, or null if
+    /// synchronous mode is off. The value ensures that any member that the current <c>/sync</c> lets win an election
+    /// has every commit.
+    /// </summary>
+    public static string? GetInitialStandbyNames(NodeView view)
+    {
+        if (!view.Settings.Sync.IsOn || view.Cluster?.Sync is not { } sync)
+        {
+            return null;
+        }
+
+        var index = new MemberIndex([.. sync.Voters, sync.Leader.Value], view.Self.Value);
+        var quorum = SyncPlan.GetWeakestSafeQuorum(
+            index.ToElectionQuorum(sync),
+            isQuorum: view.Settings.Sync.Mode == SyncMode.Quorum
+        );
+        return quorum.Standbys.IsEmpty && view.Settings.Sync.IsStrict
+            ? SyncStandbyNamesSyntax.Format(
+                new SyncStandbyList(1, [], view.Settings.Sync.Mode == SyncMode.Quorum),
+                isStrict: true
+            )
+            : FormatStandbyNames(quorum, index);
+    }
+
+    /// <summary>
+    /// Like <see cref="GetInitialStandbyNames"/>, but returns null to keep the current value while a write of
+    /// <c>/sync</c> is in progress and its outcome is unknown.
+    /// </summary>
+    public static string? GetStandbyNamesForRestart(NodeView view) =>
+        view.State.Replication.IsStepInProgress ? null : GetInitialStandbyNames(view);
+
+    /// <summary>
+    /// Returns the standbys that can be synchronous. If the last one has just disconnected, it still counts for one
+    /// <c>loop_wait</c>, so that a short network interruption does not turn off synchronous replication. Strict mode
+    /// never turns it off and needs no such delay.
+    /// </summary>
+    private static ImmutableArray<string> GetActiveStandbys(
+        NodeView view,
+        SqlReading.Answered sql,
+        ClusterState cluster,
+        SyncStandbyList current
+    )
+    {
+        var active = GetTrustedStandbys(view, sql, cluster);
+        if (!active.IsEmpty || view.Settings.Sync.IsStrict)
+        {
+            return active;
+        }
+
+        return [.. current.Names.Where(name => MayReconnect(view, cluster, name))];
+    }
+
+    private static bool MayReconnect(NodeView view, ClusterState cluster, string name)
+    {
+        var progress = view.State.Replication;
+        var member = cluster.Members.FirstOrDefault(member => IsSameName(member.Name.Value, name));
+        var isEligible = member is null ? !view.IsMemberListComplete() : !member.Tags.NoSync;
+        var hasStreamedRecently =
+            progress.StreamedAt.TryGetValue(name, out var streamedAt) && view.At < streamedAt + view.Settings.LoopWait;
+        return isEligible && hasStreamedRecently && !progress.Distrusted.Names.Contains(name);
+    }
+
+    private static ImmutableArray<string> GetTrustedStandbys(
+        NodeView view,
+        SqlReading.Answered sql,
+        ClusterState cluster
+    )
+    {
+        var progress = view.State.Replication;
+        var senders = sql.WalSenders.RemoveAll(sender => progress.Distrusted.Names.Contains(sender.ApplicationName));
+        return SyncCandidates.SelectStandbys(
+            sql with
+            {
+                WalSenders = senders,
+            },
+            cluster,
+            view.Settings.Sync,
+            view.Self,
+            progress.HasStalled
+        );
+    }
+
+    private static string FormatStandbyNames(SyncCommitQuorum quorum, MemberIndex index) =>
+        SyncStandbyNamesSyntax.Format(
+            new SyncStandbyList(quorum.Confirmations, index.ToNames(quorum.Standbys), quorum.IsQuorum),
+            isStrict: false
+        );
+
+    private static bool IsSameName(string a, string b) => string.Equals(a, b, StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>Maps the names of the other members to bit positions in a <see cref="MemberSet"/>.</summary>
+    private sealed class MemberIndex(IEnumerable<string> names, string self)
+    {
+        /// <summary>A <see cref="MemberSet"/> is a 64-bit mask.</summary>
+        private const int MaxMembers = 64;
+
+        private readonly ImmutableArray<string> _names =
+        [
+            .. names
+                .Where(name => name.Length > 0 && !IsSameName(name, self))
+                .Distinct(StringComparer.OrdinalIgnoreCase)
+                .Order(StringComparer.OrdinalIgnoreCase)
+                .Take(MaxMembers),
+        ];
+
+        public MemberSet ToSet(IEnumerable<string> members)
+        {
+            var bits = 0UL;
+            foreach (var name in members)
+            {
+                var bit = _names.IndexOf(name, 0, _names.Length, StringComparer.OrdinalIgnoreCase);
+                bits |= bit < 0 ? 0 : 1UL << bit;
+            }
+
+            return new MemberSet(bits);
+        }
+
+        /// <summary>
+        /// Returns who may be elected after this node according to <c>/sync</c>. This node's own entry is ignored,
+        /// because it has every commit.
+        /// </summary>
+        public SyncElectionQuorum ToElectionQuorum(SyncState sync) =>
+            sync is { IsActive: true, IsUnreadable: false }
+                ? new SyncElectionQuorum(ToSet([.. sync.Voters, sync.Leader.Value]), sync.Quorum)
+                : SyncElectionQuorum.OnlyThisNode;
+
+        public ImmutableArray<string> ToNames(MemberSet members) =>
+            [.. _names.Where((_, bit) => (members.Bits >> bit & 1) != 0)];
+    }
+}

@@ -1,0 +1,72 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Core.Policy;
+
+/// <summary>
+/// Lets a synchronous standby stop without blocking commits. The standby publishes the <c>nosync</c> tag and waits
+/// until the leader has removed it from <c>/sync</c>.
+/// </summary>
+internal static class SyncRelease
+{
+    /// <summary>
+    /// Returns the wait for the leader to remove this standby from <c>/sync</c>, or null if it need not wait.
+    /// </summary>
+    public static Decision? WaitIfSynchronous(NodeView view) =>
+        GetDeadline(view) is { } deadline ? new Decision.Wait(ReasonId.WaitingForSyncRelease, deadline) : null;
+
+    /// <summary>
+    /// Returns until when this standby waits at most, or null if it need not wait or the time is over.
+    /// </summary>
+    public static Instant? GetDeadline(NodeView view)
+    {
+        if (view.State.StopPlannedSince + (2 * view.Settings.LoopWait) is not { } deadline || view.At >= deadline)
+        {
+            return null;
+        }
+
+        if (view.Cluster is not { } cluster || !IsSynchronousStandby(view, cluster.Sync))
+        {
+            return null;
+        }
+
+        // In strict mode, the leader keeps its last standby unless the data of that standby is being replaced.
+        var canBeReleased =
+            !view.Settings.Sync.IsStrict
+            || view.State.Operation is { ReplacesData: true }
+            || HasSubstitute(view, cluster);
+        return canBeReleased ? deadline : null;
+    }
+
+    /// <summary>
+    /// Returns the settings to publish. They include <c>nosync</c> while this node is about to stop, or must leave
+    /// <c>/sync</c> to have its data verified.
+    /// </summary>
+    public static HaSettings GetPublishedSettings(HaSettings settings, NodeState state)
+    {
+        var mustLeave = state.StopPlannedSince is not null || state.Data.Record.IsUnverified;
+        return mustLeave && settings.Sync.IsOn && !settings.Tags.NoSync
+            ? settings with
+            {
+                Tags = settings.Tags.WithNoSync(),
+            }
+            : settings;
+    }
+
+    private static bool IsSynchronousStandby(NodeView view, SyncState sync)
+    {
+        var isListedAsStandby = sync.IsActive && sync.Leader != view.Self && sync.Lists(view.Self);
+        return isListedAsStandby && view.Settings.Sync.IsOn && view.IsReplica() && view.HasOtherLeader();
+    }
+
+    private static bool HasSubstitute(NodeView view, ClusterState cluster) =>
+        cluster.Members.Any(member =>
+            member.Name != view.Self
+            && member.Name != view.LeaderName()
+            && member is { IsRunning: true, Tags.NoSync: false }
+        );
+}

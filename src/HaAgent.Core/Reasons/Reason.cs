@@ -1,0 +1,267 @@
+using HaAgent.Core.Model;
+
+namespace HaAgent.Core.Reasons;
+
+/// <summary>
+/// The reason for a decision: a stable id for logs, metrics and tests, and the values that the rule used.
+/// </summary>
+/// <remarks><see cref="ReasonText"/> converts a reason to a message.</remarks>
+public readonly record struct Reason(ReasonId Id, Facts Facts = default)
+{
+    /// <summary>Creates a reason without values.</summary>
+    public static implicit operator Reason(ReasonId id) => new(id);
+
+    public override string ToString() => Id.ToString();
+}
+
+/// <summary>The values that explain a <see cref="Reason"/>. Each reason sets only the ones that it needs.</summary>
+public readonly record struct Facts
+{
+    /// <summary>The other member concerned, such as the leader or a better candidate.</summary>
+    public NodeName Node { get; init; }
+
+    /// <summary>The WAL position of the local server.</summary>
+    public Lsn LocalLsn { get; init; }
+
+    /// <summary>The WAL position that the local one was compared with, or that a candidate must reach.</summary>
+    public Lsn OtherLsn { get; init; }
+
+    /// <summary>The timeline of the local server.</summary>
+    public Timeline LocalTimeline { get; init; }
+
+    /// <summary>The timeline that the local one was compared with.</summary>
+    public Timeline OtherTimeline { get; init; }
+
+    /// <summary>The value of <c>maximum_lag_on_failover</c>.</summary>
+    public ByteCount MaximumLag { get; init; }
+
+    /// <summary>When the lease, the promise or the wait ends, on the monotonic clock.</summary>
+    public Instant Deadline { get; init; }
+
+    /// <summary>The time left until a timeout.</summary>
+    public TimeSpan Remaining { get; init; }
+
+    /// <summary>A job label, a system identifier, or an error message.</summary>
+    public string? Text { get; init; }
+
+    /// <summary>A second text, such as the other system identifier in a mismatch.</summary>
+    public string? OtherText { get; init; }
+}
+
+/// <summary>
+/// The ids of all reasons. Logs and metrics publish these names, so a name is never reused with another meaning.
+/// </summary>
+public enum ReasonId
+{
+    // Write authority
+    WriteAuthorityExpired,
+    LockHeldByOtherMember,
+    LeaderKeyMissing,
+    LeaseAboutToExpire,
+    LeaseTooShortToStart,
+    LockNotConfirmed,
+    FencingInProgress,
+    GuardFired,
+    GuardUnavailable,
+    GuardStarting,
+    WatchdogUnusable,
+    DcsUnavailable,
+    DcsRequestPending,
+    RenewalDue,
+    ConfirmingLock,
+    RequestingFailsafe,
+    FailsafeActive,
+    FailsafePromiseActive,
+    NotListedInFailsafe,
+
+    // Jobs
+    JobRunning,
+    PermissionGranted,
+    PermissionDenied,
+    LockHeldDuringRepair,
+    JobCanceledForElection,
+
+    // Preconditions
+    DuplicateMemberName,
+    DirectoryUnreadable,
+    DirectoryInvalid,
+    DirectoryEmptyWhileLeading,
+    DirectoryReplacedWhileLeading,
+    DirectoryIncomplete,
+    DirectoryDamaged,
+    DirectoryInvalidWhileLeading,
+    BootstrapAbandoned,
+    DirectoryEmptyInPause,
+    SystemIdMismatch,
+    SystemIdMismatchInPause,
+    RunningAsReplicaWithoutInitialize,
+    WritingSystemId,
+    RestoringConfig,
+
+    // Bootstrap and replica creation
+    AcquiringInitializeKey,
+    Bootstrapping,
+    BootstrapFailed,
+    ClusterAlreadyExists,
+    BootstrapStillStarting,
+    RegisteringCluster,
+    ClusterInitialized,
+    CloneFromLeader,
+    CloneWithoutLeader,
+    CloneFromReplica,
+    CloneFromRemote,
+    WaitingForLeader,
+    RepairBackoff,
+
+    // Stopped server
+    RestartAfterCrash,
+    FailoverAfterCrash,
+    StartAsReadOnly,
+    StartFailedAsLeader,
+    StartFailedBackoff,
+    StartAsReplica,
+    StartAsStandbyLeader,
+    StartDuringDcsOutage,
+    RewindNeeded,
+    CheckingDivergence,
+    RewindAwaitsCheckpoint,
+    RemoveAfterDivergence,
+    RemoveAfterFailedRewind,
+
+    // Starting server
+    StartingAsPrimary,
+    StartingAsReplica,
+    LeaderStillStartingAsStandby,
+    StartTimedOut,
+    StartTimedOutWithoutCandidate,
+    ServerNotResponding,
+
+    // Primary
+    Leading,
+    SwitchoverPollingCandidates,
+    SwitchoverAwaitsStreaming,
+    SwitchoverStoppingPrimary,
+    DemotingInStandbyCluster,
+    RequestNamesOtherLeader,
+    RequestNamesSelf,
+    RequestHasNoHealthyCandidate,
+    RequestWouldLoseSlots,
+    RequestCandidateChosen,
+    RequestNeedsCandidateInPause,
+    RequestAwaitsSchedule,
+
+    // Standby leader
+    LeadingStandbyCluster,
+    StandbyLeaderSwitchover,
+
+    // Handover
+    HandoverConfirmed,
+    HandoverPollingCandidates,
+    HandoverAwaitsCandidate,
+    HandoverTimedOut,
+    HandoverUnconfirmedAtShutdown,
+    WaitingForServerExit,
+    HandoverStoppingImmediately,
+    HandoverStopFailed,
+    HandoverCanceledByPause,
+    RequestAlreadyAttempted,
+
+    // Replica
+    Following,
+    NotStreaming,
+    LogicalSlotsMissing,
+    DivergedNeedsReinit,
+    ReadyToTakeOver,
+    ReservingTimeline,
+    ReceivingRemainingWal,
+    PromotionCheckCancelsJob,
+    Promoting,
+    PromotionInProgress,
+    PromotionFailed,
+    RunningPrePromote,
+    PrePromoteFailed,
+    PrePromoteCanceled,
+    NoFailoverTag,
+    UnsupportedSettings,
+    PositionUnknown,
+    Abstaining,
+    LeaseExpiredEarly,
+    PrimaryRaceBackoff,
+    LagTooLarge,
+    NotSynchronous,
+    QuorumNotReached,
+    PromotionAwaitsCheckpointer,
+    BehindReleasedLeader,
+    TimelineBehind,
+    PollingPeers,
+    WaitingForPeers,
+    PrimaryStillAlive,
+    PeerIsAhead,
+    ReplayPaused,
+    PeerHasHigherPriority,
+    PeerHasMoreSlots,
+    PeerTlsFailed,
+    YieldingToRequestedCandidate,
+    AcquiringAsRequestedCandidate,
+    AcquiringAsBestCandidate,
+    AcquiringAsPrimary,
+
+    // Write gate
+    ReadingWalEnd,
+    WriteGatePollingMembers,
+    WriteGateRequiresPromotion,
+    DataBehind,
+    DataUnverified,
+    NewerTimelineKnown,
+    PeerIsPrimary,
+    PeerHasMoreWal,
+    BehindLeaderOptime,
+    SyncStateUnproven,
+    StillReceivingWal,
+    NewerHistoryKept,
+
+    // Rollback of the DCS
+    ReclaimingLock,
+    ReplacingRolledBackConfig,
+    RequestFromRollback,
+    LockFromRollback,
+    WaitingForReclaim,
+
+    // Pause
+    PauseNotRunning,
+    PauseReleaseNotRunning,
+    PauseReleaseNotPrimary,
+    PausePrimaryWithoutLock,
+    PauseReplica,
+    PauseWaitingToPromote,
+    PauseRestartReplica,
+
+    // Requests
+    RequestAdmitted,
+    RequestRejected,
+    FailsafeAcknowledged,
+    RequestPollingCandidates,
+
+    RestartStopping,
+    RestartStarting,
+    ScheduledRestartDue,
+    ScheduledRestartDropped,
+    ReinitStopping,
+    ReinitRemovingData,
+    ReinitAwaitsLeader,
+    ReinitCancelsJob,
+    RequestScheduleDue,
+    RequestOverdue,
+
+    // Shutdown
+    ShutdownInPause,
+    ShutdownStoppingPrimary,
+    ShutdownStoppingServer,
+    WaitingForSyncRelease,
+    ShutdownCancelsJob,
+    ShutdownReleasingLock,
+    ShutdownComplete,
+
+    /// <summary>A rule threw an exception.</summary>
+    RuleFailed,
+}

@@ -1,0 +1,49 @@
+namespace HaAgent.Core.Reasons;
+
+/// <summary>The part of <see cref="ReasonText"/> that covers the write gate and a rollback of the DCS.</summary>
+internal static class WriteGateReasonText
+{
+    /// <summary>Returns the text for a reason, or null if the reason belongs to another part.</summary>
+    public static string? Render(Reason reason) =>
+        (reason.Id, reason.Facts) switch
+        {
+            (ReasonId.ReadingWalEnd, _) => "reading the end of the local WAL before starting PostgreSQL",
+            (ReasonId.WriteGatePollingMembers, _) => "polling the other members before becoming primary",
+            (ReasonId.WriteGateRequiresPromotion, var facts) =>
+                $"starting as a standby, to be promoted to a new timeline, because {facts.Text}",
+            (ReasonId.DataBehind, var facts) =>
+                $"refusing to become primary: the local WAL ends at {facts.LocalLsn} on timeline {facts.LocalTimeline}, but this node "
+                    + $"had reached {facts.OtherLsn} on timeline {facts.OtherTimeline}, so its data was restored or reverted",
+            (ReasonId.DataUnverified, _) =>
+                "refusing to become primary: /sync names this node, but its data directory may have been replaced "
+                    + "since, and has not caught up with a primary",
+            (ReasonId.NewerTimelineKnown, var facts) =>
+                $"refusing to become primary: the local data is on timeline {facts.LocalTimeline}, but the cluster has reached "
+                    + $"timeline {facts.OtherTimeline}",
+            (ReasonId.PeerIsPrimary, var facts) => $"refusing to become primary: {facts.Node} is running as primary",
+            (ReasonId.PeerHasMoreWal, var facts) =>
+                $"refusing to become primary: {facts.Node} has WAL up to {facts.OtherLsn}, and the local WAL ends at {facts.LocalLsn}",
+            (ReasonId.BehindLeaderOptime, var facts) =>
+                $"refusing to become primary without an election: /status shows {facts.OtherLsn}, and the local WAL ends at "
+                    + $"{facts.LocalLsn}",
+            (ReasonId.SyncStateUnproven, _) =>
+                "refusing to become primary without an election: /sync does not show that this node has every commit",
+            (ReasonId.StillReceivingWal, _) =>
+                "refusing to become primary: still receiving WAL from the previous primary; stop its PostgreSQL or start "
+                    + "its agent",
+            (ReasonId.NewerHistoryKept, var facts) =>
+                $"the local history on timeline {facts.LocalTimeline} may be newer than the leader's, so it is "
+                    + "neither rewound nor removed",
+            (ReasonId.ReclaimingLock, _) => "reclaiming the leader lock after a rollback of the DCS",
+            (ReasonId.ReplacingRolledBackConfig, _) =>
+                "replacing the older dynamic configuration that the DCS was rolled back to",
+            (ReasonId.RequestFromRollback, var facts) =>
+                $"clearing a {facts.Text} request that a rollback of the DCS brought back",
+            (ReasonId.LockFromRollback, _) =>
+                "refusing to become primary without an election: the leader key may come from a rollback of the DCS",
+            (ReasonId.WaitingForReclaim, var facts) =>
+                $"waiting {Math.Ceiling(facts.Remaining.TotalSeconds):0} s for the primary to reclaim the leader lock after a "
+                    + "rollback of the DCS",
+            _ => null,
+        };
+}

@@ -1,0 +1,187 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Model;
+using HaAgent.Core.Threading;
+
+namespace HaAgent.Core.Requests;
+
+/// <summary>A request from the REST API or a signal. The rules admit or reject it.</summary>
+public abstract record OperatorRequest
+{
+    private OperatorRequest() { }
+
+    /// <summary>
+    /// <c>POST /switchover</c>, or <c>POST /failover</c> with a leader. A name that was not given is empty.
+    /// </summary>
+    /// <param name="At">The scheduled time, or null for an immediate switchover.</param>
+    /// <param name="AllowSlotLoss">Whether to accept a candidate without copies of the permanent logical slots.</param>
+    public sealed record Switchover(
+        NodeName Leader,
+        NodeName Candidate,
+        DateTimeOffset? At = null,
+        bool AllowSlotLoss = false
+    ) : OperatorRequest;
+
+    /// <summary>POST /failover to a candidate.</summary>
+    public sealed record Failover(NodeName Candidate) : OperatorRequest;
+
+    /// <summary><c>POST /restart</c>.</summary>
+    /// <param name="Timeout">How long the start may take; null means <c>primary_start_timeout</c>.</param>
+    public sealed record Restart(RestartFilter Filter, TimeSpan? Timeout) : OperatorRequest;
+
+    /// <summary>POST /restart with a schedule.</summary>
+    public sealed record ScheduleRestart(ScheduledRestart Plan) : OperatorRequest;
+
+    /// <summary><c>DELETE /restart</c>: cancel the scheduled restart.</summary>
+    public sealed record CancelRestart : OperatorRequest;
+
+    /// <summary><c>POST /reinitialize</c>.</summary>
+    /// <param name="Force">Whether to cancel a running job if it can be canceled.</param>
+    /// <param name="FromLeader">Whether to take the base backup from the leader only.</param>
+    public sealed record Reinitialize(bool Force, bool FromLeader) : OperatorRequest;
+
+    /// <summary>
+    /// <c>POST /failsafe</c>: a leader without DCS access asks this node not to become leader for the given time.
+    /// </summary>
+    public sealed record Failsafe(NodeName Leader, TimeSpan Duration) : OperatorRequest
+    {
+        /// <summary>The positions of the leader's slots by slot name. Empty if the leader sent none.</summary>
+        public ImmutableDictionary<string, Lsn> Slots { get; init; } = ImmutableDictionary<string, Lsn>.Empty;
+    }
+
+    /// <summary>POST /check-promotion: has this standby leader received every commit of its source?</summary>
+    public sealed record CheckPromotion : OperatorRequest;
+
+    /// <summary>SIGHUP or POST /reload: read the local configuration again.</summary>
+    public sealed record Reload : OperatorRequest;
+}
+
+/// <summary>
+/// The status of a request. It is first admitted or rejected, and an admitted request later finishes.
+/// </summary>
+public abstract record RequestStatus
+{
+    private RequestStatus() { }
+
+    public sealed record Waiting : RequestStatus;
+
+    public sealed record Admitted : RequestStatus;
+
+    /// <summary>The request was rejected.</summary>
+    /// <param name="Code">The HTTP status, such as 412.</param>
+    /// <param name="Text">The response text, which is Patroni's where Patroni has one.</param>
+    public sealed record Rejected(int Code, string Text) : RequestStatus;
+
+    /// <summary>The client gave up before the request was evaluated, so it will not be carried out.</summary>
+    public sealed record Withdrawn : RequestStatus;
+
+    /// <summary>The request has been carried out, successfully or not.</summary>
+    /// <param name="Code">The HTTP status, such as 200.</param>
+    /// <param name="Text">The response text.</param>
+    public sealed record Finished(int Code, string Text) : RequestStatus;
+}
+
+/// <summary>
+/// A queued request. The HA loop completes its tasks, and the REST handler awaits them with its own timeout.
+/// </summary>
+public sealed class PendingRequest(long id, OperatorRequest request, Instant receivedAt)
+{
+    private readonly TaskCompletionSource<RequestStatus> _evaluated = new(
+        TaskCreationOptions.RunContinuationsAsynchronously
+    );
+    private readonly TaskCompletionSource<RequestStatus> _finished = new(
+        TaskCreationOptions.RunContinuationsAsynchronously
+    );
+
+    public long Id { get; } = id;
+    public OperatorRequest Request { get; } = request;
+    public Instant ReceivedAt { get; } = receivedAt;
+
+    /// <summary>Completes when the request has been admitted, rejected or withdrawn.</summary>
+    public Task<RequestStatus> Evaluated => _evaluated.Task;
+
+    /// <summary>Completes when the request has been rejected, withdrawn or finished.</summary>
+    public Task<RequestStatus> Finished => _finished.Task;
+
+    public bool IsAdmitted => _evaluated.Task is { IsCompletedSuccessfully: true, Result: RequestStatus.Admitted };
+
+    /// <summary>Marks the request as admitted.</summary>
+    /// <returns>False if it has been withdrawn and must not be carried out.</returns>
+    internal bool Admit() => _evaluated.TrySetResult(new RequestStatus.Admitted());
+
+    /// <summary>Withdraws the request because the client no longer waits.</summary>
+    /// <returns>False if the HA loop has already admitted or rejected it.</returns>
+    public bool Withdraw()
+    {
+        var withdrawn = new RequestStatus.Withdrawn();
+        return _evaluated.TrySetResult(withdrawn) && _finished.TrySetResult(withdrawn);
+    }
+
+    internal void Reject(int code, string text)
+    {
+        var rejected = new RequestStatus.Rejected(code, text);
+        _evaluated.TrySetResult(rejected);
+        _finished.TrySetResult(rejected);
+    }
+
+    internal void Finish(int code, string text)
+    {
+        _evaluated.TrySetResult(new RequestStatus.Admitted());
+        _finished.TrySetResult(new RequestStatus.Finished(code, text));
+    }
+
+    /// <summary>
+    /// Runs work for this request. If the work throws, the client gets status 500 and the agent continues.
+    /// </summary>
+    internal async Task FailOnExceptionAsync(FaultBarrier faults, Func<Task> work)
+    {
+        if (!await faults.RunAsync($"a request ({Request.GetType().Name})", work))
+        {
+            Finish(500, "Internal error: see the log of the agent, and check GET /cluster before you retry");
+        }
+    }
+}
+
+/// <summary>The bounded, thread-safe queue of requests from the REST handlers to the HA loop.</summary>
+public sealed class RequestQueue(TimeProvider clock)
+{
+    /// <summary>The maximum number of unfinished requests.</summary>
+    public const int Capacity = 16;
+
+    private readonly Lock _lock = new();
+    private readonly List<PendingRequest> _pending = [];
+    private long _lastId;
+
+    /// <summary>Raised on the caller's thread after a request has been queued.</summary>
+    public event Action? Enqueued;
+
+    /// <summary>Queues a request.</summary>
+    /// <returns>The pending request, or null if the queue is full.</returns>
+    public PendingRequest? TryEnqueue(OperatorRequest request)
+    {
+        PendingRequest queued;
+        lock (_lock)
+        {
+            _pending.RemoveAll(pending => pending.Finished.IsCompleted);
+            if (_pending.Count >= Capacity)
+            {
+                return null;
+            }
+
+            queued = new PendingRequest(++_lastId, request, Instant.Now(clock));
+            _pending.Add(queued);
+        }
+
+        Enqueued?.Invoke();
+        return queued;
+    }
+
+    /// <summary>Returns the unfinished requests, oldest first.</summary>
+    internal PendingRequest[] GetPending()
+    {
+        lock (_lock)
+        {
+            _pending.RemoveAll(pending => pending.Finished.IsCompleted);
+            return [.. _pending];
+        }
+    }
+}

@@ -1,0 +1,161 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Node;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Reasons;
+using static HaAgent.Core.Decisions.Decision;
+
+namespace HaAgent.Core.Rules;
+
+/// <summary>
+/// Decides whether the local server must stop accepting writes. These rules run before all others, even during a job or
+/// a DCS outage.
+/// </summary>
+/// <remarks>
+/// They enforce invariants S1 (one primary) and S2 (no writes after the deadline) of docs/invariants.md.
+/// </remarks>
+internal static class FencingRules
+{
+    public static readonly ImmutableArray<Rule> All =
+    [
+        new("F10", "Wait while PostgreSQL is being fenced.", WaitForFencing),
+        new("F15", "Fence PostgreSQL if it still runs after the lease guard has fired.", FenceIfGuardFired),
+        Rule.Automatic(
+            "F20",
+            "Fence a primary whose leader lock could not be confirmed after an agent restart or a pause.",
+            FenceIfLockUnconfirmed
+        ),
+        Rule.Automatic(
+            "F25",
+            "Fence a primary that has less WAL than this node is known to have had.",
+            FenceIfDataWentBack
+        ),
+        Rule.Automatic("F30", "Fence the primary if another member holds the leader lock.", FenceIfAnotherMemberLeads),
+        Rule.Automatic("F40", "Fence the primary if its leader key has disappeared.", FenceIfLeaderKeyGone),
+        Rule.Automatic(
+            "F45",
+            "Fence the primary if another leader may still be running in failsafe mode.",
+            FenceIfFailsafeForbids
+        ),
+        Rule.Automatic("F50", "Fence a primary that has no valid lease.", FenceIfAuthorityExpired),
+        Rule.Automatic("F60", "Fence the primary shortly before its lease expires.", FenceBeforeLeaseExpires),
+        Rule.Automatic(
+            "F70",
+            "Fence the primary if the lease guard or a required watchdog is unavailable.",
+            FenceIfUnguarded
+        ),
+    ];
+
+    private static Decision? WaitForFencing(NodeView view) =>
+        view.State.Server.IsBeingFenced ? new Wait(ReasonId.FencingInProgress) : null;
+
+    private static Decision? FenceIfGuardFired(NodeView view)
+    {
+        // The guard has terminated the server or is about to, so a renewal that succeeds now must be ignored.
+        return view.Guard.HasFired && view.IsRunning() ? new Fence(view.At, ReasonId.GuardFired) : null;
+    }
+
+    private static Decision? FenceIfLockUnconfirmed(NodeView view)
+    {
+        // The deadline is measured on the local clock and applies regardless of what the DCS reports.
+        var authority = view.Authority;
+        if (!IsSubjectToFencing(view) || authority is not WriteAuthority.Provisional || view.At < authority.FenceAt)
+        {
+            return null;
+        }
+
+        return new Fence(
+            authority.GuardAt,
+            new Reason(ReasonId.LockNotConfirmed, new Facts { Deadline = authority.Until })
+        );
+    }
+
+    private static Decision? FenceIfDataWentBack(NodeView view)
+    {
+        if (!IsSubjectToFencing(view) || view.Sql() is not { InRecovery: false })
+        {
+            return null;
+        }
+
+        // Such a primary bypassed the write gate: it was started by hand, or its host was reverted to a snapshot.
+        return Eligibility.CheckPosition(view) is { } reason ? new Fence(view.At, reason) : null;
+    }
+
+    private static Decision? FenceIfAnotherMemberLeads(NodeView view)
+    {
+        if (!IsSubjectToFencing(view) || !view.HasOtherLeader() || LockReclaim.IsAllowed(view))
+        {
+            return null;
+        }
+
+        return new Fence(view.At, new Reason(ReasonId.LockHeldByOtherMember, new Facts { Node = view.LeaderName() }));
+    }
+
+    private static Decision? FenceIfLeaderKeyGone(NodeView view)
+    {
+        if (!IsSubjectToFencing(view) || view.Authority is not WriteAuthority.Lease || !view.IsLeaderless())
+        {
+            return null;
+        }
+
+        return new Fence(view.At, ReasonId.LeaderKeyMissing);
+    }
+
+    private static Decision? FenceIfFailsafeForbids(NodeView view)
+    {
+        if (!IsSubjectToFencing(view))
+        {
+            return null;
+        }
+
+        // A leader without DCS access may still accept writes, either because this node promised not to lead or because
+        // this node is not listed in /failsafe and was never asked.
+        return FailsafePolicy.CheckRestrictions(view) is { } reason ? new Fence(view.At, reason) : null;
+    }
+
+    private static Decision? FenceIfAuthorityExpired(NodeView view)
+    {
+        // A primary that may still acquire the lock has provisional authority, whose deadline rule F20 enforces.
+        if (!IsSubjectToFencing(view) || !view.Authority.HasExpired(view.At))
+        {
+            return null;
+        }
+
+        return new Fence(
+            view.At,
+            new Reason(ReasonId.WriteAuthorityExpired, new Facts { Deadline = view.Authority.Until })
+        );
+    }
+
+    private static Decision? FenceBeforeLeaseExpires(NodeView view)
+    {
+        // Start early enough for an orderly shutdown to finish before the lease expires. Do not restrict this rule to
+        // DCS outages: the lease also expires if the DCS serves reads but rejects writes, as it does when it is out of
+        // space.
+        if (!IsSubjectToFencing(view) || view.At < view.Authority.FenceAt)
+        {
+            return null;
+        }
+
+        return new Fence(
+            view.Authority.GuardAt,
+            new Reason(ReasonId.LeaseAboutToExpire, new Facts { Deadline = view.Authority.Until })
+        );
+    }
+
+    private static Decision? FenceIfUnguarded(NodeView view)
+    {
+        if (!IsSubjectToFencing(view))
+        {
+            return null;
+        }
+
+        // Without a guard, nothing would stop PostgreSQL if the agent froze or died.
+        return view.CheckGuard() is { } reason ? new Fence(view.Authority.GuardAt, reason) : null;
+    }
+
+    /// <summary>A bootstrapping server is exempt, because no other member can have a copy of its data yet.</summary>
+    private static bool IsSubjectToFencing(NodeView view) =>
+        view.MayBeWritable() && view.Authority is not WriteAuthority.Bootstrap;
+}

@@ -1,0 +1,354 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Node;
+using HaAgent.Core.Operations;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Server;
+using static HaAgent.Core.Decisions.Decision;
+
+namespace HaAgent.Core.Rules;
+
+/// <summary>
+/// Detects whether the local timeline has diverged from the leader's, and repairs it with pg_rewind or by removing the
+/// data directory.
+/// </summary>
+/// <remarks>
+/// Data is changed only while another member is the running primary (invariant S5 of docs/invariants.md).
+/// </remarks>
+internal static class RepairRules
+{
+    /// <summary>The retry interval for a failed timeline comparison that is not urgent.</summary>
+    private static readonly TimeSpan SlowRetryInterval = TimeSpan.FromMinutes(1);
+
+    public static readonly ImmutableArray<Rule> ForStoppedServer =
+    [
+        Rule.Automatic(
+            "W02",
+            "Wait until the end of the local WAL has been read before checking for divergence.",
+            WaitForWalEnd
+        ),
+        Rule.Automatic(
+            "W05",
+            "Wait for the new leader's first checkpoint before running pg_rewind.",
+            WaitForLeaderCheckpoint
+        ),
+        Rule.Automatic(
+            "W10",
+            "Run pg_rewind if the timeline has diverged, or if the server crashed on an older timeline.",
+            Rewind
+        ),
+        Rule.Automatic(
+            "W20",
+            "Remove the data directory after divergence or a failed pg_rewind if the settings allow it.",
+            RemoveDataDirectory
+        ),
+        Rule.Automatic("W40", "Keep a diverged server stopped until it can be repaired.", WaitForRepair),
+        Rule.Automatic("W50", "Compare timelines with the leader before starting PostgreSQL.", CompareStoppedServer),
+        Rule.Automatic(
+            "W60",
+            "Wait for the new leader to finish its promotion before comparing timelines.",
+            WaitForLeaderPromotion
+        ),
+    ];
+
+    public static readonly Rule CompareTimelines = Rule.Automatic(
+        "W70",
+        "Compare timelines with the leader if the running replica may have diverged.",
+        CompareRunningServer
+    );
+
+    /// <summary>
+    /// These rules also apply to a standby that is starting up, because it may be waiting for WAL that no member has.
+    /// </summary>
+    public static readonly ImmutableArray<Rule> ForRunningReplica =
+    [
+        CompareTimelines,
+        Rule.Automatic("W80", "Stop a diverged replica so that it can be rewound or reinitialized.", StopForRepair),
+    ];
+
+    /// <summary>
+    /// Returns whether the replica must not connect to the leader until their timelines have been compared.
+    /// </summary>
+    /// <remarks>
+    /// This applies if both timelines have the same ID. PostgreSQL requests WAL from the start of a segment, so
+    /// streaming would overwrite the records that show a divergence. After a failed comparison the replica may connect.
+    /// </remarks>
+    public static bool MustCompareFirst(NodeView view)
+    {
+        if (view.State.Divergence.State != RewindState.CheckDue || !HasLeadersTimelineId(view))
+        {
+            return false;
+        }
+
+        var canCompare = !view.IsLeaderless() && view.GetRunningPrimary() is not null && !view.IsPaused();
+        return canCompare && !HasComparisonFailedRecently(view);
+    }
+
+    /// <summary>Returns whether the settings allow the agent to repair the diverged server.</summary>
+    public static bool IsRepairAllowed(NodeView view) =>
+        view.State.Divergence.State == RewindState.Failed ? MayRemoveAfterFailedRewind(view) : MayRewindOrRemove(view);
+
+    /// <summary>Returns whether the data directory left by a failed pg_rewind can be removed now.</summary>
+    public static bool CanRemoveNow(NodeView view)
+    {
+        if (view.State.Divergence.State != RewindState.Failed || !MayRemoveAfterFailedRewind(view))
+        {
+            return false;
+        }
+
+        return view.GetRunningPrimary() is not null && !view.IsBackingOff(view.State.Server.RepairFailedAt);
+    }
+
+    private static Decision? WaitForWalEnd(NodeView view)
+    {
+        if (view.State.Divergence.State != RewindState.CheckDue || view.Directory() is not { WalEnd: null })
+        {
+            return null;
+        }
+
+        // The timeline of a crashed server is known only from its WAL files.
+        return new Wait(ReasonId.ReadingWalEnd);
+    }
+
+    private static Decision? WaitForLeaderCheckpoint(NodeView view)
+    {
+        if (!ShouldRewind(view) || view.GetRunningPrimary() is not { Remote: null } leader)
+        {
+            return null;
+        }
+
+        // Until that checkpoint, the leader's control file shows the old timeline and pg_rewind finds nothing to do.
+        return view.Cluster?.LeaderMember is { CheckpointAfterPromote: false }
+            ? new Wait(new Reason(ReasonId.RewindAwaitsCheckpoint, new Facts { Node = leader.Name }))
+            : null;
+    }
+
+    private static Decision? Rewind(NodeView view)
+    {
+        if (!ShouldRewind(view) || view.GetRunningPrimary() is not { } leader)
+        {
+            return null;
+        }
+
+        var reason = new Reason(ReasonId.RewindNeeded, new Facts { Node = leader.Name });
+        return JobDecisions.StartRepair(view, new JobSpec.Rewind(leader), reason);
+    }
+
+    private static Decision? RemoveDataDirectory(NodeView view)
+    {
+        if (view.GetRunningPrimary() is not { } leader)
+        {
+            return null;
+        }
+
+        if (view.State.Divergence.State == RewindState.Failed && MayRemoveAfterFailedRewind(view))
+        {
+            var job = new JobSpec.Discard(DiscardReason.RewindFailed, leader);
+            return JobDecisions.StartRepair(view, job, ReasonId.RemoveAfterFailedRewind);
+        }
+
+        if (view.State.Divergence.State == RewindState.Needed && MayRemoveDivergedData(view))
+        {
+            var job = new JobSpec.Discard(DiscardReason.DivergedTimelines, leader);
+            return JobDecisions.StartRepair(view, job, ReasonId.RemoveAfterDivergence);
+        }
+
+        return null;
+    }
+
+    private static Decision? WaitForRepair(NodeView view)
+    {
+        var hasRepairSource = view.HasOtherLeader() || view.GetRemotePrimary() is { HasAddress: true };
+        if (!hasRepairSource || !view.HasDiverged() || !IsRepairAllowed(view))
+        {
+            return null;
+        }
+
+        // The leader is not up yet, or the last attempt failed for a reason that may be temporary.
+        var source = view.GetRemotePrimary()?.Name ?? view.LeaderName();
+        return JobDecisions.WaitForRepair(view, new Reason(ReasonId.RewindNeeded, new Facts { Node = source }));
+    }
+
+    private static Decision? CompareStoppedServer(NodeView view)
+    {
+        if (!NeedsComparison(view) || view.GetRunningPrimary() is not { } leader)
+        {
+            return null;
+        }
+
+        return HasConsistentControlFile(view) || WasPrimaryOnLeadersTimeline(view)
+            ? StartComparison(view, leader)
+            : null;
+    }
+
+    private static Decision? WaitForLeaderPromotion(NodeView view)
+    {
+        var isRepairPossible = MayRewindOrRemove(view) && !view.IsBackingOff(view.State.Server.RepairFailedAt);
+        if (view.State.Divergence.State != RewindState.CheckDue || !isRepairPossible || !IsLeaderAboutToBePrimary(view))
+        {
+            return null;
+        }
+
+        // A promotion usually takes moments, and a server that is started now might have to be stopped again for
+        // pg_rewind.
+        var reason = new Reason(ReasonId.CheckingDivergence, new Facts { Node = view.LeaderName() });
+        if (!HasConsistentControlFile(view))
+        {
+            return new Wait(reason);
+        }
+
+        // A pre_promote script can take minutes, so limit the wait: read-only clients need a replica. A former primary
+        // is kept out of load balancing until it has been checked.
+        var stoppedAt = view.Postgres.Process is ServerProcess.None { Since: { } since } ? since : view.At;
+        var deadline = stoppedAt + view.Settings.LoopWait + view.Settings.RetryTimeout;
+        return view.At < deadline ? new Wait(reason, deadline) : null;
+    }
+
+    private static Decision? CompareRunningServer(NodeView view)
+    {
+        if (!NeedsComparison(view) || view.GetRunningPrimary() is not { } leader || HasComparisonFailedRecently(view))
+        {
+            return null;
+        }
+
+        return StartComparison(view, leader);
+    }
+
+    private static Decision? StopForRepair(NodeView view)
+    {
+        if (view.GetRunningPrimary() is not { } leader || view.IsBackingOff(view.State.Server.RepairFailedAt))
+        {
+            return null;
+        }
+
+        if (view.State.Divergence.State == RewindState.Needed && MayRewindOrRemove(view))
+        {
+            var reason = new Reason(ReasonId.RewindNeeded, new Facts { Node = leader.Name });
+            return new StartJob(new JobSpec.Stop($"running pg_rewind from {leader.Name}"), reason);
+        }
+
+        if (view.State.Divergence.State == RewindState.Failed && MayRemoveAfterFailedRewind(view))
+        {
+            return new StartJob(
+                new JobSpec.Stop("reinitializing due to diverged timelines"),
+                ReasonId.RemoveAfterFailedRewind
+            );
+        }
+
+        return null;
+    }
+
+    private static Decision? StartComparison(NodeView view, Upstream leader)
+    {
+        var reason = new Reason(ReasonId.CheckingDivergence, new Facts { Node = leader.Name });
+        return JobDecisions.StartRepair(view, new JobSpec.CheckDivergence(leader), reason);
+    }
+
+    private static bool ShouldRewind(NodeView view) =>
+        MayRewind(view) && (view.State.Divergence.State == RewindState.Needed || MustRewindWithoutComparison(view));
+
+    /// <summary>
+    /// After a crash, the end of the local timeline is unknown until recovery has run, and recovering as a replica
+    /// could serve rows that the cluster has lost. pg_rewind runs crash recovery itself and then determines whether a
+    /// rewind is needed.
+    /// </summary>
+    private static bool MustRewindWithoutComparison(NodeView view)
+    {
+        if (view.State.Divergence.State != RewindState.CheckDue || HasConsistentControlFile(view))
+        {
+            return false;
+        }
+
+        // After a rollback of the DCS, a higher timeline ID does not prove that the leader's history is newer.
+        var isLeaderOnNewerTimeline =
+            !view.State.Dcs.HasRolledBack && view.Cluster?.LeaderMember?.Timeline > view.GetDirectoryTimeline();
+        return isLeaderOnNewerTimeline && !EndsBeforeSwitchPoint(view);
+    }
+
+    /// <summary>Returns whether the local WAL ends before the point at which the cluster left this timeline.</summary>
+    /// <remarks>
+    /// Such a server must recover as a standby. Crash recovery would append a checkpoint record that the leader does
+    /// not have and that pg_rewind does not remove.
+    /// </remarks>
+    private static bool EndsBeforeSwitchPoint(NodeView view)
+    {
+        if (view.State.Data.BehindAt is not null)
+        {
+            return true;
+        }
+
+        return view.Directory()?.WalEnd is { } end
+            && view.Cluster?.History is { } history
+            && history.Any(entry => entry.ParentTimeline == end.Timeline && end.Lsn < entry.SwitchPoint);
+    }
+
+    private static bool NeedsComparison(NodeView view)
+    {
+        // Skip the check during an election: it would delay the candidates.
+        if (view.IsLeaderless() || view.State.Divergence.State != RewindState.CheckDue)
+        {
+            return false;
+        }
+
+        // Even if the settings allow no repair, the result decides whether the replica may serve reads. A streaming
+        // replica needs no comparison for that, unless its timeline ID is ambiguous.
+        return MayRewindOrRemove(view)
+            || HasLeadersTimelineId(view)
+            || view.Sql() is { InRecovery: true, ReplicationState: not "streaming" };
+    }
+
+    /// <summary>
+    /// Returns whether the control file shows a clean shutdown or a standby, so that no crash recovery is pending.
+    /// </summary>
+    private static bool HasConsistentControlFile(NodeView view) =>
+        view.Directory()
+            is { State: ControlState.ShutDown or ControlState.ShutDownInRecovery or ControlState.InArchiveRecovery };
+
+    /// <summary>Two servers that were promoted independently may have chosen the same timeline ID.</summary>
+    private static bool WasPrimaryOnLeadersTimeline(NodeView view) =>
+        view.Directory() is { HasStandbySignal: false } directory
+        && directory.Checkpoint.Timeline == view.Cluster?.LeaderMember?.Timeline;
+
+    /// <summary>
+    /// With equal timeline IDs, PostgreSQL streams even if the histories differ. Timeline 1 is exempt because no
+    /// promotion creates it.
+    /// </summary>
+    private static bool HasLeadersTimelineId(NodeView view) =>
+        (view.Sql()?.Timeline ?? view.Directory()?.Checkpoint.Timeline) is { Value: > 1 } localTimeline
+        && localTimeline == view.Cluster?.LeaderMember?.Timeline;
+
+    private static bool HasComparisonFailedRecently(NodeView view)
+    {
+        var failedAt = view.State.Server.RepairFailedAt;
+        if (view.IsBackingOff(failedAt))
+        {
+            return true;
+        }
+
+        // A streaming replica is probably healthy, and each rejected comparison (a failed login, a missing privilege)
+        // is logged on both servers. Retry less often in that case, and for a remote primary.
+        var retriesSlowly = view.GetRemotePrimary() is not null || view.Sql() is { ReplicationState: "streaming" };
+        return retriesSlowly && view.At < failedAt + SlowRetryInterval;
+    }
+
+    /// <summary>
+    /// Never true in a standby cluster: when its source changes, all members may diverge at once, and the setting is
+    /// not meant to remove every copy of the data.
+    /// </summary>
+    private static bool MayRemoveDivergedData(NodeView view) =>
+        view.Settings.RemoveDataDirectoryOnDivergedTimelines
+        && view.Settings.Standby is null
+        && !view.HasNewerHistory();
+
+    private static bool MayRewind(NodeView view) => view.Settings.UsePgRewind && !view.HasNewerHistory();
+
+    private static bool MayRewindOrRemove(NodeView view) => MayRewind(view) || MayRemoveDivergedData(view);
+
+    private static bool MayRemoveAfterFailedRewind(NodeView view) =>
+        (view.Settings.RemoveDataDirectoryOnRewindFailure && !view.HasNewerHistory()) || MayRemoveDivergedData(view);
+
+    private static bool IsLeaderAboutToBePrimary(NodeView view) =>
+        view.HasOtherLeader()
+        && view.GetRunningPrimary() is null
+        && view.Cluster?.LeaderMember is { ConnUrl: not null, Role: "replica" or "promoted" or "primary" };
+}

@@ -1,0 +1,64 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Node;
+using HaAgent.Core.Operations;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Requests;
+using static HaAgent.Core.Decisions.Decision;
+
+namespace HaAgent.Core.Rules;
+
+/// <summary>Admits or rejects the requests that arrive through the REST API.</summary>
+internal static class RequestRules
+{
+    public static readonly ImmutableArray<Rule> All =
+    [
+        new(
+            "Q50",
+            "Admit or reject the oldest waiting request, after polling members or canceling a job if necessary.",
+            HandleNextRequest
+        ),
+    ];
+
+    private static Decision? HandleNextRequest(NodeView view)
+    {
+        if (view.Requests.FirstOrDefault(request => !request.IsAdmitted) is not { } next)
+        {
+            return null;
+        }
+
+        return RequestAdmission.Evaluate(view, next) switch
+        {
+            AdmissionResult.Rejected refusal => Reject(next, refusal),
+            AdmissionResult.PollFirst poll when view.State.Peers.PollingSince is null => new PollPeers(
+                poll.Peers,
+                Candidates.PollTimeout,
+                ReasonId.RequestPollingCandidates
+            ),
+            AdmissionResult.CancelJobFirst when view.Job is { } job => CancelJobFor(next, job),
+            AdmissionResult.Admitted => Accept(next),
+            _ => null,
+        };
+    }
+
+    private static RejectRequest Reject(RequestView request, AdmissionResult.Rejected refusal)
+    {
+        var reason = new Reason(ReasonId.RequestRejected, new Facts { Text = refusal.Text });
+        return new RejectRequest(request.Id, refusal.Code, refusal.Text, reason);
+    }
+
+    private static CancelJob CancelJobFor(RequestView request, JobView job)
+    {
+        var reasonId =
+            request.Request is OperatorRequest.CheckPromotion
+                ? ReasonId.PromotionCheckCancelsJob
+                : ReasonId.ReinitCancelsJob;
+        return new CancelJob(job.Id, new Reason(reasonId, new Facts { Text = job.Label }));
+    }
+
+    private static AdmitRequest Accept(RequestView request) =>
+        request.Request is OperatorRequest.Failsafe { Leader: var leader }
+            ? new AdmitRequest(request.Id, new Reason(ReasonId.FailsafeAcknowledged, new Facts { Node = leader }))
+            : new AdmitRequest(request.Id, ReasonId.RequestAdmitted);
+}

@@ -1,0 +1,107 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Server;
+using static HaAgent.Core.Decisions.Decision;
+
+namespace HaAgent.Core.Rules;
+
+/// <summary>
+/// Rules for a postmaster that runs but cannot be queried, because it is starting up or not responding.
+/// </summary>
+internal static class StartingServerRules
+{
+    public static readonly ImmutableArray<Rule> All =
+    [
+        new("S01", "Take no action during a pause.", WaitIfPaused),
+        new(
+            "S05",
+            "Release the leader lock if PostgreSQL is still starting up as a standby.",
+            ReleaseIfStartingAsStandby
+        ),
+        new("S30", "Fail over after primary_start_timeout if another member can take over.", FailOverAfterStartTimeout),
+        new("S50", "Wait for the leader's server to start.", WaitForPrimaryStartup),
+        .. RepairRules.ForRunningReplica,
+        new("S60", "Wait for the replica to start.", WaitForReplicaStartup),
+        new("S90", "Wait for PostgreSQL to respond.", WaitForResponse),
+    ];
+
+    private static Decision? WaitIfPaused(NodeView view)
+    {
+        if (!view.IsPaused())
+        {
+            return null;
+        }
+
+        return view.IsDcsUnavailable()
+            ? new Wait(ReasonId.DcsUnavailable)
+            : new Wait(new Reason(ReasonId.PauseReplica, new Facts { Node = view.LeaderName() }));
+    }
+
+    private static Decision? ReleaseIfStartingAsStandby(NodeView view)
+    {
+        if (!view.HoldsLock() || !view.IsStartingStandby())
+        {
+            return null;
+        }
+
+        // A standby leader gets its WAL from the remote primary, so it is given the full start timeout.
+        if (view.Settings.Standby is not null && view.At < GetStartDeadline(view))
+        {
+            return null;
+        }
+
+        // The start job has already timed out. The standby may need WAL that only the other members have, so they must
+        // not wait for it.
+        return new ReleaseLock(Lsn.Unknown, view.Settings.Ttl, ReasonId.LeaderStillStartingAsStandby);
+    }
+
+    private static Decision? FailOverAfterStartTimeout(NodeView view)
+    {
+        var deadline = GetStartDeadline(view);
+        var hasTimedOut = view.State.Server.StartingSince is not null && view.At >= deadline;
+        if (!view.HasLease() || !view.IsStartingUp() || !hasTimedOut)
+        {
+            return null;
+        }
+
+        var candidates = Candidates.GetAllFailoverTargets(view);
+        if (
+            Candidates.PollIfStale(
+                view,
+                candidates,
+                since: deadline,
+                WithStartDeadline(view, ReasonId.StartTimedOut)
+            ) is
+            { } poll
+        )
+        {
+            return poll;
+        }
+
+        return Candidates.GetAbleToTakeOver(view, candidates, Lsn.Unknown).IsEmpty
+            ? new Wait(WithStartDeadline(view, ReasonId.StartTimedOutWithoutCandidate))
+            : new Fence(view.At, WithStartDeadline(view, ReasonId.StartTimedOut));
+    }
+
+    private static Decision? WaitForPrimaryStartup(NodeView view) =>
+        view.HasLease() && view.IsStartingUp() ? new Wait(WithStartDeadline(view, ReasonId.StartingAsPrimary)) : null;
+
+    private static Decision? WaitForReplicaStartup(NodeView view) =>
+        view.IsStartingUp() ? new Wait(ReasonId.StartingAsReplica) : null;
+
+    private static Decision? WaitForResponse(NodeView view)
+    {
+        var error = (view.Postgres.Sql as SqlReading.Unknown)?.Detail ?? "";
+        return new Wait(new Reason(ReasonId.ServerNotResponding, new Facts { Text = error }));
+    }
+
+    private static Instant GetStartDeadline(NodeView view) =>
+        (view.State.Server.StartingSince ?? view.At) + view.Settings.PrimaryStartTimeout;
+
+    private static Reason WithStartDeadline(NodeView view, ReasonId reasonId) =>
+        new(reasonId, new Facts { Remaining = GetStartDeadline(view) - view.At, Deadline = GetStartDeadline(view) });
+}

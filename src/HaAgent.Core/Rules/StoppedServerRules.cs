@@ -1,0 +1,212 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Operations;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Server;
+using static HaAgent.Core.Decisions.Decision;
+
+namespace HaAgent.Core.Rules;
+
+/// <summary>Rules for a node that has a data directory but no running postmaster.</summary>
+internal static class StoppedServerRules
+{
+    /// <summary>
+    /// How many crashes soon after a start cause a failover. A single one may be due to a client or an operator.
+    /// </summary>
+    private const int CrashLoopThreshold = 2;
+
+    public static readonly ImmutableArray<Rule> All =
+    [
+        new(
+            "U10",
+            "During a pause, start the previous primary as a replica after a switchover.",
+            StartAfterPausedSwitchover
+        ),
+        new("U20", "During a pause, release the leader lock because PostgreSQL is not running.", ReleaseIfPaused),
+        new("U25", "During a pause, leave PostgreSQL stopped.", WaitIfPaused),
+        new("X10", "Release the leader lock if PostgreSQL failed to start.", ReleaseAfterFailedStart),
+        PromotionRules.ReleaseAfterFailure,
+        new(
+            "X20",
+            "Fail over to a healthy member if primary_start_timeout is 0 or the primary keeps crashing.",
+            FailOverAfterCrash
+        ),
+        new("X40", "Start the leader's server as primary if it passes the write gate.", StartAsPrimary),
+        new(
+            "X45",
+            "Start the leader's server as a standby if it was one, so that it can be promoted.",
+            StartLeaderAsStandby
+        ),
+        new(
+            "X50",
+            "While the DCS is unavailable, start a fenced primary as read-only and leave any other server stopped.",
+            HandleDcsOutage
+        ),
+        .. RepairRules.ForStoppedServer,
+        new("X80", "Wait one loop_wait after a failed start.", BackOffAfterFailedStart),
+        new("X90", "Start PostgreSQL as a replica.", StartAsReplica),
+    ];
+
+    private static Decision? StartAfterPausedSwitchover(NodeView view)
+    {
+        if (!view.IsPaused() || view.State.Operation is not Switchover { Step: SwitchoverStep.Released })
+        {
+            return null;
+        }
+
+        var job = new JobSpec.StartReplica(view.GetUpstream(), view.Settings.PgCtlTimeout, "starting after demotion");
+        return new StartJob(job, ReasonId.PauseRestartReplica);
+    }
+
+    private static Decision? ReleaseIfPaused(NodeView view)
+    {
+        if (!view.IsPaused() || !view.HasLeaderKey())
+        {
+            return null;
+        }
+
+        return new ReleaseLock(Lsn.Unknown, view.Settings.LoopWait, ReasonId.PauseReleaseNotRunning);
+    }
+
+    private static Decision? WaitIfPaused(NodeView view) => view.IsPaused() ? new Wait(ReasonId.PauseNotRunning) : null;
+
+    private static Decision? ReleaseAfterFailedStart(NodeView view)
+    {
+        if (!view.HasLease() || view.State.Server.LastStartFailure is not { } failure)
+        {
+            return null;
+        }
+
+        var reason = new Reason(ReasonId.StartFailedAsLeader, new Facts { Text = failure.Detail });
+        return new ReleaseLock(Lsn.Unknown, view.Settings.LoopWait, reason);
+    }
+
+    private static Decision? FailOverAfterCrash(NodeView view)
+    {
+        var prefersFailover =
+            view.Settings.PrimaryStartTimeout == TimeSpan.Zero
+            || view.State.Server.EarlyCrashCount >= CrashLoopThreshold;
+        if (!IsLeaderWithStoppedPrimary(view) || IsRequestedRestart(view) || !prefersFailover)
+        {
+            return null;
+        }
+
+        var candidates = Candidates.GetSwitchoverTargets(view);
+        if (Candidates.PollIfStale(view, candidates, since: default, ReasonId.FailoverAfterCrash) is { } poll)
+        {
+            return poll;
+        }
+
+        return Candidates.GetAbleToTakeOver(view, candidates, Lsn.Unknown).IsEmpty
+            ? null
+            : new ReleaseLock(Lsn.Unknown, view.Settings.Ttl, ReasonId.FailoverAfterCrash);
+    }
+
+    private static Decision? StartAsPrimary(NodeView view)
+    {
+        if (!IsLeaderWithStoppedPrimary(view))
+        {
+            return null;
+        }
+
+        return IsRequestedRestart(view)
+            ? JobDecisions.StartPrimary(
+                view,
+                JobDecisions.GetStartTimeout(view),
+                JobSpec.Restart,
+                ReasonId.RestartStarting
+            )
+            : JobDecisions.StartPrimary(
+                view,
+                JobDecisions.GetStartTimeout(view),
+                "starting primary after failure",
+                ReasonId.RestartAfterCrash
+            );
+    }
+
+    private static Decision? StartLeaderAsStandby(NodeView view)
+    {
+        if (!view.HasLease() || view.Settings.Standby is not null || view.Directory() is not { HasStandbySignal: true })
+        {
+            return null;
+        }
+
+        var job = new JobSpec.StartReplica(
+            Follow: null,
+            view.Settings.PgCtlTimeout,
+            "restarting after failure",
+            view.GetExpectedDirectory()
+        );
+        return new StartJob(job, ReasonId.StartAsReadOnly);
+    }
+
+    private static Decision? HandleDcsOutage(NodeView view)
+    {
+        if (!view.IsDcsUnavailable())
+        {
+            return null;
+        }
+
+        if (!view.State.Server.WasFencedDuringDcsOutage || GetRecentStartFailure(view) is not null)
+        {
+            return new Wait(ReasonId.DcsUnavailable);
+        }
+
+        // A standby without an upstream can serve read-only clients until the DCS is back.
+        var job = new JobSpec.StartReplica(Follow: null, view.Settings.PgCtlTimeout, "starting after demotion");
+        return new StartJob(job, ReasonId.StartDuringDcsOutage);
+    }
+
+    private static Decision? BackOffAfterFailedStart(NodeView view)
+    {
+        if (GetRecentStartFailure(view) is not { } failure)
+        {
+            return null;
+        }
+
+        var reason = new Reason(ReasonId.StartFailedBackoff, new Facts { Text = failure.Detail });
+        return new Wait(reason, failure.At + view.Settings.LoopWait);
+    }
+
+    private static Decision? StartAsReplica(NodeView view)
+    {
+        var expectedDirectory = view.HasLease() ? view.GetExpectedDirectory() : default;
+        if (IsRequestedRestart(view))
+        {
+            var restart = new JobSpec.StartReplica(
+                view.GetUpstream(),
+                JobDecisions.GetStartTimeout(view),
+                JobSpec.Restart,
+                expectedDirectory
+            );
+            return new StartJob(restart, ReasonId.RestartStarting);
+        }
+
+        var start = new JobSpec.StartReplica(
+            view.GetUpstream(),
+            view.Settings.PgCtlTimeout,
+            "restarting after failure",
+            expectedDirectory
+        );
+        return new StartJob(start, view.IsStandbyLeader() ? ReasonId.StartAsStandbyLeader : ReasonId.StartAsReplica);
+    }
+
+    /// <summary>Returns whether this node holds the lease and its server was a primary when it stopped.</summary>
+    private static bool IsLeaderWithStoppedPrimary(NodeView view) =>
+        view.HasLease()
+        && view.Settings.Standby is null
+        && view.Directory()
+            is {
+                HasStandbySignal: false,
+                HasBackupLabel: false,
+                State: not (ControlState.ShutDownInRecovery or ControlState.InArchiveRecovery)
+            };
+
+    private static bool IsRequestedRestart(NodeView view) => view.State.Operation is Restart;
+
+    private static StartFailure? GetRecentStartFailure(NodeView view) =>
+        view.State.Server.LastStartFailure is { } failure && view.IsBackingOff(failure.At) ? failure : null;
+}

@@ -1,0 +1,82 @@
+using HaAgent.Core.Model;
+
+namespace HaAgent.Core.Server;
+
+/// <summary>
+/// Decides from <see cref="DivergenceFacts"/> whether the local timeline has diverged from the leader's history.
+/// </summary>
+internal static class DivergenceDetector
+{
+    /// <summary>
+    /// Whether both servers have independently started a timeline with the same ID. pg_rewind would find nothing to do,
+    /// so the replica must be reinitialized. HaAgent never reuses an ID (S7 in docs/invariants.md), but another tool or
+    /// a manual promotion can.
+    /// </summary>
+    /// <param name="lastPrimaryTimeline">
+    /// For a standby, the timeline on which it was last primary; unknown if it has streamed since.
+    /// </param>
+    public static bool HasTimelineCollision(DivergenceFacts facts, Timeline lastPrimaryTimeline) =>
+        !facts.LeaderInRecovery
+        && facts.LeaderTimeline.IsKnown
+        && !(facts.IsSameTimeline ?? !WasPrimaryOnLeaderTimeline(facts, lastPrimaryTimeline));
+
+    /// <summary>
+    /// The fallback if no WAL is left to compare: whether the local server was primary on the leader's current timeline
+    /// ID. Every promotion starts a new timeline, so two primaries on one ID imply a collision. A local server that has
+    /// since moved to a later timeline is excluded, because pg_rewind can handle it.
+    /// </summary>
+    private static bool WasPrimaryOnLeaderTimeline(DivergenceFacts facts, Timeline lastPrimaryTimeline) =>
+        facts.Error.Length == 0
+        && !(facts.Local.Timeline > facts.LeaderTimeline)
+        && (facts.LocalInRecovery ? lastPrimaryTimeline : facts.Local.Timeline) == facts.LeaderTimeline;
+
+    /// <summary>Decides whether the local server has diverged and needs a rewind or a reinitialization.</summary>
+    /// <returns>Null if the facts are insufficient.</returns>
+    public static bool? HasDiverged(DivergenceFacts facts)
+    {
+        var isLeaderTimelineKnown = !facts.LeaderInRecovery && facts.LeaderTimeline.IsKnown;
+        if (facts.Error.Length > 0 || !isLeaderTimelineKnown || !facts.Local.Timeline.IsKnown)
+        {
+            return null;
+        }
+
+        var local = facts.Local;
+        if (local.Timeline > facts.LeaderTimeline)
+        {
+            return true;
+        }
+
+        if (local.Timeline == facts.LeaderTimeline)
+        {
+            return false;
+        }
+
+        foreach (var line in facts.LeaderHistory)
+        {
+            if (line.ParentTimeline == local.Timeline)
+            {
+                return IsPastSwitchPoint(facts, line.SwitchPoint);
+            }
+        }
+
+        // The local timeline is not in the leader's history.
+        return true;
+    }
+
+    private static bool? IsPastSwitchPoint(DivergenceFacts facts, Lsn switchPoint)
+    {
+        if (facts.LocalInRecovery)
+        {
+            return facts.Local.Lsn > switchPoint;
+        }
+
+        // The local LSN is the start of the shutdown checkpoint, which is the last record after a clean shutdown.
+        if (facts.Local.Lsn >= switchPoint)
+        {
+            return true;
+        }
+
+        // If that record ends at or before the switch point, the local WAL is a prefix of the leader's.
+        return facts.LocalEndOfCheckpoint.IsKnown ? facts.LocalEndOfCheckpoint > switchPoint : null;
+    }
+}

@@ -1,0 +1,208 @@
+using HaAgent.Core.Model;
+
+namespace HaAgent.Core.Server;
+
+/// <summary>
+/// Tracks whether the local timeline has diverged from the leader's history, and the progress of the repair.
+/// </summary>
+public sealed record DivergenceState
+{
+    public RewindState State { get; private init; } = RewindState.Idle;
+
+    /// <summary>
+    /// The leader and timeline of the last divergence check. It is cleared when the local server reaches the timeline
+    /// that the leader publishes.
+    /// </summary>
+    public CheckedLeader LastCheck { get; private init; }
+
+    /// <summary>
+    /// The leader and timeline that the local server was last found to be compatible with. The leader is recorded
+    /// because another leader may use the same ID for a different timeline.
+    /// </summary>
+    public (NodeName Leader, Timeline Number) CompatibleWith { get; private init; }
+
+    /// <summary>
+    /// Whether the local timeline has the same ID as a different timeline in the leader's history. Meaningful only
+    /// while <see cref="State"/> is <see cref="RewindState.Failed"/>.
+    /// </summary>
+    public bool HasTimelineCollision { get; private init; }
+
+    /// <summary>
+    /// Whether a check has proven the divergence. A failed rewind alone is no proof, because pg_rewind may be missing.
+    /// </summary>
+    private bool IsProven => State == RewindState.Needed || (State == RewindState.Failed && WasProven);
+
+    /// <summary>Whether the divergence had been proven when the rewind failed.</summary>
+    private bool WasProven { get; init; }
+
+    /// <summary>
+    /// The timeline on which the local server was last primary; unknown once it has streamed from another server. A
+    /// different primary with the same timeline ID implies a collision.
+    /// </summary>
+    public Timeline LastPrimaryTimeline { get; private init; }
+
+    /// <summary>Whether the server was a primary and its successor is not yet known to have all of its WAL.</summary>
+    public bool MayHaveUnreplicatedWal { get; private init; }
+
+    /// <summary>
+    /// Since when this replica has failed to stream from a running leader on a newer timeline; otherwise null.
+    /// </summary>
+    public Instant? NotStreamingSince { get; private init; }
+
+    /// <summary>The replay LSN while the replica is not streaming.</summary>
+    public Lsn StalledAtLsn { get; private init; }
+
+    /// <summary>Records that there is no sign of divergence, or that the data directory is new.</summary>
+    internal DivergenceState WithoutDivergence() => this with { State = RewindState.Idle };
+
+    /// <summary>Schedules a divergence check, regardless of earlier results.</summary>
+    internal DivergenceState WithCheckDue() => this with { State = RewindState.CheckDue };
+
+    /// <summary>Schedules a divergence check unless a rewind is already needed or has failed.</summary>
+    internal DivergenceState WithCheckDueUnlessDiverged() =>
+        State is RewindState.Idle or RewindState.Done ? WithCheckDue() : this;
+
+    /// <summary>Records that the data directory is unusable in its current state.</summary>
+    internal DivergenceState AfterRepairFailed() =>
+        this with
+        {
+            State = RewindState.Failed,
+            HasTimelineCollision = false,
+            WasProven = IsProven,
+        };
+
+    /// <summary>Records that the data directory was copied from another member.</summary>
+    internal DivergenceState AfterReplicaCreated() =>
+        this with
+        {
+            State = RewindState.Idle,
+            LastPrimaryTimeline = default,
+            MayHaveUnreplicatedWal = false,
+        };
+
+    /// <summary>Records that the data directory was removed.</summary>
+    internal DivergenceState AfterDirectoryRemoved() => this with { State = RewindState.Idle, LastCheck = default };
+
+    /// <summary>Records that the server is primary on the given timeline.</summary>
+    internal DivergenceState WithPrimaryTimeline(Timeline timeline) =>
+        this with
+        {
+            LastPrimaryTimeline = timeline,
+            MayHaveUnreplicatedWal = true,
+        };
+
+    /// <summary>
+    /// Records that the server is streaming. An earlier failure may then have had another cause than divergence, so the
+    /// check is repeated.
+    /// </summary>
+    /// <param name="shared">
+    /// The leader and its timeline if the server has reached that timeline; otherwise null.
+    /// </param>
+    /// <remarks>
+    /// PostgreSQL also reports "streaming" during attempts that fail. A proven divergence therefore stands until the
+    /// server follows a leader or timeline other than the one it was checked against.
+    /// </remarks>
+    internal DivergenceState WithStreaming((NodeName Leader, Timeline Number)? shared)
+    {
+        var shouldRecheck = !IsProven || (shared is { } current && current != (LastCheck.Leader, LastCheck.Published));
+        return (shouldRecheck ? WithRecheck() : this) with
+        {
+            LastPrimaryTimeline = default,
+            MayHaveUnreplicatedWal = MayHaveUnreplicatedWal && shared is null,
+        };
+    }
+
+    /// <summary>
+    /// Schedules a new check for a server that follows the leader although it was considered diverged. A timeline
+    /// collision is excluded, because PostgreSQL streams without noticing one.
+    /// </summary>
+    internal DivergenceState WithRecheck() =>
+        State == RewindState.Needed || (State == RewindState.Failed && !HasTimelineCollision) ? WithCheckDue() : this;
+
+    /// <summary>Records that the replica is not streaming although its leader is running.</summary>
+    /// <param name="recheckInterval">The time after which the divergence check is repeated.</param>
+    internal DivergenceState WithStall(Instant at, Lsn replayed, TimeSpan recheckInterval)
+    {
+        var since = NotStreamingSince ?? at;
+        var isCheckDue = at - since >= recheckInterval && State is RewindState.Idle or RewindState.Done;
+        return this with
+        {
+            NotStreamingSince = isCheckDue ? at : since,
+            StalledAtLsn = replayed,
+            State = isCheckDue ? RewindState.CheckDue : State,
+        };
+    }
+
+    internal DivergenceState WithoutStall() => this with { NotStreamingSince = null, StalledAtLsn = default };
+
+    /// <summary>
+    /// Compares the leader's published timeline with the local one, and schedules a check if one is needed.
+    /// </summary>
+    internal DivergenceState WithLeaderTimeline(NodeName leader, Timeline published, Timeline local, bool isPrimary)
+    {
+        // An earlier check does not apply to another leader or another timeline. Equal IDs are not enough either,
+        // because each server may have started its own timeline with that ID. The exception is timeline 1, which no
+        // promotion creates.
+        var isChecked =
+            LastCheck.Leader == leader && (LastCheck.Reported == published || LastCheck.Published == published);
+        var check = LastCheck;
+        // the leader has not published its new timeline yet
+        var isPublishedStale = isChecked && LastCheck.Reported != local;
+        if (published == local && !isPublishedStale)
+        {
+            check = default;
+            isChecked = local.Value == 1 || CompatibleWith == (leader, local);
+        }
+
+        var next = this with { LastCheck = check };
+        return !isChecked && State is RewindState.Idle or RewindState.Done && isPrimary ? next.WithCheckDue() : next;
+    }
+
+    /// <summary>Records the result of a conclusive divergence check.</summary>
+    /// <param name="hasDiverged">Whether the server has diverged; null for a timeline ID collision.</param>
+    internal DivergenceState AfterCheck(CheckedLeader check, bool? hasDiverged) =>
+        hasDiverged switch
+        {
+            null => this with { LastCheck = check, State = RewindState.Failed, HasTimelineCollision = true },
+            true => this with { LastCheck = check, State = RewindState.Needed },
+            false => this with
+            {
+                LastCheck = check,
+                State = RewindState.Idle,
+                CompatibleWith = (check.Leader, check.Reported),
+                MayHaveUnreplicatedWal = false,
+            },
+        };
+
+    /// <summary>Records that pg_rewind succeeded or found nothing to do.</summary>
+    internal DivergenceState AfterRewind(bool isChanged) =>
+        this with
+        {
+            State = RewindState.Done,
+            LastPrimaryTimeline = isChanged ? default : LastPrimaryTimeline,
+            MayHaveUnreplicatedWal = false,
+        };
+}
+
+/// <summary>Identifies the leader and timeline against which a divergence check ran.</summary>
+/// <param name="Reported">The timeline that the leader's server reported.</param>
+/// <param name="Published">The leader's timeline in the DCS at that time, which may be older.</param>
+public readonly record struct CheckedLeader(NodeName Leader, Timeline Reported, Timeline Published);
+
+public enum RewindState
+{
+    /// <summary>There is no sign of divergence.</summary>
+    Idle,
+
+    /// <summary>A divergence check must run before this server follows a leader.</summary>
+    CheckDue,
+
+    /// <summary>The timelines have diverged.</summary>
+    Needed,
+
+    /// <summary>pg_rewind has finished. The server can start and follow the leader.</summary>
+    Done,
+
+    /// <summary>The rewind failed although the leader was healthy, or it is impossible.</summary>
+    Failed,
+}

@@ -1,0 +1,41 @@
+using HaAgent.Core.Model;
+
+namespace HaAgent.Core.Server;
+
+/// <summary>The backoff after consecutive failed attempts to create a replica.</summary>
+/// <param name="Count">The number of consecutive failures.</param>
+/// <param name="Leader">The leader at the time of the last failure.</param>
+/// <param name="Backoff">The longest delay reached so far.</param>
+/// <param name="Delay">
+/// The delay after the last failure. It is shorter than the backoff if that attempt failed quickly.
+/// </param>
+/// <remarks>
+/// Each attempt may cost the source a full base backup, so the delay doubles, up to ten minutes. An attempt that fails
+/// quickly costs little. It is retried soon and does not change the backoff.
+/// </remarks>
+public readonly record struct ReplicaCreationBackoff(int Count, NodeName Leader, TimeSpan Backoff, TimeSpan Delay)
+{
+    /// <summary>The delay is at most this multiple of the duration of the failed attempt.</summary>
+    private const int MaxDelayFactor = 10;
+
+    private static readonly TimeSpan MaxDelay = TimeSpan.FromMinutes(10);
+
+    public ReplicaCreationBackoff AfterFailure(NodeName leader, TimeSpan duration, TimeSpan loopWait)
+    {
+        if (Count == 0 || leader != Leader)
+        {
+            return new(1, leader, loopWait, TimeSpan.Zero);
+        }
+
+        var limit = Math.Min(duration.Ticks * MaxDelayFactor, MaxDelay.Ticks);
+        var delay = new TimeSpan(Math.Min(Backoff.Ticks * 2, limit));
+        return new(Count + 1, leader, delay > Backoff ? delay : Backoff, delay);
+    }
+
+    /// <summary>
+    /// Returns the delay before the next attempt: at least <c>loop_wait</c>, and exactly that if the leader has
+    /// changed.
+    /// </summary>
+    public TimeSpan GetDelay(NodeName leader, TimeSpan loopWait) =>
+        leader == Leader && Delay > loopWait ? Delay : loopWait;
+}

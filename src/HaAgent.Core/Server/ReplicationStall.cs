@@ -1,0 +1,21 @@
+using HaAgent.Core.Model;
+
+namespace HaAgent.Core.Server;
+
+/// <summary>Records that a replica is behind the leader and is not receiving any WAL.</summary>
+/// <param name="Position">The replica's LSN, which has not changed since <see cref="Since"/>.</param>
+public sealed record ReplicationStall(Instant Since, Lsn Position)
+{
+    /// <summary>Updates the stall from a new probe.</summary>
+    /// <param name="leaderLsn">The leader's published LSN; unknown if there is no leader to stream from.</param>
+    /// <returns>Null unless the replica is known to be behind.</returns>
+    internal static ReplicationStall? Update(ReplicationStall? previous, Instant at, Lsn position, Lsn leaderLsn)
+    {
+        if (!position.IsKnown || !leaderLsn.IsKnown || position >= leaderLsn)
+        {
+            return null;
+        }
+
+        return previous?.Position == position ? previous : new ReplicationStall(at, position);
+    }
+}

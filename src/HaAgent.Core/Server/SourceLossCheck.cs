@@ -1,0 +1,81 @@
+using HaAgent.Core.Model;
+
+namespace HaAgent.Core.Server;
+
+/// <summary>Decides whether the promotion of a standby leader could lose commits of the source cluster.</summary>
+/// <remarks>
+/// Equal positions prove nothing: a standby of the source may follow a primary that is idle for a moment. The evidence
+/// that the primary has stopped is its shutdown checkpoint at the end of the local WAL.
+/// </remarks>
+internal static class SourceLossCheck
+{
+    /// <summary>Describes why commits could be lost.</summary>
+    /// <returns>Text for the operator; null if the local server has every commit.</returns>
+    public static string? Describe(SourceSurvey survey)
+    {
+        if (FindHost(survey, SourceHostState.Primary) is { } primary)
+        {
+            return $"the source {primary.Address.Name} still accepts writes ({DescribePosition(primary, survey.Received)})";
+        }
+
+        if (!survey.Received.IsKnown)
+        {
+            return "the local server did not report its WAL position";
+        }
+
+        if (FindHostAhead(survey) is { } ahead)
+        {
+            return $"the source {ahead.Address.Name} has WAL that has not arrived ({DescribePosition(ahead, survey.Received)})";
+        }
+
+        if (FindUnaccountedHost(survey) is { } host)
+        {
+            return $"the source {host.Address.Name} cannot be queried, so a loss cannot be ruled out ({host.Error})";
+        }
+
+        return survey.EndsWithShutdown ? null : DescribeMissingShutdown(survey);
+    }
+
+    /// <summary>The standby of the source with the most WAL, if it has more than the local server.</summary>
+    public static SourceHost? FindHostAhead(SourceSurvey survey) =>
+        survey
+            .Hosts.Where(host => host.State == SourceHostState.Standby && host.Position > survey.Received)
+            .MaxBy(host => host.Position);
+
+    public static SourceHost? FindHost(SourceSurvey survey, SourceHostState state) =>
+        survey.Hosts.FirstOrDefault(host => host.State == state);
+
+    /// <summary>Finds a host that cannot be queried and may have been started as primary after the shutdown.</summary>
+    private static SourceHost? FindUnaccountedHost(SourceSurvey survey)
+    {
+        // A standby of the source would follow such a primary and show its WAL. If one answers, an unreachable host
+        // therefore does not block the promotion.
+        var hasWitness = FindHost(survey, SourceHostState.Standby) is not null;
+        return FindHost(survey, SourceHostState.Rejected)
+            ?? (hasWitness ? null : FindHost(survey, SourceHostState.Unreachable));
+    }
+
+    private static string DescribeMissingShutdown(SourceSurvey survey)
+    {
+        var evidence = $"the WAL received up to {survey.Received} does not end with a clean shutdown";
+        if (FindHost(survey, SourceHostState.Standby) is { } standby)
+        {
+            return $"the source {standby.Address.Name} is a standby whose primary may have more commits: {evidence}";
+        }
+
+        return survey.Hosts is [var host, ..]
+            ? $"the source {host.Address.Name} is unreachable, so a loss cannot be ruled out: {evidence}"
+            : $"standby_cluster has no host to query, so a loss cannot be ruled out: {evidence}";
+    }
+
+    private static string DescribePosition(SourceHost host, Lsn received)
+    {
+        if (!received.IsKnown || host.Position <= received)
+        {
+            return $"it is at {host.Position}";
+        }
+
+        var bytes = host.Position.AheadOf(received).Value;
+        return FormattableString.Invariant($"it is at {host.Position}, {bytes} bytes ahead of {received}");
+    }
+}

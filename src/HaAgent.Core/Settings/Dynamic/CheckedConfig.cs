@@ -1,0 +1,229 @@
+using System.Collections.Immutable;
+using System.Text;
+using System.Text.Json.Nodes;
+using HaAgent.Core.Formats;
+
+namespace HaAgent.Core.Settings.Dynamic;
+
+/// <summary>
+/// The result of validating a dynamic configuration. A tool that writes the configuration rejects it if
+/// <see cref="Invalid"/> is not empty. An agent that reads it uses <see cref="Document"/>.
+/// </summary>
+/// <param name="Document">
+/// A copy in which each invalid setting has its last valid value, or is omitted if it has none.
+/// </param>
+/// <param name="Invalid">The invalid settings, in document order.</param>
+public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSetting> Invalid)
+{
+    /// <summary>
+    /// The invalid settings that affect which member may be primary. Guessing their values is unsafe.
+    /// </summary>
+    public IEnumerable<InvalidSetting> Critical => Invalid.Where(IsCritical);
+
+    /// <summary>Validates a document. Never throws and does not modify its arguments.</summary>
+    /// <param name="lastGood">The configuration that was in effect until now; null if there is none.</param>
+    /// <param name="catalog">The server's parameter catalog; null if it is not known.</param>
+    public static CheckedConfig Validate(
+        JsonObject document,
+        JsonObject? lastGood = null,
+        IParameterCatalog? catalog = null
+    )
+    {
+        var checker = new ConfigChecker(catalog);
+        var repaired = checker.Repair(document, lastGood, DynamicSchema.GetRootRule, []);
+        return new CheckedConfig(repaired, [.. checker.Invalid]);
+    }
+
+    /// <summary>
+    /// Adds the consequences of the invalid settings to the settings that were read from <see cref="Document"/>.
+    /// </summary>
+    /// <param name="hasLastGood">
+    /// False if the substituted values are only this member's guess. The member must then not become leader while a
+    /// <see cref="Critical"/> setting is invalid.
+    /// </param>
+    public HaSettings Annotate(HaSettings settings, bool hasLastGood)
+    {
+        if (Invalid.IsEmpty)
+        {
+            return settings;
+        }
+
+        var guessed = (hasLastGood ? [] : Critical).Select(setting => new UnsupportedSetting(
+            $"the invalid {setting.Key}",
+            "",
+            EndangersCommits: true
+        ));
+        return settings with
+        {
+            InvalidSettings = Invalid,
+            IgnoredSlots = settings.IgnoredSlots.AddRange(Invalid.Select(GetSlotsToIgnore).OfType<IgnoredSlot>()),
+            Unsupported = settings.Unsupported.AddRange(guessed),
+        };
+    }
+
+    private static bool IsCritical(InvalidSetting setting) =>
+        !setting.IsBelowMinimum
+        && setting.Path
+            is [
+                    "synchronous_mode"
+                    or "synchronous_mode_strict"
+                    or "synchronous_node_count"
+                    or "pause"
+                    or "failsafe_mode",
+                ]
+                or ["standby_cluster", ..]
+                or ["postgresql"]
+                or ["postgresql", "pre_promote"];
+
+    // Dropping a slot cannot be undone, so keep every slot that an invalid setting may refer to.
+    private static IgnoredSlot? GetSlotsToIgnore(InvalidSetting setting) =>
+        setting.Path switch
+        {
+            [var key] when key == "ignore_slots" || DynamicSchema.IsSlotSection(key) => IgnoredSlot.Any,
+            [var key, var name] when DynamicSchema.IsSlotSection(key) => new IgnoredSlot(name),
+            _ => null,
+        };
+
+    private sealed class ConfigChecker(IParameterCatalog? catalog)
+    {
+        /// <summary>The maximum nesting of a value, well below the JSON parser's limit of 64 levels.</summary>
+        private const int MaxDepth = 24;
+
+        /// <summary>
+        /// Limits the time that the HA loop spends on validation, which is quadratic in the number of keys.
+        /// </summary>
+        private const int MaxKeys = 1000;
+
+        public List<InvalidSetting> Invalid { get; } = [];
+
+        public JsonObject Repair(
+            JsonObject section,
+            JsonObject? lastGood,
+            Func<string, SettingConstraint> getRule,
+            ImmutableArray<string> parent
+        )
+        {
+            var repaired = new JsonObject();
+            foreach (var (name, value) in section)
+            {
+                var (rule, path) = (getRule(name), parent.Add(name));
+                var previous = Find(lastGood, name, rule.IsParameter);
+                if (TryAccept(value, previous, rule, path, out var accepted))
+                {
+                    repaired[name] = accepted;
+                }
+                else if (previous is not null && IsStillValid(previous, rule, path, out accepted))
+                {
+                    repaired[name] = accepted;
+                }
+            }
+
+            return repaired;
+        }
+
+        private static JsonNode? Find(JsonObject? section, string name, bool ignoreCase) =>
+            ignoreCase
+                ? section?.LastOrDefault(pair => pair.Key.Equals(name, StringComparison.OrdinalIgnoreCase)).Value
+                : section?[name];
+
+        // Validate the previous value again, because it may have been accepted before the catalog was known.
+        private bool IsStillValid(
+            JsonNode value,
+            SettingConstraint rule,
+            ImmutableArray<string> path,
+            out JsonNode? accepted
+        ) => new ConfigChecker(catalog).TryAccept(value, null, rule, path, out accepted);
+
+        private bool TryAccept(
+            JsonNode? value,
+            JsonNode? previous,
+            SettingConstraint rule,
+            ImmutableArray<string> path,
+            out JsonNode? accepted
+        )
+        {
+            accepted = null;
+            if (Check(value, rule, path) is { } invalid)
+            {
+                Invalid.Add(invalid);
+
+                // Keep a timing value that is too low. Patroni raises it to the minimum, and all members must agree.
+                if (!(rule.IsTiming && invalid.IsBelowMinimum))
+                {
+                    return false;
+                }
+            }
+
+            if (value is not JsonObject section || rule.Children is null)
+            {
+                accepted = value?.DeepClone();
+                return true;
+            }
+
+            var before = Invalid.Count;
+            accepted = Repair(section, previous as JsonObject, rule.Children, path);
+            return !rule.IsAtomic || Invalid.Count == before;
+        }
+
+        private InvalidSetting? Check(JsonNode? value, SettingConstraint rule, ImmutableArray<string> path)
+        {
+            var hasCheckedChildren = value is JsonObject && rule.Children is not null;
+            if (!IsCleanText(path[^1]) || (!hasCheckedChildren && !IsClean(value, MaxDepth)))
+            {
+                return new InvalidSetting(
+                    path,
+                    null,
+                    $"must be valid Unicode without NUL, nested at most {MaxDepth} levels deep"
+                );
+            }
+
+            if (hasCheckedChildren && value is JsonObject { Count: > MaxKeys })
+            {
+                return new InvalidSetting(path, null, $"must have at most {MaxKeys} keys");
+            }
+
+            if (value is null)
+            {
+                return rule.RejectsNull ? new InvalidSetting(path, "null", rule.Requirement) : null;
+            }
+
+            if (!rule.Accepts(value))
+            {
+                return new InvalidSetting(path, Describe(value, rule.ShowsValue), rule.Requirement)
+                {
+                    IsBelowMinimum = rule.IsBelowMinimum(value),
+                };
+            }
+
+            if (!rule.IsParameter || catalog is null || catalog.Check(path[^1], value) is not { } requirement)
+            {
+                return null;
+            }
+
+            // Hide the value of an unknown parameter, which may be a misspelled command with secrets. A known parameter
+            // that fails this check is never a string, so its value is safe to show.
+            return new InvalidSetting(path, Describe(value, showsValue: catalog.Contains(path[^1])), requirement);
+        }
+
+        private static string Describe(JsonNode value, bool showsValue) =>
+            value switch
+            {
+                JsonObject => "(a mapping)",
+                JsonArray => "(a list)",
+                _ when showsValue => InvalidSetting.ToPrintable(ValueParsers.GetText(value) ?? ""),
+                _ => "(hidden)",
+            };
+
+        private static bool IsClean(JsonNode? value, int depth) =>
+            depth >= 0
+            && value switch
+            {
+                JsonObject mapping => mapping.All(pair => IsCleanText(pair.Key) && IsClean(pair.Value, depth - 1)),
+                JsonArray list => list.All(item => IsClean(item, depth - 1)),
+                _ => IsCleanText(ValueParsers.GetText(value) ?? ""),
+            };
+
+        private static bool IsCleanText(string text) =>
+            !text.EnumerateRunes().Any(rune => rune.Value == 0 || rune == Rune.ReplacementChar);
+    }
+}

@@ -1,0 +1,39 @@
+using System.Collections.Immutable;
+using System.Text.Json.Nodes;
+using HaAgent.Core.Formats;
+
+namespace HaAgent.Core.Settings.Dynamic;
+
+/// <summary>A dynamic setting that lets its author run code on the members.</summary>
+/// <param name="Path">The keys from the root of the document to the setting.</param>
+/// <param name="Value">The value, which may contain secrets.</param>
+public sealed record CommandSetting(ImmutableArray<string> Path, JsonNode Value)
+{
+    private const int MaxKeyLength = 80;
+    private const int MaxNames = 20;
+
+    /// <summary>
+    /// Whether this is the address of a standby cluster's source. The address runs no code, but that server receives
+    /// the replication and rewind passwords and supplies the data directory.
+    /// </summary>
+    public bool IsSourceAddress => Path is ["standby_cluster", "host" or "port"];
+
+    /// <summary>Whether the document has the same value at the same path.</summary>
+    public bool IsIn(JsonObject? document) => JsonNode.DeepEquals(FindSection(document)?[Path[^1]], Value);
+
+    /// <summary>The dotted path, on one line and safe to log. The value is never shown.</summary>
+    public override string ToString() => FormatPath(Path);
+
+    /// <summary>Formats the paths of up to 20 settings as a comma-separated list.</summary>
+    public static string FormatPaths(IEnumerable<CommandSetting> settings)
+    {
+        var names = settings.Select(setting => setting.ToString()).Distinct().Take(MaxNames + 1).ToList();
+        return string.Join(", ", names.Count > MaxNames ? [.. names[..MaxNames], "..."] : names);
+    }
+
+    internal static string FormatPath(ImmutableArray<string> path) =>
+        string.Join('.', path.Select(key => JsonText.Quote(key[..Math.Min(key.Length, MaxKeyLength)])[1..^1]));
+
+    internal JsonObject? FindSection(JsonObject? document) =>
+        Path[..^1].Aggregate(document, (section, key) => section?[key] as JsonObject);
+}

@@ -1,0 +1,172 @@
+using System.Collections.Immutable;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using HaAgent.Core.Formats;
+
+namespace HaAgent.Core.Settings.Dynamic;
+
+/// <summary>Finds the settings of a dynamic configuration that run commands or load code.</summary>
+/// <remarks>
+/// In <c>postgresql</c> and <c>standby_cluster</c> every key counts unless it is known to be harmless, because any
+/// key can be the section of a replica creation method. docs/adr/0034-rest-access-control.md gives the reasons.
+/// </remarks>
+public static partial class CommandSettings
+{
+    private const string StandbySection = "standby_cluster";
+
+    private static readonly string[] HarmlessExtensions = ["auto_explain", "pg_stat_statements", "pgaudit"];
+
+    private static readonly string[] KnownOutputPlugins =
+    [
+        "pgoutput",
+        "test_decoding",
+        "wal2json",
+        "decoderbufs",
+        "pglogical_output",
+    ];
+
+    /// <summary>Finds all command settings of a document.</summary>
+    /// <param name="document">The dynamic configuration; may be null.</param>
+    public static IEnumerable<CommandSetting> FindAll(JsonObject? document) =>
+        document is null ? [] : Find(document, []);
+
+    /// <summary>Finds the command settings that were added, changed or removed.</summary>
+    /// <remarks>
+    /// Removing the whole <c>standby_cluster</c> section does not count, because <c>promote-cluster</c> does that.
+    /// </remarks>
+    public static IEnumerable<CommandSetting> FindChanged(JsonObject? before, JsonObject after)
+    {
+        var isPromotion = after[StandbySection] is null;
+        var removed = FindAll(before)
+            .Where(setting => !setting.IsIn(after) || CountSpellings(setting, after) > CountSpellings(setting, before))
+            .Where(setting => !(isPromotion && setting.Path[0] == StandbySection));
+        return FindAll(after).Where(setting => !setting.IsIn(before)).Concat(removed);
+    }
+
+    /// <summary>Returns a copy of the document without the given command settings.</summary>
+    public static JsonObject Without(JsonObject document, IEnumerable<CommandSetting> settings)
+    {
+        var copy = document.DeepClone().AsObject();
+        foreach (var setting in settings)
+        {
+            var section = setting.FindSection(copy);
+            section?.Remove(setting.Path[^1]);
+            if (section is not null && IsSlotPlugin(setting.Path))
+            {
+                // Without a plugin the entry would describe a physical slot, and the logical slot would be dropped.
+                section["type"] = "logical";
+            }
+        }
+
+        if (StandbyCluster.FindSection(document) is not null && StandbyCluster.FindSection(copy) is null)
+        {
+            // A section without a WAL source is ignored, so the standby cluster would promote itself.
+            copy[StandbySection]!["restore_command"] = "exit 1";
+        }
+
+        return copy;
+    }
+
+    /// <summary>
+    /// Counts the keys that match the setting's name case-insensitively. Parameter names ignore case, so adding
+    /// <c>ARCHIVE_COMMAND: null</c> removes <c>archive_command</c>.
+    /// </summary>
+    private static int CountSpellings(CommandSetting setting, JsonObject? document) =>
+        (setting.FindSection(document) ?? []).Count(pair =>
+            pair.Key.Equals(setting.Path[^1], StringComparison.OrdinalIgnoreCase)
+        );
+
+    private static IEnumerable<CommandSetting> Find(JsonObject section, ImmutableArray<string> sectionPath)
+    {
+        foreach (var (key, value) in section)
+        {
+            var path = sectionPath.Add(key);
+            if (value is JsonObject inner && IsCheckedByKey(path))
+            {
+                foreach (var setting in Find(inner, path))
+                {
+                    yield return setting;
+                }
+            }
+            else if (value is not null && !IsHarmless(path, value))
+            {
+                yield return new CommandSetting(path, value);
+            }
+        }
+    }
+
+    private static bool IsCheckedByKey(ImmutableArray<string> path) =>
+        path switch
+        {
+            ["postgresql" or StandbySection] => true,
+            ["postgresql", var key] => key is "callbacks" or "recovery_conf" || DynamicSchema.IsParameterSection(key),
+            [_] or [_, _] => DynamicSchema.IsSlotSection(path[0]),
+            _ => false,
+        };
+
+    private static bool IsHarmless(ImmutableArray<string> path, JsonNode value) =>
+        path switch
+        {
+            ["postgresql" or StandbySection] => !PythonTruth.IsTruthy(value),
+            ["postgresql", var key] => IsHarmlessSwitch(key) && value is JsonValue,
+            ["postgresql", var section, var name] when DynamicSchema.IsParameterSection(section) => IsHarmlessParameter(
+                name,
+                value
+            ),
+            ["postgresql", "recovery_conf", "recovery_min_apply_delay"] => IsInert(value),
+            [StandbySection, "primary_slot_name" or "recovery_min_apply_delay"] => IsInert(value),
+            ["postgresql" or StandbySection, ..] => false,
+            _ => !IsSlotPlugin(path) || KnownOutputPlugins.Contains(ValueParsers.GetText(value)),
+        };
+
+    private static bool IsHarmlessSwitch(string key) =>
+        key
+            is "use_slots"
+                or "use_pg_rewind"
+                or "use_unix_socket"
+                or "use_unix_socket_repl"
+                or "pg_ctl_timeout"
+                or "remove_data_directory_on_rewind_failure"
+                or "remove_data_directory_on_diverged_timelines";
+
+    private static bool IsHarmlessParameter(string name, JsonNode value)
+    {
+        if (!DynamicSchema.IsParameterName(name) || CodeOrPathParameter().IsMatch(name) || !IsInert(value))
+        {
+            return false;
+        }
+
+        // The name of an extension's parameter does not show whether it is dangerous: plperl.on_init runs code.
+        return name.Split('.') is not [var extension, _]
+            || HarmlessExtensions.Contains(extension, StringComparer.OrdinalIgnoreCase)
+            || ValueParsers.ParseBool(value) is not null
+            || NumberWithUnit().IsMatch(ValueParsers.GetText(value) ?? "");
+    }
+
+    /// <summary>
+    /// Whether the value cannot break out of its line or its quotes in postgresql.conf, whether HaAgent or Patroni
+    /// writes the file.
+    /// </summary>
+    private static bool IsInert(JsonNode? value)
+    {
+        if (value is JsonArray items)
+        {
+            return items.All(IsInert);
+        }
+
+        return ValueParsers.GetText(value) is { } text && !text.Any(c => c == '\'' || char.IsControl(c));
+    }
+
+    /// <summary>PostgreSQL loads an output plugin as a shared library, from any path.</summary>
+    private static bool IsSlotPlugin(ImmutableArray<string> path) =>
+        path is [var section, _, "plugin"] && DynamicSchema.IsSlotSection(section);
+
+    [GeneratedRegex(
+        @"\A(include|unix_socket_)|(command|library|libraries|provider|conninfo|path|file|filename|dir|directory)\z",
+        RegexOptions.IgnoreCase | RegexOptions.CultureInvariant
+    )]
+    private static partial Regex CodeOrPathParameter();
+
+    [GeneratedRegex(@"\A-?[0-9]+(\.[0-9]+)? ?[A-Za-z]{0,3}\z")]
+    private static partial Regex NumberWithUnit();
+}

@@ -1,0 +1,181 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using HaAgent.Core.Formats;
+
+namespace HaAgent.Core.Settings.Dynamic;
+
+/// <summary>Hides secrets in settings from the log and from unauthenticated clients.</summary>
+/// <remarks>
+/// Any argument of a command can be a secret. A command is therefore shown only if all of its arguments are known to be
+/// harmless, and is otherwise masked as a whole.
+/// </remarks>
+public static partial class SecretMask
+{
+    /// <summary>The replacement text. It is a syntax error in a shell, so it can never run as a command.</summary>
+    public const string Text = "<masked>";
+
+    private const RegexOptions AnyCase = RegexOptions.IgnoreCase | RegexOptions.CultureInvariant;
+
+    /// <summary>Returns a copy of the dynamic configuration with its secrets masked.</summary>
+    public static JsonObject Apply(JsonObject document) => Mask(document, [])!.AsObject();
+
+    /// <summary>Returns the value of a PostgreSQL parameter, masked if it may contain a secret.</summary>
+    public static string MaskParameter(string name, string value) =>
+        MaskText(["postgresql", "parameters", name], value);
+
+    /// <summary>
+    /// Returns the command if it consists only of executables, paths and well-known options; otherwise the mask.
+    /// </summary>
+    public static string MaskCommand(string command)
+    {
+        var isExecutable = true;
+        foreach (var argument in command.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+        {
+            if (argument is "&&" or "||" or "|" or ";")
+            {
+                isExecutable = true;
+                continue;
+            }
+
+            if (!PlainArgument().IsMatch(argument) && !(isExecutable && ProgramName().IsMatch(argument)))
+            {
+                return Text;
+            }
+
+            isExecutable = false;
+        }
+
+        return command;
+    }
+
+    /// <summary>Masks the credentials in URLs, and the rest of a line after a key such as <c>password=</c>.</summary>
+    public static string MaskCredentials(string text) =>
+        SecretAssignment().Replace(UrlCredentials().Replace(text, Text), "${key}" + Text);
+
+    /// <summary>Restores the stored values where a client has sent back their masked form.</summary>
+    /// <param name="submitted">The new document, which is modified in place.</param>
+    /// <param name="stored">The current document; may be null.</param>
+    /// <returns>Null on success, or the dotted path of a mask that matches no stored value.</returns>
+    public static string? Restore(JsonObject submitted, JsonObject? stored) => RestoreSection(submitted, stored, []);
+
+    public static bool ContainsMask(JsonNode? node) =>
+        node switch
+        {
+            JsonObject map => map.Any(pair => ContainsMask(pair.Value)),
+            JsonArray items => items.Any(ContainsMask),
+            _ => ValueParsers.GetText(node)?.Contains(Text, StringComparison.Ordinal) == true,
+        };
+
+    private static JsonNode? Mask(JsonNode? node, ImmutableArray<string> path) =>
+        node switch
+        {
+            null => null,
+            JsonObject map => new JsonObject(
+                map.Select(pair => KeyValuePair.Create(pair.Key, Mask(pair.Value, path.Add(pair.Key))))
+            ),
+            JsonArray items => new JsonArray([.. items.Select(item => Mask(item, path))]),
+            _ when node.GetValueKind() == JsonValueKind.String => MaskText(path, node.GetValue<string>()),
+            _ when node.GetValueKind() == JsonValueKind.Number && IsSecretKey(path[^1]) => Text,
+            _ => node.DeepClone(),
+        };
+
+    private static string MaskText(ImmutableArray<string> path, string text)
+    {
+        if (text.Length == 0 || ValueParsers.ParseBool(text) is not null)
+        {
+            return text;
+        }
+
+        if (IsCommand(path))
+        {
+            return MaskCommand(text);
+        }
+
+        var isUnknownArgument = IsMethodOption(path) && !PlainArgument().IsMatch(text);
+        return isUnknownArgument || IsSecretKey(path[^1]) ? Text : MaskCredentials(text);
+    }
+
+    private static bool IsCommand(ImmutableArray<string> path) =>
+        path is ["postgresql", "callbacks" or "pre_promote" or "before_stop", ..]
+        || path[^1].EndsWith("command", StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>The keys in the section of a replica creation method become arguments of its command.</summary>
+    private static bool IsMethodOption(ImmutableArray<string> path) =>
+        path is ["postgresql", not ("recovery_conf" or "basebackup" or "rewind" or "bin_name") and var section, _, ..]
+        && !DynamicSchema.IsParameterSection(section);
+
+    private static bool IsSecretKey(string key) =>
+        SecretKey().IsMatch(key) && !key.Equals("password_encryption", StringComparison.OrdinalIgnoreCase);
+
+    private static string? RestoreSection(JsonObject submitted, JsonObject? stored, ImmutableArray<string> sectionPath)
+    {
+        foreach (var (key, value) in submitted.Where(pair => ContainsMask(pair.Value)).ToList())
+        {
+            var path = sectionPath.Add(key);
+            var original = stored?[key];
+            if (JsonNode.DeepEquals(Mask(original, path), value))
+            {
+                submitted[key] = original?.DeepClone();
+                continue;
+            }
+
+            var unknown = value switch
+            {
+                JsonObject section => RestoreSection(section, original as JsonObject, path),
+                JsonArray items when RestoreItems(items, original as JsonArray ?? [], path) => null,
+                _ => CommandSetting.FormatPath(path),
+            };
+            if (unknown is not null)
+            {
+                return unknown;
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Matches by content, not by index, so that lines can be inserted and removed.</summary>
+    private static bool RestoreItems(JsonArray submitted, JsonArray stored, ImmutableArray<string> path)
+    {
+        var unused = stored.Select(item => (Original: item, Shown: Mask(item, path))).ToList();
+        foreach (var index in Enumerable.Range(0, submitted.Count).Where(index => ContainsMask(submitted[index])))
+        {
+            var match = unused.FindIndex(item => JsonNode.DeepEquals(item.Shown, submitted[index]));
+            if (match < 0)
+            {
+                return false;
+            }
+
+            submitted[index] = unused[match].Original?.DeepClone();
+            unused.RemoveAt(match);
+        }
+
+        return true;
+    }
+
+    [GeneratedRegex(@"\A[A-Za-z0-9_./-]+\z")]
+    private static partial Regex ProgramName();
+
+    [GeneratedRegex(
+        """
+            \A(
+                (--config=)? ["']? (\.{0,2}/|%[fpr]) ([A-Za-z0-9_./-]|%[fpr])* ["']?  # a path or a placeholder
+                | -[A-Za-z] | [.!<>]
+                | --stanza=[A-Za-z0-9_-]+ | archive-(push|get) | wal-(push|fetch)     # pgBackRest and WAL-G
+            )\z
+            """,
+        RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture
+    )]
+    private static partial Regex PlainArgument();
+
+    [GeneratedRegex(@"pass(word|wd|phrase)|secret|token|credential|(key|pass|pwd|conninfo|connstring|dsn)\z", AnyCase)]
+    private static partial Regex SecretKey();
+
+    [GeneratedRegex(@"(?<key>(pass(word|wd|phrase)|pwd|secret|token|_key)\w{0,32}\s{0,8}=).*", AnyCase)]
+    private static partial Regex SecretAssignment();
+
+    [GeneratedRegex(@"(?<=://)[^\s/]+(?=@)")]
+    private static partial Regex UrlCredentials();
+}

@@ -1,0 +1,98 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using HaAgent.Core.Formats;
+
+namespace HaAgent.Core.Settings.Dynamic;
+
+/// <summary>
+/// The allowed values of one dynamic setting. A null value means "not set" unless <see cref="RejectsNull"/> is true.
+/// </summary>
+/// <param name="Requirement">The end of the error message, such as <c>must be a boolean</c>.</param>
+/// <param name="Accepts">Tests a value other than null.</param>
+internal sealed record SettingConstraint(string Requirement, Func<JsonNode, bool> Accepts)
+{
+    private const int MaxLineLength = 4096;
+
+    public static readonly SettingConstraint Anything = new("", _ => true);
+
+    public static readonly SettingConstraint Boolean = new(
+        "must be a boolean (on, off, true, false, yes, no, 1, 0)",
+        value => ValueParsers.ParseBool(value) is not null
+    )
+    {
+        ShowsValue = true,
+    };
+
+    public static readonly SettingConstraint Line = new(
+        $"must be one line of at most {MaxLineLength} characters",
+        IsLine
+    );
+
+    public static readonly SettingConstraint Text = new("must be a string", value => value is JsonValue);
+
+    public static readonly SettingConstraint TextOrList = new(
+        "must be a single value or a list of such values",
+        IsTextOrList
+    );
+
+    /// <summary>Tests whether a rejected value is well-formed but too low.</summary>
+    public Func<JsonNode, bool> IsBelowMinimum { get; init; } = _ => false;
+
+    /// <summary>Whether messages may quote the value, because it cannot be a secret.</summary>
+    public bool ShowsValue { get; init; }
+
+    public bool RejectsNull { get; init; }
+
+    /// <summary>
+    /// Whether a value below the minimum stays in the document, for <see cref="TimingLimits"/> to raise.
+    /// </summary>
+    public bool IsTiming { get; init; }
+
+    /// <summary>
+    /// Whether this is a PostgreSQL parameter. Its name then ignores case, and it is checked against the catalog.
+    /// </summary>
+    public bool IsParameter { get; init; }
+
+    /// <summary>For a mapping, returns the constraint for each key.</summary>
+    public Func<string, SettingConstraint>? Children { get; init; }
+
+    /// <summary>Whether one invalid key makes the whole mapping invalid.</summary>
+    public bool IsAtomic { get; init; }
+
+    /// <summary>Creates the constraint for an integer range.</summary>
+    /// <param name="unitText">The unit in the message, with a trailing space, such as <c>of seconds </c>.</param>
+    /// <param name="baseUnit">The unit of a bare number; null if no unit may be given.</param>
+    public static SettingConstraint Integer(long minimum, long maximum, string unitText = "", string? baseUnit = null)
+    {
+        var requirement = FormattableString.Invariant($"must be a whole number {unitText}from {minimum} to {maximum}");
+        return new SettingConstraint(requirement, value =>
+            ValueParsers.ParseInteger(value, baseUnit) is { } n && n >= minimum && n <= maximum
+        )
+        {
+            ShowsValue = true,
+        };
+    }
+
+    public static SettingConstraint Mapping(Func<string, SettingConstraint> children) =>
+        new("must be a mapping (name: value)", value => value is JsonObject) { Children = children };
+
+    /// <summary>Also accepts the empty string and false, which Patroni reads as "not set".</summary>
+    public SettingConstraint OrBlank() => this with { Accepts = value => IsBlank(value) || Accepts(value) };
+
+    /// <summary>Also accepts zero and empty lists and mappings, besides what <see cref="OrBlank"/> accepts.</summary>
+    public SettingConstraint OrEmpty() =>
+        this with
+        {
+            Accepts = value => !PythonTruth.IsTruthy(value) || Accepts(value),
+        };
+
+    public static bool IsLine(JsonNode? value) =>
+        value is null
+        || (ValueParsers.GetText(value) is { Length: <= MaxLineLength } text && !text.Any(char.IsControl));
+
+    private static bool IsBlank(JsonNode value) =>
+        value.GetValueKind() == JsonValueKind.False || ValueParsers.GetText(value) == "";
+
+    private static bool IsTextOrList(JsonNode value) =>
+        value is JsonValue || (value is JsonArray list && list.All(item => item is null or JsonValue));
+}

@@ -1,0 +1,37 @@
+using System.Text.Json.Nodes;
+using HaAgent.Core.Formats;
+
+namespace HaAgent.Core.Settings;
+
+/// <summary>A pattern of replication slots that are never dropped. A null property matches any value.</summary>
+public sealed record IgnoredSlot(string? Name, string? Type = null, string? Database = null, string? Plugin = null)
+{
+    /// <summary>Matches every slot. Used if a slot setting is unreadable.</summary>
+    internal static readonly IgnoredSlot Any = new(Name: null);
+
+    /// <summary>Reads the patterns in <c>ignore_slots</c>.</summary>
+    /// <param name="document">The dynamic configuration.</param>
+    public static IEnumerable<IgnoredSlot> ReadAll(JsonObject document)
+    {
+        ArgumentNullException.ThrowIfNull(document);
+        if (!PythonTruth.IsTruthy(document["ignore_slots"]))
+        {
+            return [];
+        }
+
+        return document["ignore_slots"] is JsonArray entries ? entries.Select(ReadEntry) : [Any];
+    }
+
+    private static IgnoredSlot ReadEntry(JsonNode? entry) =>
+        entry is JsonObject mapping
+            ? new IgnoredSlot(
+                ReadText(mapping, "name"),
+                ReadText(mapping, "type"),
+                ReadText(mapping, "database"),
+                ReadText(mapping, "plugin")
+            )
+            : Any;
+
+    private static string? ReadText(JsonObject entry, string name) =>
+        ValueParsers.GetText(entry[name]) is { Length: > 0 } text ? text : null;
+}

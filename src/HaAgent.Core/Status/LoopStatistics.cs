@@ -1,0 +1,54 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Model;
+using HaAgent.Core.Reasons;
+
+namespace HaAgent.Core.Status;
+
+/// <summary>
+/// Statistics of the HA loop since the agent started. The record is immutable, so any thread may read it.
+/// </summary>
+public sealed record LoopStatistics
+{
+    public static readonly LoopStatistics None = new();
+
+    /// <summary>The duration of each cycle, from waking up to the decision to wait.</summary>
+    public DelayHistogram Cycles { get; init; } = DelayHistogram.Empty;
+
+    /// <summary>The number of decisions for each reason.</summary>
+    public ImmutableSortedDictionary<ReasonId, long> Decisions { get; init; } =
+        ImmutableSortedDictionary<ReasonId, long>.Empty;
+
+    /// <summary>The number of unexpected exceptions that were logged without ending the agent.</summary>
+    public long InternalErrors { get; init; }
+
+    /// <summary>
+    /// The phases that this node performed in its last successful leader change, in order. Empty if there was none.
+    /// </summary>
+    public ImmutableArray<HandoverPhaseTiming> LastHandover { get; init; } = [];
+}
+
+/// <summary>The duration of one phase of a leader change.</summary>
+public readonly record struct HandoverPhaseTiming(HandoverPhase Phase, TimeSpan Duration);
+
+/// <summary>A phase of a leader change. The old leader performs the first three, and the new leader the rest.</summary>
+/// <remarks>The lowercase member names are published as metric labels.</remarks>
+public enum HandoverPhase
+{
+    /// <summary>From the decision to switch over until PostgreSQL has shut down cleanly.</summary>
+    Stop,
+
+    /// <summary>Until a candidate has confirmed the final LSN.</summary>
+    Confirm,
+
+    /// <summary>Until the leader lock is released.</summary>
+    Release,
+
+    /// <summary>From noticing that the lock is free until this node requests it.</summary>
+    Elect,
+
+    /// <summary>Until this node holds the lock.</summary>
+    Acquire,
+
+    /// <summary>Until PostgreSQL accepts writes.</summary>
+    Promote,
+}

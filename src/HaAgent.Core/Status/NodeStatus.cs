@@ -1,0 +1,148 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
+using HaAgent.Core.Requests;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Core.Status;
+
+/// <summary>
+/// The immutable snapshot from which the REST API responds. The HA loop publishes one after each iteration.
+/// </summary>
+/// <remarks>
+/// <see cref="LeaderUntil"/> and <see cref="ValidUntil"/> are compared with the clock at the time of each request, so
+/// an agent whose loop hangs stops reporting itself as healthy or as the leader.
+/// </remarks>
+public sealed record NodeStatus
+{
+    public required NodeName Name { get; init; }
+    public required string Scope { get; init; }
+    public required Instant PublishedAt { get; init; }
+
+    /// <summary>When this status becomes stale. Health checks return 503 from then on.</summary>
+    public required Instant ValidUntil { get; init; }
+
+    /// <summary>
+    /// Until when this node is the leader. The value is in the past for other nodes, and <see cref="Instant.Never"/>
+    /// for the leader during a pause.
+    /// </summary>
+    public required Instant LeaderUntil { get; init; }
+
+    /// <summary>When the next cycle is due. <c>/liveness</c> uses this.</summary>
+    public required Instant NextRun { get; init; }
+
+    public required PostgresState State { get; init; }
+    public required PostgresRole Role { get; init; }
+    public required PostgresReading Postgres { get; init; }
+    public required HaSettings Settings { get; init; }
+
+    /// <summary>Whether this primary is running on failsafe acknowledgements, or this node has given one.</summary>
+    public bool IsFailsafeActive { get; init; }
+
+    /// <summary>
+    /// Whether REST responses omit the WAL position, so that other candidates do not yield to a node that will not
+    /// lead.
+    /// </summary>
+    public bool WithholdsPosition { get; init; }
+
+    /// <summary>The timeline of the last leader that this node knows of, even if the DCS has lost it.</summary>
+    public Timeline ClusterTimeline { get; init; }
+
+    /// <summary>
+    /// Whether replica health checks return 503 because this former primary may have rows that the new leader lacks.
+    /// </summary>
+    public bool IsUnsafeForReads { get; init; }
+
+    /// <summary>
+    /// Whether commits are blocked because <c>synchronous_mode_strict</c> is on and no standby is available.
+    /// </summary>
+    public bool AreCommitsDelayed { get; init; }
+
+    /// <summary>
+    /// The current DCS snapshot, or null while the DCS is unavailable. Statements about leadership use only this one.
+    /// </summary>
+    public ClusterState? Cluster { get; init; }
+
+    /// <summary>The last DCS snapshot regardless of its age, or null if the DCS has never responded.</summary>
+    public ClusterState? LastCluster { get; init; }
+
+    /// <summary>When <see cref="LastCluster"/> becomes older than <c>ttl</c>.</summary>
+    public Instant LastClusterUntil { get; init; }
+
+    /// <summary>
+    /// The last replication state that the running server reported, kept while it does not respond. Null if it is
+    /// unknown or the server does not replicate.
+    /// </summary>
+    public string? LastReplicationState { get; init; }
+
+    /// <summary>When the DCS was last read successfully, or null if never.</summary>
+    public DateTimeOffset? DcsLastSeen { get; init; }
+
+    public ImmutableArray<PendingParameter> PendingRestart { get; init; } = [];
+
+    /// <summary>The scheduled restart, or null.</summary>
+    public ScheduledRestart? ScheduledRestart { get; init; }
+
+    /// <summary>The last decision, with its reason.</summary>
+    public required Decision Decision { get; init; }
+
+    /// <summary>
+    /// A message that explains why this node cannot become leader until an operator intervenes, or null.
+    /// </summary>
+    public string? IneligibilityReason { get; init; }
+
+    /// <summary>A message about a problem that the agent cannot fix or has not fixed yet, or null.</summary>
+    public string? Problem { get; init; }
+
+    /// <summary>The id of the rule that made the last decision.</summary>
+    public string RuleId { get; init; } = "";
+
+    /// <summary>The reason for the last decision, as it appears in the log.</summary>
+    public string ReasonText { get; init; } = "";
+
+    /// <summary>The label of the running job, or null.</summary>
+    public string? Job { get; init; }
+
+    /// <summary>How long after their due time the lease renewals were sent, since the agent started.</summary>
+    public DelayHistogram RenewalDelays { get; init; } = DelayHistogram.Empty;
+
+    /// <summary>The time from sending each lease renewal until the loop had its result.</summary>
+    public DelayHistogram RenewalLatencies { get; init; } = DelayHistogram.Empty;
+
+    public GuardReading Guard { get; init; } = GuardReading.Watching;
+
+    public LoopStatistics Statistics { get; init; } = LoopStatistics.None;
+
+    public bool IsPaused => Settings.Pause;
+
+    public bool IsLeader(Instant at) => at < LeaderUntil;
+
+    /// <summary>
+    /// Returns a DCS snapshot that is at most <c>ttl</c> old, which is recent enough to route read-only clients.
+    /// Returns null if there is none.
+    /// </summary>
+    public ClusterState? GetRecentCluster(Instant at) => Cluster ?? (at < LastClusterUntil ? LastCluster : null);
+
+    public bool IsStale(Instant at) => at >= ValidUntil;
+}
+
+/// <summary>Holds the latest <see cref="NodeStatus"/>. The HA loop replaces it, and any thread may read it.</summary>
+public sealed class StatusCache
+{
+    private volatile NodeStatus? _latest;
+
+    /// <summary>Null until the first iteration has finished.</summary>
+    public NodeStatus? Latest => _latest;
+
+    /// <summary>Raised on the publishing thread. Handlers must return quickly and must not throw.</summary>
+    public event Action<NodeStatus>? Published;
+
+    public void Publish(NodeStatus status)
+    {
+        _latest = status;
+        Published?.Invoke(status);
+    }
+}

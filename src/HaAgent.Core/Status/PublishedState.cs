@@ -1,0 +1,131 @@
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Core.Status;
+
+/// <summary>Derives the state and the role that the member key, the REST API and the metrics report.</summary>
+public static class PublishedState
+{
+    public static PostgresState GetState(NodeView view)
+    {
+        if (view.State.Operation?.GetPublishedState(view) is { } published)
+        {
+            return published;
+        }
+
+        if (view.Job is { } job)
+        {
+            switch (job.Spec)
+            {
+                case JobSpec.Bootstrap when !view.IsRunning():
+                    return PostgresState.InitializingNewCluster;
+                case JobSpec.BaseBackup when !view.IsRunning():
+                    return PostgresState.CreatingReplica;
+                case JobSpec.StartReplica when view.HasDiverged() || MayHoldLostRows(view):
+                    return PostgresState.Starting;
+                case JobSpec.Bootstrap or JobSpec.BaseBackup or JobSpec.StartPrimary or JobSpec.StartReplica:
+                    return view.Sql() is null ? PostgresState.Starting : PostgresState.Running;
+                case JobSpec.StopForHandover { } when job.Phase == "stopping":
+                case JobSpec.Stop or JobSpec.CopySlots:
+                    return PostgresState.Stopping;
+            }
+        }
+
+        return view.IsRunning() ? GetStateWhileRunning(view) : GetStateWhileStopped(view);
+    }
+
+    public static PostgresRole GetRole(NodeView view)
+    {
+        if (view.Postgres.Directory is DataDirectory.Empty or DataDirectory.Foreign)
+        {
+            return view.Sql() is { InRecovery: false } ? PostgresRole.Primary : PostgresRole.Uninitialized;
+        }
+
+        if (view.State.Operation?.GetPublishedRole(view) is { } published)
+        {
+            return published;
+        }
+
+        if (!view.IsRunning())
+        {
+            return GetRoleWhileStopped(view);
+        }
+
+        return view.Sql() switch
+        {
+            { InRecovery: false } => PostgresRole.Primary,
+            { } when view.State.Server.IsPromotionIssued => PostgresRole.Promoted,
+            { } => view.IsStandbyLeader() ? PostgresRole.StandbyLeader : PostgresRole.Replica,
+            null => view.State.Server.Role == LocalRole.Primary ? PostgresRole.Primary : PostgresRole.Replica,
+        };
+    }
+
+    private static PostgresRole GetRoleWhileStopped(NodeView view)
+    {
+        if (view.Directory() is { HasStandbySignal: true })
+        {
+            return PostgresRole.Replica;
+        }
+
+        return view.HasLease() && !view.IsStandbyLeader() ? PostgresRole.Primary : PostgresRole.Demoted;
+    }
+
+    private static PostgresState GetStateWhileRunning(NodeView view)
+    {
+        if (view.State.Server.IsBeingFenced || view.State.Operation?.ShutdownCompletedAt is not null)
+        {
+            return PostgresState.Stopping;
+        }
+
+        if (view.IsStartingUp() || (view.Sql() is null && !view.State.Server.HasAnswered))
+        {
+            return PostgresState.Starting;
+        }
+
+        if (view.IsReplica() && view.HasDiverged())
+        {
+            return PostgresState.Diverged;
+        }
+
+        return view.IsReplica() && MayHoldLostRows(view) ? PostgresState.Starting : PostgresState.Running;
+    }
+
+    /// <summary>
+    /// Returns whether this former primary may have rows that the running primary lacks. It is reported as
+    /// <c>starting</c> until it streams from that primary or has passed the divergence check.
+    /// </summary>
+    internal static bool MayHoldLostRows(NodeView view) =>
+        IsUncheckedFormerPrimary(view) && view.IsLeaderRunningPrimary();
+
+    /// <summary>
+    /// Returns whether this former primary must not serve reads. That begins as soon as another member holds the lock,
+    /// because a new primary accepts writes before it publishes its role.
+    /// </summary>
+    /// <remarks>
+    /// The state stays <c>running</c> in that interval, because the new leader may still fail and this server must then
+    /// be a candidate.
+    /// </remarks>
+    internal static bool IsUnsafeForReads(NodeView view) =>
+        IsUncheckedFormerPrimary(view) && view.HasOtherLeader() && view.GetRemotePrimary() is null;
+
+    private static bool IsUncheckedFormerPrimary(NodeView view) =>
+        view.State.Divergence is { State: RewindState.CheckDue, MayHaveUnreplicatedWal: true } && !view.IsPaused();
+
+    private static PostgresState GetStateWhileStopped(NodeView view)
+    {
+        if (view.State.Server.LastStartFailure is not null)
+        {
+            return PostgresState.StartFailed;
+        }
+
+        var wasStoppedByAgent =
+            view.State.Server.WasStoppedByAgent || view.State.Operation?.ShutdownCompletedAt is not null;
+        var hasCrashed = view.State.Server.HasAnswered && !wasStoppedByAgent && !HasShutDownCleanly(view);
+        return hasCrashed ? PostgresState.Crashed : PostgresState.Stopped;
+    }
+
+    /// <summary>The control file records a clean shutdown regardless of who stopped the server.</summary>
+    private static bool HasShutDownCleanly(NodeView view) =>
+        view.Directory() is { State: ControlState.ShutDown or ControlState.ShutDownInRecovery };
+}

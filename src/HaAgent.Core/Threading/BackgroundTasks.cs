@@ -1,0 +1,49 @@
+namespace HaAgent.Core.Threading;
+
+/// <summary>Tracks tasks that the loop has started and does not await.</summary>
+internal sealed class BackgroundTasks(WakeUp wake, FaultBarrier faults)
+{
+    private readonly List<Task> _running = [];
+
+    public FaultBarrier Faults => faults;
+
+    /// <summary>Starts work whose exceptions are only logged.</summary>
+    public void RunContained(string activity, Func<Task> work) => Run(faults.RunAsync(activity, work));
+
+    /// <summary>
+    /// Tracks a task. If it throws, the loop fences PostgreSQL in its next iteration and the agent exits.
+    /// </summary>
+    public void Run(Task task)
+    {
+        if (!task.IsCompletedSuccessfully)
+        {
+            _running.Add(task);
+            task.ContinueWith(
+                static (_, state) => ((WakeUp)state!).Set(),
+                state: wake,
+                CancellationToken.None,
+                TaskContinuationOptions.ExecuteSynchronously,
+                TaskScheduler.Default
+            );
+        }
+    }
+
+    /// <summary>
+    /// Removes completed tasks and rethrows the exception of a failed one. Canceled tasks are ignored.
+    /// </summary>
+    public void ThrowIfFaulted()
+    {
+        for (var i = _running.Count - 1; i >= 0; i--)
+        {
+            var task = _running[i];
+            if (task.IsCompleted)
+            {
+                _running.RemoveAt(i);
+                if (task.IsFaulted)
+                {
+                    task.GetAwaiter().GetResult();
+                }
+            }
+        }
+    }
+}

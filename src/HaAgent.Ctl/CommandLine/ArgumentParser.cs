@@ -1,0 +1,224 @@
+using System.Globalization;
+
+namespace HaAgent.Ctl.CommandLine;
+
+/// <summary>
+/// Parses a command line into options and positional arguments, with the grammar and the error messages of
+/// <c>patronictl</c>.
+/// </summary>
+/// <remarks>
+/// Unknown options are errors. A more lenient parser would treat the misspelled option in <c>reload prod --froce</c> as
+/// a member name. See docs/adr/0006-packages.md.
+/// </remarks>
+internal sealed class ArgumentParser
+{
+    private readonly CommandSpec? _command;
+    private readonly OptionSpec[] _options;
+    private readonly bool _stopAtFirstArgument;
+    private readonly List<(OptionSpec Option, string? Value)> _parsedOptions = [];
+    private readonly List<string> _arguments = [];
+    private readonly Queue<string> _tokens;
+
+    private ArgumentParser(
+        CommandSpec? command,
+        OptionSpec[] options,
+        IEnumerable<string> tokens,
+        bool stopAtFirstArgument
+    )
+    {
+        _command = command;
+        _options = options;
+        _tokens = new Queue<string>(tokens);
+        _stopAtFirstArgument = stopAtFirstArgument;
+    }
+
+    /// <summary>
+    /// Parses the global options and returns the remaining tokens, which start with the command name.
+    /// </summary>
+    /// <exception cref="UsageException">An option is unknown or lacks its value.</exception>
+    public static (ParsedArguments Options, string[] Remaining) ParseGlobalOptions(
+        OptionSpec[] options,
+        IEnumerable<string> tokens
+    )
+    {
+        var parser = new ArgumentParser(command: null, options, tokens, stopAtFirstArgument: true);
+        parser.ReadTokens();
+        return (
+            new ParsedArguments(parser._parsedOptions, new Dictionary<ArgumentSpec, string[]>()),
+            [.. parser._tokens]
+        );
+    }
+
+    /// <summary>
+    /// Parses the tokens after the command name. Values are not validated if <c>--help</c> is present.
+    /// </summary>
+    /// <exception cref="UsageException">The tokens do not match the command's syntax.</exception>
+    public static ParsedArguments ParseCommand(CommandSpec command, IEnumerable<string> tokens)
+    {
+        var parser = new ArgumentParser(command, command.Options, tokens, stopAtFirstArgument: false);
+        parser.ReadTokens();
+        if (parser._parsedOptions.Exists(parsed => parsed.Option == CommonOptions.Help))
+        {
+            return new ParsedArguments([(CommonOptions.Help, null)], new Dictionary<ArgumentSpec, string[]>());
+        }
+
+        foreach (var (option, value) in parser._parsedOptions)
+        {
+            parser.ValidateOption(option, value);
+        }
+
+        return new ParsedArguments(parser._parsedOptions, parser.AssignArguments());
+    }
+
+    private void ReadTokens()
+    {
+        while (_tokens.TryPeek(out var token))
+        {
+            if (token == "--")
+            {
+                _tokens.Dequeue();
+                if (!_stopAtFirstArgument)
+                {
+                    _arguments.AddRange(_tokens);
+                    _tokens.Clear();
+                }
+
+                return;
+            }
+
+            var isOption = token.Length > 1 && token[0] == '-';
+            if (!isOption && _stopAtFirstArgument)
+            {
+                return;
+            }
+
+            _tokens.Dequeue();
+            if (!isOption)
+            {
+                _arguments.Add(token);
+            }
+            else if (token.StartsWith("--", StringComparison.Ordinal))
+            {
+                ReadLongOption(token);
+            }
+            else
+            {
+                ReadShortOptions(token);
+            }
+        }
+    }
+
+    private void ReadLongOption(string token)
+    {
+        var equalsIndex = token.IndexOf('=', StringComparison.Ordinal);
+        var name = equalsIndex < 0 ? token : token[..equalsIndex];
+        var option = FindOption(name);
+        if (equalsIndex < 0)
+        {
+            _parsedOptions.Add((option, option.TakesValue ? ReadOptionValue(name) : null));
+            return;
+        }
+
+        if (!option.TakesValue)
+        {
+            throw CreateError($"Option '{name}' does not take a value.");
+        }
+
+        _parsedOptions.Add((option, token[(equalsIndex + 1)..]));
+    }
+
+    /// <summary>
+    /// Parses short options, which can be combined: <c>-Wt</c> is two flags, and <c>-fjson</c> is an option with its
+    /// value.
+    /// </summary>
+    private void ReadShortOptions(string token)
+    {
+        for (var index = 1; index < token.Length; index++)
+        {
+            var name = $"-{token[index]}";
+            var option = FindOption(name);
+            if (option.TakesValue)
+            {
+                _parsedOptions.Add((option, index + 1 < token.Length ? token[(index + 1)..] : ReadOptionValue(name)));
+                return;
+            }
+
+            _parsedOptions.Add((option, null));
+        }
+    }
+
+    private OptionSpec FindOption(string name) =>
+        Array.Find(_options, option => option.Names.Contains(name)) ?? throw CreateError($"No such option: {name}");
+
+    private string ReadOptionValue(string name) =>
+        _tokens.TryDequeue(out var value) ? value : throw CreateError($"Option '{name}' requires an argument.");
+
+    private void ValidateOption(OptionSpec option, string? value)
+    {
+        var problem = option.Kind switch
+        {
+            OptionKind.Integer when !IsInteger(value) => $"'{value}' is not a valid integer.",
+            OptionKind.Number when !IsFiniteNumber(value) => $"'{value}' is not a valid float.",
+            OptionKind.Choice when !option.Choices.Contains(value) => FormatInvalidChoice(value, option.Choices),
+            _ => null,
+        };
+        if (problem is not null)
+        {
+            throw CreateError(
+                $"Invalid value for {string.Join(" / ", option.Names.Select(name => $"'{name}'"))}: {problem}"
+            );
+        }
+    }
+
+    private static bool IsInteger(string? text) =>
+        long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _);
+
+    private static bool IsFiniteNumber(string? text) =>
+        double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
+        && double.IsFinite(number);
+
+    /// <summary>Distributes the positional values over the command's arguments.</summary>
+    private Dictionary<ArgumentSpec, string[]> AssignArguments()
+    {
+        var assigned = new Dictionary<ArgumentSpec, string[]>();
+        var next = 0;
+        var specs = _command!.Arguments; // only commands take arguments
+        var trailingRequiredCount = specs.Reverse().TakeWhile(argument => argument.Arity == ArgumentArity.One).Count();
+        foreach (var argument in specs)
+        {
+            var values =
+                argument.Arity == ArgumentArity.Any
+                    ? _arguments[next..Math.Max(next, _arguments.Count - trailingRequiredCount)]
+                    : [.. _arguments.Skip(next).Take(1)];
+            if (values.Count == 0 && argument.Arity == ArgumentArity.One)
+            {
+                throw CreateError($"Missing argument '{argument.Name}'.");
+            }
+
+            if (values.Find(token => argument.Choices.Length > 0 && !argument.Choices.Contains(token)) is { } invalid)
+            {
+                throw CreateError(
+                    $"Invalid value for '{argument.Name}': {FormatInvalidChoice(invalid, argument.Choices)}"
+                );
+            }
+
+            assigned[argument] = [.. values];
+            next += values.Count;
+        }
+
+        if (next < _arguments.Count)
+        {
+            var extra = _arguments[next..];
+            throw CreateError(
+                $"Got unexpected extra argument{(extra.Count == 1 ? "" : "s")} ({string.Join(' ', extra)})"
+            );
+        }
+
+        return assigned;
+    }
+
+    private static string FormatInvalidChoice(string? value, string[] choices) =>
+        $"'{value}' is not one of {string.Join(", ", choices.Select(choice => $"'{choice}'"))}.";
+
+    private UsageException CreateError(string message) => new(_command, message);
+}

@@ -1,0 +1,16 @@
+using HaAgent.Ctl.CommandLine;
+using HaAgent.Ctl.Execution;
+
+namespace HaAgent.Ctl.Commands;
+
+/// <summary>A subcommand of <c>haagentctl</c>.</summary>
+internal abstract class CtlCommand
+{
+    public abstract CommandSpec Spec { get; }
+
+    /// <summary>Runs the command.</summary>
+    /// <exception cref="HaAgent.Ctl.Errors.CtlException">The command failed.</exception>
+    /// <exception cref="HaAgent.Ctl.Errors.AbortedException">The input ended at a prompt.</exception>
+    /// <exception cref="OperationCanceledException">The operator pressed Ctrl-C.</exception>
+    public abstract Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken);
+}

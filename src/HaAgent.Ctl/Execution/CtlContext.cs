@@ -1,0 +1,90 @@
+using System.Globalization;
+using HaAgent.Configuration.Options;
+using HaAgent.Ctl.DcsAccess;
+using HaAgent.Ctl.Errors;
+using HaAgent.Ctl.Interaction;
+using HaAgent.Ctl.Prompts;
+using HaAgent.Ctl.Rest;
+using HaAgent.Ctl.Settings;
+using HaAgent.Ctl.Sql;
+
+namespace HaAgent.Ctl.Execution;
+
+/// <summary>Gives a command access to the terminal, the clock, the configuration, the DCS and the members.</summary>
+internal sealed class CtlContext : IDisposable
+{
+    private readonly ICtlSources _sources;
+    private readonly GlobalOptions _options;
+    private CtlSettings? _settings;
+    private MemberApi? _api;
+
+    public CtlContext(CtlHost host, GlobalOptions options)
+    {
+        _sources = host.Sources;
+        _options = options;
+        ProgramName = host.ProgramName;
+        Terminal = host.Terminal;
+        Clock = host.Clock;
+        GetVariable = host.GetVariable;
+        Log = new CtlLog(host.Terminal.Error, host.Clock, host.GetVariable);
+        Prompts = new Prompter(host.Terminal);
+        Interrupts = host.Interrupts;
+        Sql = host.Sql;
+    }
+
+    /// <summary>The name under which the program was invoked.</summary>
+    public string ProgramName { get; }
+    public Terminal Terminal { get; }
+    public TimeProvider Clock { get; }
+
+    /// <summary>Returns the value of an environment variable, or null if it is not set.</summary>
+    public Func<string, string?> GetVariable { get; }
+    public CtlLog Log { get; }
+    public Prompter Prompts { get; }
+    public InterruptHandler Interrupts { get; }
+    public IQueryRunner Sql { get; }
+
+    /// <summary>The configuration. It is loaded on first use, because some commands need none.</summary>
+    public CtlSettings Settings => _settings ??= _sources.LoadSettings(_options, Log);
+
+    public MemberApi Api =>
+        _api ??= new MemberApi(Settings.ReadTls(), Clock)
+        {
+            Credentials = new Lazy<BasicCredentials?>(Settings.ReadCredentials),
+        };
+
+    public IClusterDcs OpenDcs(string cluster) =>
+        Settings.HasCitus
+            ? throw new CtlException(
+                "Citus clusters are not supported in this version: remove the citus section from the configuration."
+            )
+            : _sources.OpenDcs(Settings, cluster);
+
+    /// <summary>Returns the given cluster name, or the <c>scope</c> setting if none was given.</summary>
+    public string ResolveClusterName(string? given) =>
+        given
+        ?? Settings.Scope
+        ?? throw new CtlException(
+            "No cluster name was given and the configuration has no scope: name the cluster, or set scope."
+        );
+
+    /// <summary>Formats the current local time. The fractional seconds are truncated, not rounded.</summary>
+    public string FormatCurrentTime(int fractionalDigits = 0)
+    {
+        var fraction = fractionalDigits == 0 ? "" : "." + new string('f', fractionalDigits);
+        return Clock.GetLocalNow().ToString("yyyy-MM-dd HH:mm:ss" + fraction, CultureInfo.InvariantCulture);
+    }
+
+    public void Dispose() => _api?.Dispose();
+}
+
+/// <summary>The program's external dependencies, which tests replace.</summary>
+internal sealed record CtlHost(
+    string ProgramName,
+    Terminal Terminal,
+    TimeProvider Clock,
+    Func<string, string?> GetVariable,
+    ICtlSources Sources,
+    IQueryRunner Sql,
+    InterruptHandler Interrupts
+);

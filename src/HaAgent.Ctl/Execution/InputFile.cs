@@ -1,0 +1,24 @@
+using HaAgent.Ctl.Errors;
+
+namespace HaAgent.Ctl.Execution;
+
+/// <summary>Reads a file named on the command line.</summary>
+internal static class InputFile
+{
+    /// <summary>Returns the contents of the file.</summary>
+    /// <param name="file">A path, or <c>-</c> for stdin.</param>
+    /// <exception cref="CtlException">The file cannot be read.</exception>
+    public static async Task<string> ReadAsync(CtlContext context, string file, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return file == "-"
+                ? await context.Terminal.ReadToEndAsync(cancellationToken)
+                : await File.ReadAllTextAsync(file, cancellationToken);
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            throw new CtlException($"Cannot read {file}: {exception.Message}");
+        }
+    }
+}

@@ -1,0 +1,29 @@
+using System.Globalization;
+
+namespace HaAgent.Ctl.Interaction;
+
+/// <summary>Writes warnings to stderr in the log format of <c>patronictl</c>.</summary>
+internal sealed class CtlLog(TextWriter error, TimeProvider clock, Func<string, string?> getVariable)
+{
+    private static readonly string[] LevelVariables =
+    [
+        "LOGLEVEL",
+        "PATRONI_LOGLEVEL",
+        "PATRONI_LOG_LEVEL",
+        "HAAGENT_LOGLEVEL",
+        "HAAGENT_LOG_LEVEL",
+    ];
+
+    public void Warning(string message)
+    {
+        if (!AreWarningsSuppressed)
+        {
+            var now = clock.GetLocalNow().ToString("yyyy-MM-dd HH:mm:ss,fff", CultureInfo.InvariantCulture);
+            error.Write($"{now} - WARNING - {message}\n");
+        }
+    }
+
+    private bool AreWarningsSuppressed =>
+        LevelVariables.Select(getVariable).LastOrDefault(level => !string.IsNullOrEmpty(level)) is { } level
+        && level.ToUpperInvariant() is "ERROR" or "CRITICAL" or "FATAL";
+}

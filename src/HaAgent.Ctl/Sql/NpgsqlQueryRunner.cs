@@ -1,0 +1,158 @@
+using System.Net.Sockets;
+using System.Text.Json.Nodes;
+using HaAgent.Ctl.Errors;
+using Npgsql;
+
+namespace HaAgent.Ctl.Sql;
+
+/// <summary>Runs queries with Npgsql, honoring the libpq environment variables.</summary>
+internal sealed class NpgsqlQueryRunner(Func<string, string?> getVariable) : IQueryRunner
+{
+    private const int ConnectTimeoutSeconds = 5;
+
+    private static readonly (string Name, SslMode Mode)[] SslModes =
+    [
+        ("disable", SslMode.Disable),
+        ("allow", SslMode.Allow),
+        ("prefer", SslMode.Prefer),
+        ("require", SslMode.Require),
+        ("verify-ca", SslMode.VerifyCA),
+        ("verify-full", SslMode.VerifyFull),
+    ];
+
+    public async Task<QueryOutcome> QueryAsync(SqlTarget target, string sql, CancellationToken cancellationToken)
+    {
+        await using var source = CreateDataSource(target);
+        NpgsqlConnection connection;
+        try
+        {
+            connection = await source.OpenConnectionAsync(cancellationToken);
+        }
+        catch (Exception exception) when (IsExpected(exception))
+        {
+            // Match libpq's message, whose final newline becomes a trailing space.
+            return CreateFailure(
+                $"connection to server at \"{target.Host}\", port {target.Port} failed: {GetMessage(exception)}\n"
+            );
+        }
+
+        await using (connection)
+        {
+            try
+            {
+                if (
+                    target.InRecovery is { } expected
+                    && await IsInRecoveryAsync(connection, cancellationToken) != expected
+                )
+                {
+                    return new QueryOutcome.WrongRole();
+                }
+
+                return await ExecuteAsync(connection, sql, cancellationToken);
+            }
+            catch (PostgresException serverError)
+            {
+                return new QueryOutcome.Failed(serverError.SqlState);
+            }
+            catch (Exception exception) when (IsExpected(exception))
+            {
+                return CreateFailure(GetMessage(exception));
+            }
+        }
+    }
+
+    private static bool IsExpected(Exception exception) =>
+        exception
+            is NpgsqlException
+                or SocketException
+                or IOException
+                or TimeoutException
+                or InvalidOperationException
+                or NotSupportedException;
+
+    private static QueryOutcome.Failed CreateFailure(string text) => new(text.Replace('\n', ' '));
+
+    private static string GetMessage(Exception exception) =>
+        exception is PostgresException server
+            ? $"{server.InvariantSeverity}:  {server.MessageText}"
+            : (exception.InnerException ?? exception).Message;
+
+    private static async Task<bool> IsInRecoveryAsync(NpgsqlConnection connection, CancellationToken cancellationToken)
+    {
+        await using var command = new NpgsqlCommand("SELECT pg_catalog.pg_is_in_recovery()", connection);
+        return await command.ExecuteScalarAsync(cancellationToken) is true;
+    }
+
+    /// <summary>Runs the SQL and returns the result set of its last statement.</summary>
+    private static async Task<QueryOutcome> ExecuteAsync(
+        NpgsqlConnection connection,
+        string sql,
+        CancellationToken cancellationToken
+    )
+    {
+        // Request every column in PostgreSQL's text format, regardless of its type.
+        await using var command = new NpgsqlCommand(sql, connection) { AllResultTypesAreUnknown = true };
+        await using var reader = await command.ExecuteReaderAsync(cancellationToken);
+        string[] columns;
+        List<JsonNode?[]> rows;
+        do
+        {
+            columns = [.. Enumerable.Range(0, reader.FieldCount).Select(reader.GetName)];
+            var types = Enumerable.Range(0, reader.FieldCount).Select(reader.GetDataTypeOID).ToArray();
+            rows = [];
+            while (await reader.ReadAsync(cancellationToken))
+            {
+                rows.Add([
+                    .. types.Select(
+                        (type, index) => reader.IsDBNull(index) ? null : SqlValue.Parse(type, reader.GetString(index))
+                    ),
+                ]);
+            }
+        } while (await reader.NextResultAsync(cancellationToken));
+
+        return new QueryOutcome.Rows(columns, rows);
+    }
+
+    private NpgsqlDataSource CreateDataSource(SqlTarget target)
+    {
+        var user = NullIfEmpty(target.User) ?? GetNonEmptyVariable("PGUSER") ?? Environment.UserName;
+        var settings = new NpgsqlConnectionStringBuilder
+        {
+            Host = target.Host,
+            Port = target.Port,
+            Username = user,
+            Password = target.Password,
+            Database = NullIfEmpty(target.Database) ?? GetNonEmptyVariable("PGDATABASE") ?? user,
+            ApplicationName = GetNonEmptyVariable("PGAPPNAME") ?? "Patroni ctl",
+            Timeout = ConnectTimeoutSeconds,
+            CommandTimeout = 0, // no timeout; the operator can press Ctrl-C
+            Pooling = false,
+            Enlist = false,
+            SslMode = ParseSslMode(GetNonEmptyVariable("PGSSLMODE")),
+            GssEncryptionMode = GssEncryptionMode.Disable,
+        };
+        var builder = new NpgsqlSlimDataSourceBuilder(settings.ConnectionString);
+        builder.EnableTransportSecurity();
+        builder.ConfigureTypeLoading(loading => loading.EnableTypeLoading(false)); // all values are read as text
+        return builder.Build();
+    }
+
+    private string? GetNonEmptyVariable(string name) => NullIfEmpty(getVariable(name));
+
+    /// <summary>Treats an empty value as not set, as libpq does.</summary>
+    private static string? NullIfEmpty(string? text) => string.IsNullOrEmpty(text) ? null : text;
+
+    private static SslMode ParseSslMode(string? name)
+    {
+        if (name is null)
+        {
+            return SslMode.Prefer;
+        }
+
+        var index = Array.FindIndex(SslModes, known => known.Name == name);
+        var allowed = string.Join(", ", SslModes.Select(known => known.Name));
+        return index >= 0
+            ? SslModes[index].Mode
+            : throw new CtlException($"PGSSLMODE = '{name}': it must be one of {allowed}.");
+    }
+}

@@ -1,0 +1,19 @@
+namespace HaAgent.Dcs.Etcd.Caching;
+
+internal static class CancellationSourceExtensions
+{
+    /// <summary>
+    /// Cancels the token. On an event loop, the callbacks run synchronously, because all work must stay on the loop
+    /// thread. Without a synchronization context they run on the thread pool, so that they cannot block the caller.
+    /// </summary>
+    public static Task CancelOnCurrentContextAsync(this CancellationTokenSource source)
+    {
+        if (SynchronizationContext.Current is null)
+        {
+            return source.CancelAsync();
+        }
+
+        source.Cancel();
+        return Task.CompletedTask;
+    }
+}

@@ -1,0 +1,236 @@
+using System.Globalization;
+using HaAgent.Core.Model;
+using HaAgent.Dcs.Etcd.Client;
+using HaAgent.Dcs.Etcd.Endpoints;
+using HaAgent.Dcs.Etcd.Protocol;
+using HaAgent.Dcs.Grpc;
+using HaAgent.Dcs.Records;
+using Microsoft.Extensions.Logging;
+using Mvccpb;
+
+namespace HaAgent.Dcs.Etcd.Caching;
+
+/// <summary>
+/// Reads all keys from one endpoint, and then watches them from that revision until the watch fails or can no longer be
+/// trusted.
+/// </summary>
+/// <remarks>
+/// A watch without events can mean an idle cluster, a dead connection, or a member without a quorum. The session
+/// therefore repeats the linearizable read whenever there has been none for
+/// <see cref="HaAgent.Dcs.Etcd.Options.EtcdTiming.RefreshInterval"/>. The session ends if that read fails, or if the
+/// watch does not deliver a change that a read has found.
+/// <para>
+/// Watch progress requests are no substitute: before etcd 3.4.25 and 3.5.8 their responses can overtake events, etcd's
+/// gRPC proxy does not support them, and they do not prove a quorum. HTTP/2 pings test only the connection, and etcd
+/// closes connections that ping often.
+/// </para>
+/// </remarks>
+internal sealed class EtcdWatchSession(
+    EtcdConnection connection,
+    EtcdMemberRefresher members,
+    KeyCacheRefresher refresher,
+    EtcdEndpoint endpoint,
+    TimeProvider clock,
+    ILogger log
+)
+{
+    private static readonly GrpcStatus ClusterReplacedStatus = GrpcStatus.Unconfirmed("etcd was replaced or restored");
+
+    private long _deliveredAt;
+    private long _checkedAt;
+    private volatile string _phase = "reading the keys";
+
+    /// <summary>The current step of the session, for log messages.</summary>
+    public string Phase => _phase;
+
+    /// <summary>
+    /// When the verification loop last ran. <see cref="EtcdWatch"/> uses this to detect a stuck session.
+    /// </summary>
+    public Instant CheckedAt => new(Interlocked.Read(ref _checkedAt));
+
+    /// <summary>Runs the session until it fails.</summary>
+    /// <returns>The reason why the session ended.</returns>
+    /// <exception cref="OperationCanceledException">The caller canceled <paramref name="cancellation"/>.</exception>
+    public async Task<GrpcStatus> RunAsync(CancellationTokenSource cancellation)
+    {
+        var attempt = new EtcdAttempt(endpoint, connection.Now + connection.AttemptTimeout);
+        var reply = await ReadAsync(attempt, cancellation.Token);
+        if (reply.Message is not { Header.Revision: var revision, Epoch: var epoch })
+        {
+            return reply.Status;
+        }
+
+        // The watch does not need to deliver the changes that this read has found.
+        RecordDelivery();
+        _phase = "opening the watch";
+        var opened = await connection.WatchAsync(
+            EtcdRequests.Watch(refresher.Keys.Prefix, revision + 1),
+            attempt,
+            cancellation.Token
+        );
+        if (opened.Message is not { } stream)
+        {
+            return opened.Status;
+        }
+
+        using (stream)
+        {
+            DcsLog.WatchStarted(log, refresher.Keys.Prefix, endpoint.ToString(), revision);
+            var reading = ReadEventsAsync(stream, epoch, revision, cancellation.Token);
+            var verifying = VerifyWatchAsync(epoch, cancellation.Token);
+            _phase = "watching";
+            var ended = await Task.WhenAny(reading, verifying);
+
+            // This code may be running inside a cancellation callback. Disposing a token source waits for callbacks on
+            // other threads, which can deadlock. Yield to leave the callback, both here and before the stream is
+            // disposed.
+            await Task.Yield();
+            _phase = "canceling";
+            await cancellation.CancelOnCurrentContextAsync();
+            _phase = $"ending (events {reading.Status}, checks {verifying.Status})";
+            await Task.WhenAll(WaitIgnoringErrorsAsync(reading), WaitIgnoringErrorsAsync(verifying));
+            await Task.Yield();
+            _phase = "closing";
+            return await ended;
+        }
+    }
+
+    private async Task<GrpcStatus> ReadEventsAsync(
+        IWatchStream stream,
+        long epoch,
+        long readRevision,
+        CancellationToken cancellationToken
+    )
+    {
+        var events = new List<(string Name, long Revision, StoredKey? Key)>();
+        while (true)
+        {
+            var reply = await stream.ReadAsync(cancellationToken);
+            if (reply.Message is not { } response)
+            {
+                return reply.Status;
+            }
+
+            var sessionTerm = new KnownTerm(epoch, Term: 0);
+            if (
+                connection.TermTracker.CheckHeader(response.Header, sessionTerm, isLinearizableRead: false) is
+                { } rejection
+            )
+            {
+                return rejection;
+            }
+
+            // etcd accepts a watch that starts at a future revision, and delivers nothing until it reaches that
+            // revision.
+            var isBehindRead = response.Header is { Revision: > 0 } header && header.Revision < readRevision;
+            if (isBehindRead || connection.TermTracker.Epoch != epoch)
+            {
+                return ClusterReplacedStatus;
+            }
+
+            if (response.Canceled)
+            {
+                // Possible causes are a compaction, a revoked permission or an expired token. The next session recovers
+                // by reading all keys again.
+                return GrpcStatus.Unconfirmed(
+                    string.Create(
+                        CultureInfo.InvariantCulture,
+                        $"etcd canceled the watch: {response.CancelReason} (compacted up to revision {response.CompactRevision})"
+                    )
+                );
+            }
+
+            events.AddRange(response.Events.Select(ToKeyChange));
+            if (response.Fragment || events.Count == 0)
+            {
+                // Wait for the remaining fragments, so that the cache never shows part of a transaction.
+                continue;
+            }
+
+            refresher.Cache.ApplyEvents(events);
+            events.Clear();
+            RecordDelivery();
+        }
+    }
+
+    private (string Name, long Revision, StoredKey? Key) ToKeyChange(Event watchEvent)
+    {
+        var stored = EtcdRequests.ToStoredKey(watchEvent.Kv, refresher.Keys.Prefix);
+        return (stored.Name, stored.ModRevision, watchEvent.Type == Event.Types.EventType.Put ? stored : null);
+    }
+
+    /// <summary>
+    /// Periodically refreshes the cache and verifies that the watch delivers every change. Returns when a read fails or
+    /// a change is overdue.
+    /// </summary>
+    private async Task<GrpcStatus> VerifyWatchAsync(long epoch, CancellationToken cancellationToken)
+    {
+        Instant? undeliveredSince = null;
+        while (true)
+        {
+            Interlocked.Exchange(ref _checkedAt, connection.Now.Ticks);
+            await members.RefreshIfDueAsync(NextAttempt(), cancellationToken);
+            var refreshed = refresher.NextSignal;
+            if (connection.TermTracker.Epoch != epoch)
+            {
+                return ClusterReplacedStatus;
+            }
+
+            if (!IsUndelivered(undeliveredSince))
+            {
+                undeliveredSince = IsUndelivered(refresher.MissedChangeAt) ? refresher.MissedChangeAt : null;
+            }
+
+            var deliveryDeadline = (undeliveredSince + connection.AttemptTimeout) ?? Instant.Never;
+            await refreshed
+                .WaitAsync(
+                    Instant.Min(deliveryDeadline, NextReadAt).DelayFrom(connection.Now),
+                    clock,
+                    cancellationToken
+                )
+                .ConfigureAwait(
+                    ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
+                ); // A timeout is not an error here.
+            cancellationToken.ThrowIfCancellationRequested();
+            if (deliveryDeadline <= connection.Now && IsUndelivered(undeliveredSince))
+            {
+                return GrpcStatus.TimedOut("the watch did not deliver a change that a read has found");
+            }
+
+            if (
+                NextReadAt <= connection.Now
+                && await ReadAsync(NextAttempt(), cancellationToken) is { IsOk: false, Status: var status }
+            )
+            {
+                return status;
+            }
+        }
+    }
+
+    /// <summary>When the next read is due, unless a lease renewal reads the keys earlier.</summary>
+    private Instant NextReadAt => (refresher.ConfirmedAt ?? Instant.Zero) + connection.Timing.RefreshInterval;
+
+    /// <summary>
+    /// Returns whether the watch has delivered nothing since a read found a change at the given instant.
+    /// </summary>
+    private bool IsUndelivered(Instant? missedChangeAt) =>
+        missedChangeAt is { } at && at.Ticks > Interlocked.Read(ref _deliveredAt);
+
+    private void RecordDelivery() => Interlocked.Exchange(ref _deliveredAt, connection.Now.Ticks);
+
+    private EtcdAttempt NextAttempt() => new(endpoint, connection.Now + connection.AttemptTimeout);
+
+    private Task<GrpcReply<PrefixReadResult>> ReadAsync(EtcdAttempt attempt, CancellationToken cancellationToken) =>
+        connection.RunAuthenticatedAsync(
+            EtcdChannelKind.Bulk,
+            at => refresher.RefreshAsync(EtcdChannelKind.Bulk, at, cancellationToken),
+            attempt,
+            cancellationToken
+        );
+
+    /// <summary>Waits for a task to complete, and ignores its exception or cancellation.</summary>
+    private static async Task WaitIgnoringErrorsAsync(Task task) =>
+        await task.ConfigureAwait(
+            ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
+        );
+}

@@ -1,0 +1,258 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Dcs.Records;
+
+namespace HaAgent.Dcs.Etcd.Caching;
+
+/// <summary>
+/// Caches the keys of the cluster. Range reads, watch events and this process's own writes update the cache.
+/// Thread-safe.
+/// </summary>
+/// <remarks>
+/// A cached key never goes back to an older revision. The result of a write is applied immediately and may be ahead of
+/// the watch. Its revision is tracked until the watch catches up, so that an older event or range read cannot undo the
+/// write.
+/// </remarks>
+internal sealed class KeyCache(NodeName self)
+{
+    private const long NoEpoch = -1;
+
+    private readonly Lock _lock = new();
+    private readonly Dictionary<string, StoredKey> _keys = new(StringComparer.Ordinal);
+
+    /// <summary>The keys that are ahead of the watch, including deleted ones, each with its known revision.</summary>
+    private readonly Dictionary<string, long> _aheadOfWatch = new(StringComparer.Ordinal);
+
+    /// <summary>The values of this process's writes that are in flight. A null value is a deletion.</summary>
+    private readonly Dictionary<string, string?> _pendingWrites = new(StringComparer.Ordinal);
+
+    /// <summary>Every lease on which this member's key was seen, whichever process wrote it.</summary>
+    private readonly HashSet<long> _memberLeases = [];
+
+    private long _epoch = NoEpoch;
+    private ulong _clusterId;
+
+    /// <summary>All changes up to this revision are in the cache.</summary>
+    private long _revision;
+    private ClusterState? _state;
+    private ClusterState? _lastParsed;
+
+    /// <summary>Raised after a change that the HA loop must react to.</summary>
+    public event Action<DcsChange>? Changed;
+
+    public ClusterState State
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _state ??= _lastParsed = ClusterStateParser.Parse(_keys.Values, _lastParsed, _clusterId, _epoch);
+            }
+        }
+    }
+
+    public KeyCacheSnapshot TakeSnapshot()
+    {
+        lock (_lock)
+        {
+            return new(_epoch, _aheadOfWatch.Values.Append(_revision).Max(), [.. _keys.Values]);
+        }
+    }
+
+    public StoredKey? Find(string name)
+    {
+        lock (_lock)
+        {
+            return _keys.GetValueOrDefault(name);
+        }
+    }
+
+    /// <summary>
+    /// Returns whether this member's key was ever attached to the lease, even if it has been overwritten since.
+    /// </summary>
+    public bool WasMemberKeyAttachedTo(long lease)
+    {
+        lock (_lock)
+        {
+            return _memberLeases.Contains(lease);
+        }
+    }
+
+    /// <summary>Replaces the content with the keys that were read at <paramref name="revision"/>.</summary>
+    /// <param name="epoch">
+    /// The <see cref="HaAgent.Dcs.Etcd.Protocol.RaftTermTracker.Epoch"/> of the read. A higher epoch means that etcd
+    /// was replaced or restored, so the cached revisions no longer apply. </param>
+    /// <returns>Whether the read differed from the cache.</returns>
+    public bool Rebuild(IEnumerable<StoredKey> keys, long revision, long epoch, ulong clusterId = 0)
+    {
+        var change = DcsChange.None;
+        var foundChanges = false;
+        lock (_lock)
+        {
+            if (epoch > _epoch)
+            {
+                change = _epoch == NoEpoch ? DcsChange.None : DcsChange.Other;
+                _aheadOfWatch.Clear();
+                (_epoch, _clusterId, _revision, _state) = (epoch, clusterId, 0, null);
+            }
+
+            if (epoch < _epoch || revision < _revision)
+            {
+                // The watch or another read has already delivered something newer.
+                return false;
+            }
+
+            var read = keys.ToDictionary(key => key.Name, StringComparer.Ordinal);
+            foreach (var name in _keys.Keys.Union(read.Keys).ToArray())
+            {
+                if (_aheadOfWatch.GetValueOrDefault(name) <= revision)
+                {
+                    foundChanges |= _keys.GetValueOrDefault(name) != read.GetValueOrDefault(name);
+                    change |= Replace(name, read.GetValueOrDefault(name));
+                }
+            }
+
+            Advance(revision);
+        }
+
+        Raise(change);
+        return foundChanges;
+    }
+
+    /// <summary>Applies watch events. They must be in revision order and include all events of each revision.</summary>
+    /// <param name="events">The name, the revision, and the new key (null for a deletion) of each event.</param>
+    public void ApplyEvents(IReadOnlyList<(string Name, long Revision, StoredKey? Key)> events)
+    {
+        var change = DcsChange.None;
+        lock (_lock)
+        {
+            foreach (var (name, revision, key) in events)
+            {
+                // Skip events that are older than what a read or a write has already stored.
+                if (revision > _revision && revision >= _aheadOfWatch.GetValueOrDefault(name))
+                {
+                    change |= Replace(name, key);
+                }
+            }
+
+            // Use the revision of the last event, not the one in the response header. A watch that is catching up
+            // receives the events in batches, and every header contains the newest revision.
+            Advance(events[^1].Revision);
+        }
+
+        Raise(change);
+    }
+
+    /// <summary>
+    /// Stores a key from the response to a write. A null key was absent at <paramref name="revision"/>.
+    /// </summary>
+    public void ApplyWriteResult(string name, StoredKey? key, long revision)
+    {
+        var change = DcsChange.None;
+        lock (_lock)
+        {
+            // The watch or a later response may already have stored a newer revision.
+            if (revision > _revision && revision >= _aheadOfWatch.GetValueOrDefault(name))
+            {
+                change = Replace(name, key);
+                _aheadOfWatch[name] = revision;
+            }
+        }
+
+        Raise(change);
+    }
+
+    /// <summary>
+    /// Registers a write by this process until the result is disposed, so that the resulting watch event does not wake
+    /// the HA loop.
+    /// </summary>
+    public IDisposable BeginOwnWrite(string name, string? value)
+    {
+        lock (_lock)
+        {
+            _pendingWrites[name] = value;
+        }
+
+        return new OwnWrite(this, name);
+    }
+
+    private void Advance(long revision)
+    {
+        _revision = Math.Max(_revision, revision);
+        foreach (var (name, knownRevision) in _aheadOfWatch)
+        {
+            if (knownRevision <= _revision)
+            {
+                _aheadOfWatch.Remove(name);
+            }
+        }
+    }
+
+    private DcsChange Replace(string name, StoredKey? after)
+    {
+        var before = _keys.GetValueOrDefault(name);
+        if (before == after)
+        {
+            return DcsChange.None;
+        }
+
+        if (after is null)
+        {
+            _keys.Remove(name);
+        }
+        else
+        {
+            _keys[name] = after;
+            if (name == DcsKeys.GetMemberKeyName(self))
+            {
+                _memberLeases.Add(after.Lease);
+            }
+        }
+
+        _state = null;
+        return ShouldNotify(name, before, after) ? DcsKeys.GetChangeKind(name) : DcsChange.None;
+    }
+
+    private bool ShouldNotify(string name, StoredKey? before, StoredKey? after)
+    {
+        var isOwnWrite = _pendingWrites.TryGetValue(name, out var written) && written == after?.Value;
+        if (DcsKeys.IsPartOfMark(name) && !isOwnWrite)
+        {
+            return true;
+        }
+
+        var hasNewValue = before?.Value != after?.Value;
+        var hasNewIdentity = before?.CreateRevision != after?.CreateRevision || before?.Lease != after?.Lease;
+        var isOwnMemberKey = name == DcsKeys.GetMemberKeyName(self) && after is { Lease: not 0 };
+        return name switch
+        {
+            // A recreated key or another lease means a new leader, even if the name is the same.
+            DcsKeys.Leader => hasNewValue || (!isOwnWrite && hasNewIdentity),
+
+            // This process writes these keys from the REST API, so the HA loop must be notified of own writes too.
+            DcsKeys.Failover or DcsKeys.Config => hasNewValue,
+            _ => hasNewValue && !isOwnWrite && !isOwnMemberKey,
+        };
+    }
+
+    private void Raise(DcsChange change)
+    {
+        if (change != DcsChange.None)
+        {
+            Changed?.Invoke(change);
+        }
+    }
+
+    private void EndOwnWrite(string name)
+    {
+        lock (_lock)
+        {
+            _pendingWrites.Remove(name);
+        }
+    }
+
+    private sealed class OwnWrite(KeyCache cache, string name) : IDisposable
+    {
+        public void Dispose() => cache.EndOwnWrite(name);
+    }
+}

@@ -1,0 +1,25 @@
+using System.Collections.Immutable;
+using HaAgent.Dcs.Records;
+
+namespace HaAgent.Dcs.Etcd.Caching;
+
+/// <summary>The content of the <see cref="KeyCache"/> at the moment when a linearizable read is sent.</summary>
+/// <param name="Revision">The newest revision in the cache.</param>
+internal sealed record KeyCacheSnapshot(long Epoch, long Revision, ImmutableArray<StoredKey> Keys)
+{
+    /// <summary>
+    /// Returns whether the cache is newer than the result of the read, which proves that etcd has lost data.
+    /// </summary>
+    /// <remarks>
+    /// Comparing the global revision is not enough, because <c>--bump-revision</c> and other clients of a restored etcd
+    /// raise it. A missing key proves nothing, because the key may have been deleted.
+    /// </remarks>
+    public bool IsNewerThan(PrefixReadResult read) =>
+        read.Header.Revision < Revision
+        || Keys.Any(cached => read.Find(cached.Name) is { } key && IsRolledBack(cached, key));
+
+    private static bool IsRolledBack(StoredKey cached, StoredKey read) =>
+        read.ModRevision == cached.ModRevision
+            ? read != cached
+            : read.ModRevision < cached.ModRevision || read.CreateRevision < cached.CreateRevision;
+}

@@ -1,0 +1,26 @@
+namespace HaAgent.Dcs.Etcd.Client;
+
+/// <summary>Divides the time budget of an operation into attempts on the available endpoints.</summary>
+/// <remarks>
+/// With a budget of 10 s, one endpoint gets 3 attempts of 3.33 s, two endpoints get 2 attempts of 2.5 s each, three get
+/// one attempt of 3.33 s each, and five get one attempt of 2 s each. An attempt is shorter than one second only if the
+/// whole budget is.
+/// </remarks>
+internal readonly record struct AttemptPlan(int Attempts, TimeSpan AttemptTimeout)
+{
+    private static readonly TimeSpan MinAttemptTimeout = TimeSpan.FromSeconds(1);
+
+    public static AttemptPlan Create(TimeSpan budget, int endpointCount)
+    {
+        var usedEndpoints = Math.Clamp((int)(budget / MinAttemptTimeout), 1, Math.Max(1, endpointCount));
+        var timePerEndpoint = budget / usedEndpoints;
+        var maxAttemptsPerEndpoint = usedEndpoints switch
+        {
+            1 => 3,
+            2 => 2,
+            _ => 1,
+        };
+        var attemptsPerEndpoint = Math.Clamp((int)(timePerEndpoint / MinAttemptTimeout), 1, maxAttemptsPerEndpoint);
+        return new(usedEndpoints * attemptsPerEndpoint, timePerEndpoint / attemptsPerEndpoint);
+    }
+}

@@ -1,0 +1,17 @@
+using HaAgent.Core.Model;
+using HaAgent.Dcs.Etcd.Endpoints;
+
+namespace HaAgent.Dcs.Etcd.Client;
+
+/// <summary>One attempt of an operation on one endpoint. All requests of the attempt share the deadline.</summary>
+internal readonly record struct EtcdAttempt(EtcdEndpoint Endpoint, Instant Deadline);
+
+/// <summary>Whether a failed operation is retried.</summary>
+internal enum EtcdRetryMode
+{
+    /// <summary>Make one attempt. If the endpoint fails, the next operation uses another endpoint.</summary>
+    Once,
+
+    /// <summary>Retry on each endpoint in rotation until the deadline.</summary>
+    UntilDeadline,
+}

@@ -1,0 +1,338 @@
+using Etcdserverpb;
+using HaAgent.Core.Model;
+using HaAgent.Dcs.Etcd.Discovery;
+using HaAgent.Dcs.Etcd.Endpoints;
+using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Dcs.Etcd.Protocol;
+using HaAgent.Dcs.Grpc;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Dcs.Etcd.Client;
+
+/// <summary>
+/// Sends requests to an etcd cluster. Handles endpoint selection, timeouts, retries and authentication, and rejects
+/// responses from members with a stale Raft term.
+/// </summary>
+internal sealed class EtcdConnection : IDisposable
+{
+    /// <summary>A timeout shorter than this does not count as a failure of the endpoint.</summary>
+    private static readonly TimeSpan MinConclusiveTimeout = TimeSpan.FromSeconds(0.9);
+
+    private static readonly TimeSpan InitialBackoff = TimeSpan.FromSeconds(0.1);
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxJitter = TimeSpan.FromSeconds(0.8);
+
+    private readonly EtcdOptions _options;
+    private readonly TimeProvider _clock;
+    private readonly Random _random;
+    private readonly ILogger _log;
+    private readonly SrvChannel? _srvChannel;
+    private volatile EtcdTiming _timing;
+
+    /// <summary>Creates the connection. No request is sent yet.</summary>
+    /// <param name="connect">Creates the gRPC channel for an address. If null, Grpc.Net.Client is used.</param>
+    public EtcdConnection(
+        EtcdOptions options,
+        EtcdTiming timing,
+        TimeProvider clock,
+        Random random,
+        ILogger log,
+        Func<Uri, IGrpcChannel>? connect = null
+    )
+    {
+        _options = options;
+        _timing = timing;
+        _clock = clock;
+        _random = random;
+        _log = log;
+        Notices = new EtcdNotices(log);
+        Login = new EtcdLogin(options.User, options.SectionName, Notices, log);
+        Endpoints = new EtcdEndpoints(options.Endpoints, connect ?? Connect, random);
+        if (options.Endpoints[0].Scheme == EtcdOptions.SrvScheme)
+        {
+            var discovery = new SrvDiscovery(options, new SrvResolver(options.NameServers), clock);
+            _srvChannel = new SrvChannel(discovery, Endpoints, clock, log);
+        }
+    }
+
+    public EtcdEndpoints Endpoints { get; }
+    public RaftTermTracker TermTracker { get; } = new();
+    public EtcdNotices Notices { get; }
+    public RoundTripRecorder RoundTrips { get; } = new();
+
+    public EtcdTiming Timing
+    {
+        get => _timing;
+        set => _timing = value;
+    }
+
+    /// <summary>
+    /// Whether the member list needs a refresh. Set after an endpoint switch and after all endpoints have failed.
+    /// </summary>
+    public bool MembersMayHaveChanged { get; set; } = true;
+
+    /// <summary>Whether the endpoints are updated from etcd's member list. False if etcd is behind a proxy.</summary>
+    public bool DiscoversMembers => _options.DiscoverMembers;
+
+    /// <inheritdoc cref="EtcdOptions.IsUrlAllowed"/>
+    public bool IsUrlAllowed(Uri url) => _options.IsUrlAllowed(url);
+
+    /// <summary>The etcd credentials and the current auth token.</summary>
+    public EtcdLogin Login { get; }
+
+    public Instant Now => Instant.Now(_clock);
+
+    /// <summary>The timeout of one attempt, given <c>retry_timeout</c> and the current number of endpoints.</summary>
+    public TimeSpan AttemptTimeout => AttemptPlan.Create(_timing.RetryTimeout, Endpoints.Count).AttemptTimeout;
+
+    /// <summary>
+    /// Runs an operation, and retries it as the retry mode allows until it has a definite result or the deadline
+    /// passes.
+    /// </summary>
+    /// <returns>The definite result, or else the failure of the last attempt.</returns>
+    /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
+    public async Task<GrpcReply<T>> RunAsync<T>(
+        EtcdChannelKind channelKind,
+        EtcdRetryMode retryMode,
+        Func<EtcdAttempt, Task<GrpcReply<T>>> operation,
+        Instant deadline,
+        CancellationToken cancellationToken
+    )
+        where T : class
+    {
+        var lastReply = GrpcReply<T>.Failed(GrpcStatus.TimedOut("the deadline passed before a request could be sent"));
+        var backoff = InitialBackoff;
+        while (true)
+        {
+            var plan = AttemptPlan.Create(Min(_timing.RetryTimeout, deadline - Now), Endpoints.Count);
+            for (var i = 0; i < plan.Attempts; i++)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                var started = Now;
+                if (started >= deadline)
+                {
+                    return lastReply;
+                }
+
+                var attempt = new EtcdAttempt(Endpoints.Current, Instant.Min(started + plan.AttemptTimeout, deadline));
+                var reply = await RunAuthenticatedAsync(channelKind, operation, attempt, cancellationToken);
+                var statusKind = EtcdErrors.Classify(reply.Status);
+                if (statusKind is not (EtcdStatusKind.RetryOtherEndpoint or EtcdStatusKind.RetrySameEndpoint))
+                {
+                    return reply;
+                }
+
+                lastReply = reply;
+                if (statusKind == EtcdStatusKind.RetryOtherEndpoint)
+                {
+                    ReportEndpointFailure(attempt.Endpoint, reply.Status, attempt.Deadline - started);
+                }
+
+                if (retryMode == EtcdRetryMode.Once)
+                {
+                    return reply;
+                }
+            }
+
+            MembersMayHaveChanged = true;
+            var delay = backoff + NextJitter();
+            if (Now + delay >= deadline)
+            {
+                return lastReply;
+            }
+
+            await Task.Delay(delay, _clock, cancellationToken);
+            backoff = Min(backoff * 2, MaxBackoff);
+        }
+    }
+
+    /// <summary>Runs one attempt. If etcd rejects the auth token, logs in and runs the operation once more.</summary>
+    public async Task<GrpcReply<T>> RunAuthenticatedAsync<T>(
+        EtcdChannelKind channelKind,
+        Func<EtcdAttempt, Task<GrpcReply<T>>> operation,
+        EtcdAttempt attempt,
+        CancellationToken cancellationToken
+    )
+        where T : class
+    {
+        var reply = await operation(attempt);
+        if (reply.IsOk)
+        {
+            Login.ClearError();
+        }
+
+        if (EtcdErrors.Classify(reply.Status) != EtcdStatusKind.NeedsLogin)
+        {
+            return reply;
+        }
+
+        if (!Login.HasUser)
+        {
+            if (_options.Tls?.ClientCertificateContext is null)
+            {
+                Login.RecordLoginStatus(reply.Status);
+            }
+
+            // There is no password to log in with. With a client certificate this is not reported as a configuration
+            // error, because etcd returns the same status code right after a change to its users.
+            return reply;
+        }
+
+        var status = await Login.AuthenticateAsync(CreateLoginCalls(channelKind, attempt, cancellationToken));
+        return status.IsOk ? await operation(attempt) : GrpcReply<T>.Failed(status);
+    }
+
+    /// <summary>Returns the requests that a login needs, bound to the endpoint and deadline of an attempt.</summary>
+    public LoginCalls CreateLoginCalls(
+        EtcdChannelKind channelKind,
+        EtcdAttempt attempt,
+        CancellationToken cancellationToken
+    )
+    {
+        return new LoginCalls(AuthenticateAsync, CheckPermissionAsync);
+
+        Task<GrpcReply<AuthenticateResponse>> AuthenticateAsync(AuthenticateRequest request) =>
+            CallAsync(channelKind, EtcdMethods.Authenticate, request, attempt, token: null, cancellationToken);
+
+        async Task<GrpcStatus> CheckPermissionAsync(string token)
+        {
+            var probe = EtcdRequests.ProbeLeaderPermission(_options.Keys);
+            var reply = await CallAsync(channelKind, EtcdMethods.Txn, probe, attempt, token, cancellationToken);
+            return reply.Status;
+        }
+    }
+
+    /// <summary>Sends one request of an attempt. A response with a stale Raft term is returned as a failure.</summary>
+    public Task<GrpcReply<TResponse>> CallAsync<TRequest, TResponse>(
+        EtcdChannelKind channelKind,
+        GrpcMethod<TRequest, TResponse> method,
+        TRequest request,
+        EtcdAttempt attempt,
+        CancellationToken cancellationToken
+    )
+        where TRequest : class
+        where TResponse : class => CallAsync(channelKind, method, request, attempt, Login.Token, cancellationToken);
+
+    private async Task<GrpcReply<TResponse>> CallAsync<TRequest, TResponse>(
+        EtcdChannelKind channelKind,
+        GrpcMethod<TRequest, TResponse> method,
+        TRequest request,
+        EtcdAttempt attempt,
+        string? token,
+        CancellationToken cancellationToken
+    )
+        where TRequest : class
+        where TResponse : class
+    {
+        if (attempt.Endpoint.GetChannel(channelKind) is not { } channel)
+        {
+            return GrpcReply<TResponse>.Failed(CreateRemovedStatus(attempt.Endpoint));
+        }
+
+        var knownTerm = TermTracker.Known;
+        var allowedTime = attempt.Deadline - Now;
+        var reply = await channel.UnaryAsync(
+            method,
+            request,
+            new GrpcCallOptions(allowedTime, token),
+            cancellationToken
+        );
+        if (reply.Message is not { } response)
+        {
+            if (
+                reply.Status.Origin is GrpcOrigin.Deadline or GrpcOrigin.Transport
+                && IsEndpointFault(reply.Status, allowedTime)
+            )
+            {
+                attempt.Endpoint.DropChannel(channel);
+            }
+
+            return GrpcReply<TResponse>.Failed(reply.Status.WithEndpoint(attempt.Endpoint));
+        }
+
+        RoundTrips.Add(allowedTime - (attempt.Deadline - Now));
+
+        // Skip the term check for a login. A token from a lagging member is harmless, and the read that detects a
+        // restore of etcd needs a token.
+        if (request is AuthenticateRequest)
+        {
+            return reply;
+        }
+
+        var isLinearizableRead = request is RangeRequest { Serializable: false };
+        return TermTracker.CheckHeader(method.GetHeader(response), knownTerm, isLinearizableRead) is { } rejection
+            ? GrpcReply<TResponse>.Failed(rejection.WithEndpoint(attempt.Endpoint))
+            : reply;
+    }
+
+    /// <summary>Opens a watch.</summary>
+    public async Task<GrpcReply<IWatchStream>> WatchAsync(
+        WatchRequest request,
+        EtcdAttempt attempt,
+        CancellationToken cancellationToken
+    )
+    {
+        if (attempt.Endpoint.GetChannel(EtcdChannelKind.Bulk) is not { } channel)
+        {
+            return GrpcReply<IWatchStream>.Failed(CreateRemovedStatus(attempt.Endpoint));
+        }
+
+        var reply = await channel.WatchAsync(
+            request,
+            new GrpcCallOptions(attempt.Deadline - Now, Login.Token),
+            cancellationToken
+        );
+        return reply.IsOk ? reply : GrpcReply<IWatchStream>.Failed(reply.Status.WithEndpoint(attempt.Endpoint));
+    }
+
+    /// <summary>
+    /// Switches to the next endpoint, provided that the failed endpoint is still the current one and had enough time to
+    /// respond.
+    /// </summary>
+    public void ReportEndpointFailure(EtcdEndpoint endpoint, GrpcStatus status, TimeSpan allowedTime)
+    {
+        if (!IsEndpointFault(status, allowedTime))
+        {
+            return;
+        }
+
+        // A token contains a Raft index. A restored etcd does not reject such a token, but blocks the request until its
+        // log reaches that index.
+        Login.ForgetToken();
+        if (Endpoints.TrySwitchFrom(endpoint))
+        {
+            MembersMayHaveChanged = true;
+            DcsLog.EndpointSwitched(_log, endpoint.ToString(), Endpoints.Current.ToString(), status.ToString());
+        }
+    }
+
+    public void Dispose() => Endpoints.Dispose();
+
+    private static bool IsEndpointFault(GrpcStatus status, TimeSpan allowedTime) =>
+        status.Origin != GrpcOrigin.Deadline || allowedTime >= MinConclusiveTimeout;
+
+    private static GrpcStatus CreateRemovedStatus(EtcdEndpoint endpoint) =>
+        GrpcStatus.TransportError("the endpoint is no longer in use").WithEndpoint(endpoint);
+
+    private TimeSpan NextJitter()
+    {
+        lock (_random)
+        {
+            return MaxJitter * _random.NextDouble();
+        }
+    }
+
+    private IGrpcChannel Connect(Uri address)
+    {
+        if (address.Scheme == EtcdOptions.SrvScheme)
+        {
+            return _srvChannel!; // The constructor creates it if the configured endpoint has this scheme.
+        }
+
+        var timeout = AttemptTimeout / 2;
+        var connectTimeout = timeout > TimeSpan.FromSeconds(1) ? timeout : TimeSpan.FromSeconds(1);
+        return new GrpcNetChannel(address, Http2Handlers.Create(connectTimeout, _options.Tls), _clock);
+    }
+
+    private static TimeSpan Min(TimeSpan a, TimeSpan b) => a < b ? a : b;
+}

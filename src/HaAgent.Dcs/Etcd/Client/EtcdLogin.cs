@@ -1,0 +1,161 @@
+using Etcdserverpb;
+using Grpc.Core;
+using HaAgent.Core.Settings;
+using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Dcs.Grpc;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Dcs.Etcd.Client;
+
+/// <summary>The etcd requests that <see cref="EtcdLogin"/> needs.</summary>
+/// <param name="Authenticate">Exchanges a user name and password for a token.</param>
+/// <param name="CheckPermission">
+/// Checks, without changing anything, that a token permits reading the cluster's keys and writing the leader key.
+/// </param>
+internal readonly record struct LoginCalls(
+    Func<AuthenticateRequest, Task<GrpcReply<AuthenticateResponse>>> Authenticate,
+    Func<string, Task<GrpcStatus>> CheckPermission
+);
+
+/// <summary>Holds the etcd credentials and the current auth token. Thread-safe.</summary>
+/// <remarks>
+/// A token becomes invalid when the user's password changes, after some minutes without use, and when the member that
+/// issued it restarts. The call that detects this logs in again within its own deadline.
+/// </remarks>
+internal sealed class EtcdLogin(EtcdUser? user, string sectionName, EtcdNotices notices, ILogger log)
+{
+    private volatile EtcdUser? _user = user;
+    private volatile EtcdUser? _pendingUser;
+    private volatile string? _token;
+    private volatile ConfigurationException? _error;
+
+    /// <summary>The token for the next call; null if there is none.</summary>
+    public string? Token => _token;
+
+    public bool HasUser => (_pendingUser ?? _user) is not null;
+
+    /// <summary>
+    /// The configuration error if etcd last rejected the credentials, or requires credentials and none are configured;
+    /// otherwise null.
+    /// </summary>
+    public ConfigurationException? Error => _error;
+
+    /// <summary>Clears <see cref="Error"/> after a successful call.</summary>
+    public void ClearError() => _error = null;
+
+    /// <summary>Discards the token. The next call logs in again if etcd requires authentication.</summary>
+    public void ForgetToken() => _token = null;
+
+    /// <summary>
+    /// Stores the credentials of a reloaded configuration. The current credentials stay in use until etcd accepts the
+    /// new ones.
+    /// </summary>
+    /// <returns>False if the credentials have not changed.</returns>
+    /// <remarks>
+    /// The operator can therefore change the password in the file and in etcd in either order. A mistyped password, or
+    /// a new user without a role, does not cause the loss of the lease.
+    /// </remarks>
+    public bool SetPendingUser(EtcdUser? reloaded)
+    {
+        _pendingUser = reloaded == _user ? null : reloaded;
+        return _pendingUser is not null;
+    }
+
+    /// <summary>Logs in with the pending credentials, and switches to them if etcd accepts them.</summary>
+    /// <returns>The status of the login, or null if no credentials are pending.</returns>
+    public async Task<GrpcStatus?> TryPendingUserAsync(LoginCalls calls)
+    {
+        if (_pendingUser is not { } pendingUser)
+        {
+            return null;
+        }
+
+        var reply = await calls.Authenticate(
+            new AuthenticateRequest { Name = pendingUser.Name, Password = pendingUser.Password }
+        );
+        if (reply.Message is not { } accepted)
+        {
+            if (IsCredentialError(reply.Status) && _user is not null)
+            {
+                DcsLog.NewCredentialsRejected(log, pendingUser.Name);
+            }
+
+            return reply.Status;
+        }
+
+        // Roles are granted to user names, so permissions are checked only if the name has changed.
+        if (
+            _user is { } knownUser
+            && knownUser.Name != pendingUser.Name
+            && await calls.CheckPermission(accepted.Token) is { IsOk: false } denied
+        )
+        {
+            DcsLog.NewUserLacksPermission(log, pendingUser.Name, denied.ToString());
+            return denied;
+        }
+
+        (_user, _token, _pendingUser, _error) = (pendingUser, accepted.Token, null, null);
+        DcsLog.NewCredentialsAccepted(log, pendingUser.Name);
+        return reply.Status;
+    }
+
+    /// <summary>Logs in with the pending credentials, or with the current ones if etcd rejects those.</summary>
+    /// <remarks>
+    /// The old token is kept until a new one arrives, because a concurrent call may have just obtained it.
+    /// </remarks>
+    public async Task<GrpcStatus> AuthenticateAsync(LoginCalls calls)
+    {
+        var pendingStatus = await TryPendingUserAsync(calls);
+        var isPendingResultFinal = pendingStatus is { } status && (status.IsOk || status.Origin != GrpcOrigin.Server);
+        if (_user is not { } user || isPendingResultFinal)
+        {
+            var outcome = pendingStatus ?? throw new InvalidOperationException("There is no user to log in.");
+            RecordLoginStatus(outcome);
+            return outcome;
+        }
+
+        var reply = await calls.Authenticate(new AuthenticateRequest { Name = user.Name, Password = user.Password });
+        _token = reply.Message?.Token ?? _token;
+        if (reply.Status is { Origin: GrpcOrigin.Server, Code: StatusCode.FailedPrecondition })
+        {
+            // Authentication is not enabled, for example after etcd was wiped. etcd may then reject any request that
+            // has a token.
+            ForgetToken();
+        }
+
+        RecordLoginStatus(reply.Status);
+        return reply.Status;
+    }
+
+    /// <summary>
+    /// Returns whether the status means "authentication failed" or "user name is empty". The status code is unambiguous
+    /// only in response to a login or to a request without credentials.
+    /// </summary>
+    private static bool IsCredentialError(GrpcStatus status) =>
+        status is { Origin: GrpcOrigin.Server, Code: StatusCode.InvalidArgument };
+
+    /// <summary>Updates <see cref="Error"/> from the status of a login. Each distinct error is logged once.</summary>
+    public void RecordLoginStatus(GrpcStatus status)
+    {
+        if (!IsCredentialError(status))
+        {
+            _error = status.IsOk ? null : _error;
+            return;
+        }
+
+        var (name, password) = ($"{sectionName}.username", $"{sectionName}.password");
+        var error = (_pendingUser ?? _user) is { } knownUser
+            ? new ConfigurationException(
+                name,
+                knownUser.Name,
+                $"etcd rejected this user name or {password}: {status}. Correct the settings, or create the user in etcd."
+            )
+            : new ConfigurationException(
+                name,
+                value: null,
+                $"is not set, but etcd requires authentication: {status}. Set {name} and {password}."
+            );
+        _error = error;
+        notices.Add(error.Message);
+    }
+}

@@ -1,0 +1,121 @@
+using Etcdserverpb;
+using HaAgent.Core.Model;
+using HaAgent.Dcs.Etcd.Endpoints;
+using HaAgent.Dcs.Etcd.Protocol;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Dcs.Etcd.Client;
+
+/// <summary>Periodically updates the endpoints from etcd's member list, and checks the etcd version once.</summary>
+internal sealed class EtcdMemberRefresher(EtcdConnection connection, ILogger log)
+{
+    private static readonly TimeSpan FirstRefreshInterval = TimeSpan.FromSeconds(300);
+
+    private Instant _nextRefreshAt = Instant.Zero;
+    private bool _isVersionChecked;
+
+    /// <summary>
+    /// Refreshes the member list at startup, five minutes later, then every ten TTLs, and after an endpoint failure. If
+    /// a refresh fails, the next call retries it.
+    /// </summary>
+    public async Task RefreshIfDueAsync(EtcdAttempt attempt, CancellationToken cancellationToken)
+    {
+        if (connection.DiscoversMembers && (connection.MembersMayHaveChanged || connection.Now >= _nextRefreshAt))
+        {
+            await RefreshAsync(attempt, cancellationToken);
+        }
+
+        if (!_isVersionChecked)
+        {
+            await CheckVersionAsync(attempt, cancellationToken);
+        }
+    }
+
+    private async Task RefreshAsync(EtcdAttempt attempt, CancellationToken cancellationToken)
+    {
+        var reply = await connection.CallAsync(
+            EtcdChannelKind.Bulk,
+            EtcdMethods.MemberList,
+            new MemberListRequest(),
+            attempt,
+            cancellationToken
+        );
+        if (reply.Message is not { } list)
+        {
+            return;
+        }
+
+        connection.MembersMayHaveChanged = false;
+        var refreshInterval = connection.Timing.Ttl * 10;
+        _nextRefreshAt = connection.Now + (_nextRefreshAt == Instant.Zero ? FirstRefreshInterval : refreshInterval);
+        var others = new List<Uri>();
+        var memberCount = 0;
+        foreach (var member in list.Members.Where(member => member.ClientURLs.Count > 0 && !member.IsLearner))
+        {
+            memberCount++;
+            if (member.ID != list.Header.MemberId)
+            {
+                others.AddRange(member.ClientURLs.Select(ParseClientUrl).OfType<Uri>().Where(connection.IsUrlAllowed));
+            }
+        }
+
+        connection.Endpoints.UpdateFromMemberList(attempt.Endpoint, others, memberCount);
+        DcsLog.MembersDiscovered(
+            log,
+            string.Join(", ", others.Select(url => url.Authority).Prepend(attempt.Endpoint.ToString()))
+        );
+    }
+
+    private async Task CheckVersionAsync(EtcdAttempt attempt, CancellationToken cancellationToken)
+    {
+        var reply = await connection.CallAsync(
+            EtcdChannelKind.Bulk,
+            EtcdMethods.Status,
+            new StatusRequest(),
+            attempt,
+            cancellationToken
+        );
+        if (reply.Message is not { } status)
+        {
+            return;
+        }
+
+        _isVersionChecked = true;
+        if (EtcdVersions.GetWarning(status.Version) is { } warning)
+        {
+            connection.Notices.Add(warning);
+        }
+    }
+
+    /// <summary>Returns the scheme, host and port of a client URL, or null if it is not an HTTP or HTTPS URL.</summary>
+    internal static Uri? ParseClientUrl(string url) =>
+        Uri.TryCreate(url, UriKind.Absolute, out var address)
+        && (address.Scheme == Uri.UriSchemeHttp || address.Scheme == Uri.UriSchemeHttps)
+            ? new UriBuilder(address.Scheme, address.Host, address.Port).Uri
+            : null;
+}
+
+/// <summary>Identifies etcd versions with known bugs that affect the leader lock.</summary>
+internal static class EtcdVersions
+{
+    /// <summary>
+    /// Returns a warning for an affected version; null if the version is unaffected or cannot be parsed.
+    /// </summary>
+    public static string? GetWarning(string version)
+    {
+        if (!Version.TryParse(version.Split('-')[0], out var parsed))
+        {
+            return null;
+        }
+
+        var fixedIn = parsed switch
+        {
+            _ when parsed < new Version(3, 4, 31) => "3.4.31",
+            { Minor: 5 } when parsed < new Version(3, 5, 13) => "3.5.13",
+            _ => null,
+        };
+        return fixedIn is null
+            ? null
+            : $"etcd {version} may revoke a lease before its TTL has elapsed (etcd-io/etcd#15247): upgrade to {fixedIn} or later";
+    }
+}

@@ -1,0 +1,20 @@
+using HaAgent.Core.Model;
+
+namespace HaAgent.Dcs.Etcd.Client;
+
+/// <summary>Records the round-trip times of etcd requests. Thread-safe.</summary>
+internal sealed class RoundTripRecorder
+{
+    private readonly Lock _lock = new();
+    private volatile DelayHistogram _histogram = DelayHistogram.Empty;
+
+    public DelayHistogram Histogram => _histogram;
+
+    public void Add(TimeSpan duration)
+    {
+        lock (_lock)
+        {
+            _histogram = _histogram.With(duration);
+        }
+    }
+}

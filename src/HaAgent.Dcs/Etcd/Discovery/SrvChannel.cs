@@ -1,0 +1,98 @@
+using Etcdserverpb;
+using HaAgent.Dcs.Etcd.Endpoints;
+using HaAgent.Dcs.Grpc;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Dcs.Etcd.Discovery;
+
+/// <summary>
+/// The channel of the placeholder endpoint <c>srv://domain</c>. Every call on this channel starts an SRV lookup and
+/// then fails, so that the caller retries on the discovered endpoints.
+/// </summary>
+/// <remarks>
+/// The placeholder is used at startup and after all other endpoints have failed. Because the call may be a lease
+/// renewal, the lookup runs in the background. A call waits for the lookup only if no other endpoint is known, and for
+/// at most one second.
+/// </remarks>
+internal sealed class SrvChannel(SrvDiscovery discovery, EtcdEndpoints endpoints, TimeProvider clock, ILogger log)
+    : IGrpcChannel
+{
+    private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(20);
+
+    private readonly Lock _lock = new();
+    private Task<string> _lookup = Task.FromResult("");
+
+    public async Task<GrpcReply<TResponse>> UnaryAsync<TRequest, TResponse>(
+        GrpcMethod<TRequest, TResponse> method,
+        TRequest request,
+        GrpcCallOptions call,
+        CancellationToken cancellationToken
+    )
+        where TRequest : class
+        where TResponse : class => GrpcReply<TResponse>.Failed(await LookUpAsync(call.Timeout, cancellationToken));
+
+    public async Task<GrpcReply<IWatchStream>> WatchAsync(
+        WatchRequest request,
+        GrpcCallOptions call,
+        CancellationToken cancellationToken
+    ) => GrpcReply<IWatchStream>.Failed(await LookUpAsync(call.Timeout, cancellationToken));
+
+    /// <summary>Does nothing. A running lookup has its own timeout.</summary>
+    public void Dispose() { }
+
+    private async Task<GrpcStatus> LookUpAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        Task<string> lookup;
+        lock (_lock)
+        {
+            _lookup = lookup = _lookup.IsCompleted ? Task.Run(DiscoverEndpointsAsync, CancellationToken.None) : _lookup;
+        }
+
+        var waitTimeout = endpoints.All.Length > 1 || timeout < TimeSpan.Zero ? TimeSpan.Zero : timeout;
+
+        try
+        {
+            return GrpcStatus.TransportError(
+                await lookup.WaitAsync(waitTimeout < MaxWait ? waitTimeout : MaxWait, clock, cancellationToken)
+            );
+        }
+        catch (TimeoutException)
+        {
+            return GrpcStatus.TransportError("the SRV records are still being looked up");
+        }
+    }
+
+    /// <summary>Looks up the SRV records and adds their targets to the known endpoints.</summary>
+    /// <returns>
+    /// A message that describes the result. Errors are returned, not thrown, because the task may never be awaited.
+    /// </returns>
+    private async Task<string> DiscoverEndpointsAsync()
+    {
+        using var deadline = new CancellationTokenSource(LookupTimeout, clock);
+        try
+        {
+            var found = await discovery.FindAsync(deadline.Token);
+            endpoints.UpdateFromSrvRecords(found);
+            var names = string.Join(", ", found.Select(url => url.GetLeftPart(UriPartial.Authority)));
+            DiscoveryLog.EndpointsDiscovered(log, names);
+            return $"SRV lookup found {names}";
+        }
+        catch (Exception e)
+            when (e is IOException or FormatException or UnauthorizedAccessException or OperationCanceledException)
+        {
+            return e.Message;
+        }
+    }
+}
+
+/// <summary>Log messages of SRV discovery (event IDs 3210 to 3219).</summary>
+internal static partial class DiscoveryLog
+{
+    [LoggerMessage(
+        EventId = 3210,
+        Level = LogLevel.Information,
+        Message = "Discovered etcd endpoints from SRV records: {Endpoints}"
+    )]
+    public static partial void EndpointsDiscovered(ILogger log, string endpoints);
+}

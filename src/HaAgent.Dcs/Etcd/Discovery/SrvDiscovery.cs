@@ -1,0 +1,119 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Dcs.Grpc;
+
+namespace HaAgent.Dcs.Etcd.Discovery;
+
+/// <summary>Finds the client URLs of an etcd cluster from the SRV records of a domain.</summary>
+internal sealed class SrvDiscovery(EtcdOptions options, SrvResolver dns, TimeProvider clock)
+{
+    private const string ServerPrefix = "etcd-server";
+    private const string TlsSuffix = "-ssl";
+    private const int MaxResponseBytes = 1 << 20; // A member list is normally a few hundred bytes.
+    private static readonly TimeSpan MemberListTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>The service names, in lookup order. The first name that has records is used.</summary>
+    private static readonly string[] Services =
+    [
+        "etcd-client-ssl",
+        "etcd-client",
+        "etcd-ssl",
+        "etcd",
+        "etcd-server-ssl",
+        "etcd-server",
+    ];
+
+    /// <summary>Returns the client URLs of the etcd members.</summary>
+    /// <remarks>
+    /// If the configuration requires TLS, only the <c>-ssl</c> services are used. Otherwise an attacker who can forge
+    /// DNS responses could hide those services and receive the password on a plaintext connection.
+    /// </remarks>
+    /// <exception cref="IOException">No records exist, or the lookup failed.</exception>
+    /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
+    public async Task<ImmutableArray<Uri>> FindAsync(CancellationToken cancellationToken)
+    {
+        var domain = options.Endpoints[0].Host;
+        var suffix = options.SrvSuffix is { } srvSuffix ? "-" + srvSuffix : "";
+        foreach (var service in Services.Where(service => UsesTls(service) || !options.RequiresTls))
+        {
+            // A DNS failure aborts the search. Continuing could select the plaintext service of a cluster that also
+            // offers TLS.
+            var servers = await dns.ResolveAsync($"_{service}{suffix}._tcp.{domain}", cancellationToken)
+                .ConfigureAwait(false);
+            var scheme = UsesTls(service) ? Uri.UriSchemeHttps : Uri.UriSchemeHttp;
+            var found = servers
+                .Select(server => new UriBuilder(scheme, server.Host, server.Port).Uri)
+                .Distinct()
+                .ToImmutableArray();
+            if (found.Length > 0 && service.StartsWith(ServerPrefix, StringComparison.Ordinal))
+            {
+                found = await FetchClientUrlsAsync(found, cancellationToken).ConfigureAwait(false);
+            }
+
+            if (found.Length > 0)
+            {
+                return found;
+            }
+        }
+
+        throw new IOException(
+            options.RequiresTls
+                ? $"{domain} has no SRV record for etcd with TLS, which {options.SectionName} requires, such as _etcd-client-ssl{suffix}._tcp.{domain}"
+                : $"{domain} has no SRV record for etcd, such as _etcd-client{suffix}._tcp.{domain}"
+        );
+    }
+
+    private static bool UsesTls(string service) => service.EndsWith(TlsSuffix, StringComparison.Ordinal);
+
+    /// <summary>
+    /// Asks the peers for the client URLs of all members. This is needed for the <c>etcd-server</c> records, which
+    /// contain peer ports, not client ports.
+    /// </summary>
+    private async Task<ImmutableArray<Uri>> FetchClientUrlsAsync(
+        ImmutableArray<Uri> peers,
+        CancellationToken cancellationToken
+    )
+    {
+        using var http = new HttpClient(Http2Handlers.Create(MemberListTimeout, options.Tls))
+        {
+            Timeout = Timeout.InfiniteTimeSpan,
+            MaxResponseContentBufferSize = MaxResponseBytes,
+        };
+        var lastError = "";
+        foreach (var peer in peers)
+        {
+            using var deadline = new CancellationTokenSource(MemberListTimeout, clock);
+            using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
+            try
+            {
+                using var document = JsonDocument.Parse(
+                    await http.GetStringAsync(new Uri(peer, "/members"), linked.Token).ConfigureAwait(false)
+                );
+                var urls = document
+                    .RootElement.EnumerateArray()
+                    .SelectMany(member => member.GetProperty("clientURLs").EnumerateArray())
+                    .Select(url => new Uri(url.GetString() ?? ""))
+                    .Where(url =>
+                        url.Scheme == Uri.UriSchemeHttps || (url.Scheme == Uri.UriSchemeHttp && !options.RequiresTls)
+                    );
+                return [.. urls.Distinct()];
+            }
+            catch (Exception e) when (IsRequestFailure(e) && !cancellationToken.IsCancellationRequested)
+            {
+                lastError = $"{peer}: {e.Message}";
+            }
+        }
+
+        throw new IOException($"no etcd peer returned the client URLs of the members ({lastError})");
+    }
+
+    private static bool IsRequestFailure(Exception e) =>
+        e
+            is HttpRequestException
+                or JsonException
+                or InvalidOperationException
+                or KeyNotFoundException
+                or UriFormatException
+                or OperationCanceledException;
+}

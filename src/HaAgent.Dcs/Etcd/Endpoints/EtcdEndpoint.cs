@@ -1,0 +1,69 @@
+using HaAgent.Dcs.Grpc;
+
+namespace HaAgent.Dcs.Etcd.Endpoints;
+
+/// <summary>Selects one of the two connections that the client keeps to each endpoint.</summary>
+internal enum EtcdChannelKind
+{
+    /// <summary>
+    /// Reserved for the lease and the leader key, so that large responses and bursts of watch events cannot delay a
+    /// renewal.
+    /// </summary>
+    Lease,
+
+    /// <summary>The watch and all other reads and writes.</summary>
+    Bulk,
+}
+
+/// <summary>The address of one etcd server and the gRPC channels to it, which are created on demand.</summary>
+internal sealed class EtcdEndpoint(Uri address, Func<Uri, IGrpcChannel> connect) : IDisposable
+{
+    private readonly Lock _lock = new();
+    private readonly IGrpcChannel?[] _channels = new IGrpcChannel?[2];
+    private bool _disposed;
+
+    public Uri Address { get; } = address;
+
+    /// <summary>Returns the channel of the given kind, or null if this endpoint has been disposed.</summary>
+    public IGrpcChannel? GetChannel(EtcdChannelKind kind)
+    {
+        lock (_lock)
+        {
+            return _disposed ? null : _channels[(int)kind] ??= connect(Address);
+        }
+    }
+
+    /// <summary>Closes a channel that has failed, so that the next call opens a new connection.</summary>
+    /// <param name="failed">The failed channel. If it has already been replaced, the replacement stays open.</param>
+    public void DropChannel(IGrpcChannel failed)
+    {
+        lock (_lock)
+        {
+            var index = Array.IndexOf(_channels, failed);
+            if (index >= 0)
+            {
+                _channels[index] = null;
+            }
+        }
+
+        failed.Dispose();
+    }
+
+    public void Dispose()
+    {
+        IGrpcChannel?[] channels;
+        lock (_lock)
+        {
+            _disposed = true;
+            channels = [.. _channels];
+            Array.Clear(_channels);
+        }
+
+        foreach (var channel in channels)
+        {
+            channel?.Dispose();
+        }
+    }
+
+    public override string ToString() => Address.GetLeftPart(UriPartial.Authority);
+}

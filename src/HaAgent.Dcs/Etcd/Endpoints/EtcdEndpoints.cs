@@ -1,0 +1,173 @@
+using System.Collections.Immutable;
+using HaAgent.Dcs.Grpc;
+
+namespace HaAgent.Dcs.Etcd.Endpoints;
+
+/// <summary>The known etcd endpoints and the one that is currently in use. Thread-safe.</summary>
+internal sealed class EtcdEndpoints : IDisposable
+{
+    private readonly Lock _lock = new();
+    private readonly Func<Uri, IGrpcChannel> _connect;
+    private readonly ImmutableArray<Uri> _configured;
+    private readonly Random _random;
+    private readonly Dictionary<Uri, EtcdEndpoint> _known = [];
+    private ImmutableArray<Uri> _order;
+    private EtcdEndpoint _current;
+    private CancellationTokenSource _switchSource = new();
+    private int _memberCount;
+
+    public EtcdEndpoints(ImmutableArray<Uri> configured, Func<Uri, IGrpcChannel> connect, Random random)
+    {
+        _configured = configured;
+        _connect = connect;
+        _random = random;
+        _order = configured;
+        _memberCount = configured.Length;
+        _current = GetOrAddEndpoint(configured[0]);
+    }
+
+    /// <summary>The endpoint that all calls use until one of them fails on it.</summary>
+    public EtcdEndpoint Current
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _current;
+            }
+        }
+    }
+
+    /// <summary>All addresses that are known, in the order in which they are tried.</summary>
+    public ImmutableArray<Uri> All
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _order;
+            }
+        }
+    }
+
+    /// <summary>The number of distinct etcd servers, which determines how a time budget is divided.</summary>
+    public int Count
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return _memberCount;
+            }
+        }
+    }
+
+    /// <summary>Returns the current endpoint, and a token that is canceled on the switch to another endpoint.</summary>
+    public (EtcdEndpoint Endpoint, CancellationToken Switched) GetCurrentWithToken()
+    {
+        lock (_lock)
+        {
+            return (_current, _switchSource.Token);
+        }
+    }
+
+    /// <summary>
+    /// Switches to the next endpoint, provided that <paramref name="endpoint"/> is still the current one.
+    /// </summary>
+    /// <returns>Whether this call switched the endpoint.</returns>
+    public bool TrySwitchFrom(EtcdEndpoint endpoint)
+    {
+        CancellationTokenSource switchSource;
+        lock (_lock)
+        {
+            if (endpoint != _current || _order.Length < 2)
+            {
+                return false;
+            }
+
+            _current = GetOrAddEndpoint(_order[(_order.IndexOf(endpoint.Address) + 1) % _order.Length]);
+            switchSource = _switchSource;
+            _switchSource = new CancellationTokenSource();
+        }
+
+        switchSource.Cancel();
+        switchSource.Dispose();
+        return true;
+    }
+
+    /// <summary>
+    /// Replaces the endpoints with those in etcd's member list. The configured endpoints remain as a last resort.
+    /// </summary>
+    /// <param name="responder">
+    /// The endpoint that returned the list. Its address is known to work, so it is used instead of that member's
+    /// advertised URLs.
+    /// </param>
+    /// <param name="others">The client URLs of the other members.</param>
+    /// <param name="memberCount">The number of members that have a client URL.</param>
+    public void UpdateFromMemberList(EtcdEndpoint responder, IEnumerable<Uri> others, int memberCount)
+    {
+        lock (_lock)
+        {
+            var shuffled = others.Distinct().ToArray();
+            lock (_random)
+            {
+                _random.Shuffle(shuffled);
+            }
+
+            _order = [.. new[] { responder.Address }.Concat(shuffled).Concat(_configured).Distinct()];
+            _memberCount = Math.Max(1, memberCount);
+            if (!_order.Contains(_current.Address))
+            {
+                // Keep the current endpoint open for the calls that use it, but put it last.
+                _order = _order.Add(_current.Address);
+            }
+
+            foreach (var removed in _known.Keys.Except(_order).ToArray())
+            {
+                _known.Remove(removed, out var endpoint);
+                endpoint!.Dispose();
+            }
+        }
+    }
+
+    /// <summary>
+    /// Puts the endpoints from the SRV records first. The previously known endpoints follow, because DNS may be less
+    /// current than etcd's member list. The <c>srv://</c> placeholder stays last.
+    /// </summary>
+    public void UpdateFromSrvRecords(ImmutableArray<Uri> discovered)
+    {
+        lock (_lock)
+        {
+            _order = [.. discovered.Concat(_order.Except(_configured)).Concat(_configured).Distinct()];
+            _memberCount = discovered.Length;
+            if (_configured.Contains(_current.Address))
+            {
+                _current = GetOrAddEndpoint(discovered[0]);
+            }
+        }
+    }
+
+    public void Dispose()
+    {
+        lock (_lock)
+        {
+            foreach (var endpoint in _known.Values)
+            {
+                endpoint.Dispose();
+            }
+
+            _switchSource.Dispose();
+        }
+    }
+
+    private EtcdEndpoint GetOrAddEndpoint(Uri address)
+    {
+        if (!_known.TryGetValue(address, out var endpoint))
+        {
+            endpoint = new EtcdEndpoint(address, _connect);
+            _known.Add(address, endpoint);
+        }
+
+        return endpoint;
+    }
+}

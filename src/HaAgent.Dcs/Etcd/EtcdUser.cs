@@ -1,8 +1,0 @@
-namespace HaAgent.Dcs.Etcd;
-
-/// <summary>The credentials of an etcd user.</summary>
-internal sealed record EtcdUser(string Name, string Password)
-{
-    /// <summary>Omits the password, so that it cannot appear in a log.</summary>
-    public override string ToString() => Name;
-}

@@ -1,0 +1,447 @@
+using System.Diagnostics.CodeAnalysis;
+using Etcdserverpb;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Model;
+using HaAgent.Dcs.Etcd.Caching;
+using HaAgent.Dcs.Etcd.Client;
+using HaAgent.Dcs.Etcd.Endpoints;
+using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Dcs.Etcd.Protocol;
+using HaAgent.Dcs.Grpc;
+using HaAgent.Dcs.Records;
+using Microsoft.Extensions.Logging;
+using Mvccpb;
+
+namespace HaAgent.Dcs.Etcd.Locking;
+
+/// <summary>
+/// Implements the leader lock as an etcd key attached to this process's lease. Calls must not overlap.
+/// </summary>
+/// <remarks>
+/// Every attempt checks the key in etcd and does not rely on earlier attempts. If a reply is lost, the next attempt
+/// therefore finds the result: this node's name on this process's lease, which no other process can have written.
+/// </remarks>
+internal sealed class EtcdLeaderLock(
+    EtcdClient client,
+    EtcdLease lease,
+    KeyCacheRefresher refresher,
+    EtcdOptions options,
+    ILogger log
+)
+{
+    /// <summary>A lease that was renewed this recently is not renewed again before the lock is acquired.</summary>
+    private static readonly TimeSpan RecentRenewalAge = TimeSpan.FromSeconds(1);
+
+    private readonly EtcdConnection _connection = client.Connection;
+    private readonly KeyCache _cache = refresher.Cache;
+    private readonly DcsKeys _keys = options.Keys;
+    private readonly NodeName _self = options.Self;
+
+    /// <summary>
+    /// The create revision of the leader key while this process is known to hold the lock; otherwise null.
+    /// </summary>
+    private long? _createRevision;
+
+    /// <summary>The leases to which this process has attached the leader key, or has tried to.</summary>
+    private readonly HashSet<long> _ownLeases = [];
+
+    /// <summary>
+    /// Whether this process has ever held the lock. If so, no key of an earlier agent process remains to be taken over.
+    /// </summary>
+    private bool _hasHeld;
+
+    /// <summary>The <see cref="RaftTermTracker.Epoch"/> in which this process last held the lock.</summary>
+    private long _heldInEpoch;
+
+    private volatile bool _isNameUnverified;
+
+    /// <summary>The leases of this node's earlier agent processes; null until the name check has finished.</summary>
+    private volatile long[]? _inheritedLeases;
+
+    private volatile LeaderTenure? _tenure;
+
+    /// <summary>
+    /// Identifies the leader key as last confirmed; null if this process is not known to hold the lock.
+    /// </summary>
+    public LeaderTenure? Tenure => _tenure;
+
+    /// <summary>
+    /// Whether another agent may be using this node's name. If so, a leader key with this name on an unknown lease is
+    /// left alone, because it may belong to that agent.
+    /// </summary>
+    public bool IsNameUnverified
+    {
+        get => _isNameUnverified;
+        set => _isNameUnverified = value;
+    }
+
+    /// <inheritdoc cref="INameConflictDcs.InheritLeases"/>
+    public void InheritLeases(IEnumerable<long> leases)
+    {
+        _inheritedLeases = [.. leases];
+        _isNameUnverified = false;
+    }
+
+    public Task<LeaseResult> AcquireAsync(Instant deadline, CancellationToken cancellationToken)
+    {
+        var (status, failsafe) = (GetCachedRevision(DcsRecord.Status), GetCachedRevision(DcsRecord.Failsafe));
+        return StartTenureAsync(
+            id => EtcdRequests.Acquire(_keys.LeaderPath, _self.Value, id, status, failsafe),
+            deadline,
+            cancellationToken
+        );
+
+        (string, long) GetCachedRevision(DcsRecord record) =>
+            (_keys.GetPath(record), _cache.Find(DcsKeys.GetName(record))?.ModRevision ?? 0);
+    }
+
+    public Task<LeaseResult> TakeAsync(Instant deadline, CancellationToken cancellationToken) =>
+        StartTenureAsync(id => EtcdRequests.Set(_keys.LeaderPath, _self.Value, id), deadline, cancellationToken);
+
+    public Task<LeaseResult> ReclaimAsync(
+        DcsVersion expectedVersion,
+        Instant deadline,
+        CancellationToken cancellationToken
+    )
+    {
+        var cached = _cache.Find(DcsKeys.Leader);
+        if (IsNameUnverified && HasOwnName(cached) && MayBelongToOtherAgent(cached))
+        {
+            return Task.FromResult(
+                LeaseResult.Unknown("the leader key may belong to another agent with the same name")
+            );
+        }
+
+        return StartTenureAsync(
+            id => EtcdRequests.SetIfVersion(_keys.LeaderPath, _self.Value, expectedVersion.Value, id),
+            deadline,
+            cancellationToken
+        );
+    }
+
+    public Task<LeaseResult> RenewAsync(bool mayCreate, Instant deadline, CancellationToken cancellationToken) =>
+        RunAsync(attempt => RenewOnceAsync(mayCreate, attempt, cancellationToken), deadline, cancellationToken);
+
+    /// <summary>Deletes the leader key, provided that it still contains this node's name.</summary>
+    /// <remarks>
+    /// The request may reach etcd after its timeout, so the deletion is conditional on the key's lease. If the outcome
+    /// is unknown, this process abandons its lease. A delayed request then cannot delete a key that this process
+    /// acquires later.
+    /// </remarks>
+    public async Task<WriteOutcome> ReleaseAsync(Instant deadline, CancellationToken cancellationToken)
+    {
+        (_createRevision, _tenure) = (null, null);
+        using var ownWrite = _cache.BeginOwnWrite(DcsKeys.Leader, value: null);
+        var cached = _cache.Find(DcsKeys.Leader);
+        if (HasOwnName(cached) && MayBelongToOtherAgent(cached))
+        {
+            return WriteOutcome.Conflict;
+        }
+
+        var write = await DeleteAsync(
+            HasOwnName(cached) ? cached.Lease : lease.Current?.Id ?? 0,
+            deadline,
+            cancellationToken
+        );
+        if (write.Outcome == WriteOutcome.Conflict && HasOwnName(write.Key))
+        {
+            if (MayBelongToOtherAgent(write.Key))
+            {
+                return WriteOutcome.Conflict;
+            }
+
+            // The key has moved to another lease since it was cached.
+            write = await DeleteAsync(write.Key.Lease, deadline, cancellationToken);
+        }
+
+        if (write.Outcome is WriteOutcome.Unknown or WriteOutcome.Denied || HasOwnName(write.Key))
+        {
+            lease.Abandon();
+            return WriteOutcome.Unknown;
+        }
+
+        return write.Outcome;
+    }
+
+    private async Task<EtcdWriteResult> DeleteAsync(long leaseId, Instant deadline, CancellationToken cancellationToken)
+    {
+        var write = await client.TransactAsync(
+            EtcdChannelKind.Lease,
+            _keys.LeaderPath,
+            EtcdRequests.DeleteIfValueAndLease(_keys.LeaderPath, _self.Value, leaseId),
+            EtcdRetryMode.UntilDeadline,
+            key => !HasOwnName(key),
+            deadline,
+            cancellationToken
+        );
+        if (write.Revision > 0)
+        {
+            _cache.ApplyWriteResult(DcsKeys.Leader, write.Key, write.Revision);
+        }
+
+        return write;
+    }
+
+    private bool HasOwnName([NotNullWhen(true)] StoredKey? key) => key?.Value == _self.Value;
+
+    /// <summary>Returns whether a key with this node's name may be attached to the lease of another agent.</summary>
+    private bool MayBelongToOtherAgent(StoredKey key)
+    {
+        if (key.Lease == 0 || _ownLeases.Contains(key.Lease))
+        {
+            return false;
+        }
+
+        if (IsNameUnverified)
+        {
+            return true;
+        }
+
+        return !MayBeRestored && (_hasHeld || IsLeaseOfLaterAgent(key.Lease));
+    }
+
+    /// <summary>
+    /// Whether etcd was restored or replaced since this process last held the lock. A restore can bring back the leader
+    /// key of any earlier agent process of this node.
+    /// </summary>
+    private bool MayBeRestored => _connection.TermTracker.Epoch != _heldInEpoch;
+
+    /// <summary>
+    /// Returns whether another process has written this node's member key with this lease since the name check. Two
+    /// agents that start at the same time both pass that check, because neither has written a key yet.
+    /// </summary>
+    private bool IsLeaseOfLaterAgent(long leaseId) =>
+        _inheritedLeases is { } inherited && !inherited.Contains(leaseId) && _cache.WasMemberKeyAttachedTo(leaseId);
+
+    private async Task<LeaseResult> RunAsync(
+        Func<EtcdAttempt, Task<GrpcReply<LeaseResult>>> operation,
+        Instant deadline,
+        CancellationToken cancellationToken
+    )
+    {
+        using var ownWrite = _cache.BeginOwnWrite(DcsKeys.Leader, _self.Value);
+        var reply = await _connection.RunAsync(
+            EtcdChannelKind.Lease,
+            EtcdRetryMode.UntilDeadline,
+            operation,
+            deadline,
+            cancellationToken
+        );
+        if (reply.Message is not { } answer)
+        {
+            client.RecordFailure(reply.Status);
+            return LeaseResult.Unknown(reply.Status.ToString());
+        }
+
+        if (answer.Outcome == LeaseOutcome.NotHeld)
+        {
+            (_createRevision, _tenure) = (null, null);
+        }
+
+        return answer;
+    }
+
+    private async Task<GrpcReply<LeaseResult>> RenewOnceAsync(
+        bool mayCreate,
+        EtcdAttempt attempt,
+        CancellationToken cancellationToken
+    )
+    {
+        var renewed = await lease.RenewOrGrantAsync(attempt, cancellationToken);
+        if (renewed.Message is not { } current)
+        {
+            return GrpcReply<LeaseResult>.Failed(renewed.Status);
+        }
+
+        // This linearizable read starts after the keepalive response. If both have the same Raft term, the member that
+        // renewed the lease was not a deposed etcd leader.
+        var reply = await refresher.RefreshAsync(EtcdChannelKind.Lease, attempt, cancellationToken);
+        if (reply.Message is not { } read)
+        {
+            return GrpcReply<LeaseResult>.Failed(reply.Status);
+        }
+
+        var key = read.Find(DcsKeys.Leader);
+        if (key is null && mayCreate)
+        {
+            return await PutAsync(
+                current,
+                id => EtcdRequests.Create(_keys.LeaderPath, _self.Value, id),
+                attempt,
+                cancellationToken
+            );
+        }
+
+        if (!HasOwnName(key) || key.Lease == current.Id)
+        {
+            return Evaluate(key, current, read.Header);
+        }
+
+        if (MayBelongToOtherAgent(key))
+        {
+            return GrpcReply<LeaseResult>.Success(
+                _hasHeld
+                    ? LeaseResult.NotHeld(
+                        $"another agent with the same name has moved the leader key to its lease {key.Lease:x}; give each member a unique name"
+                    )
+                    : LeaseResult.Unknown(
+                        $"the leader key is attached to lease {key.Lease:x}, which may belong to another agent with the same name"
+                    )
+            );
+        }
+
+        DcsLog.MovingLeaderKey(log, key.Lease, current.Id);
+        return await PutAsync(
+            current,
+            id =>
+                EtcdRequests.MoveToLease(
+                    _keys.LeaderPath,
+                    _self.Value,
+                    id,
+                    _createRevision,
+                    mayCreate: mayCreate && _createRevision is null
+                ),
+            attempt,
+            cancellationToken
+        );
+    }
+
+    /// <summary>Writes the leader key without regard to any earlier tenure of this process.</summary>
+    private Task<LeaseResult> StartTenureAsync(
+        Func<long, TxnRequest> buildTransaction,
+        Instant deadline,
+        CancellationToken cancellationToken
+    )
+    {
+        (_createRevision, _tenure) = (null, null);
+        return RunAsync(
+            async attempt =>
+            {
+                var fresh = await lease.EnsureFreshAsync(RecentRenewalAge, attempt, cancellationToken);
+                return fresh.Message is { } current
+                    ? await PutAsync(current, buildTransaction, attempt, cancellationToken)
+                    : GrpcReply<LeaseResult>.Failed(fresh.Status);
+            },
+            deadline,
+            cancellationToken
+        );
+    }
+
+    /// <summary>Runs a transaction that attaches the leader key to the current lease.</summary>
+    private async Task<GrpcReply<LeaseResult>> PutAsync(
+        EtcdLeaseState current,
+        Func<long, TxnRequest> buildTransaction,
+        EtcdAttempt attempt,
+        CancellationToken cancellationToken
+    )
+    {
+        if (IsNameUnverified)
+        {
+            return GrpcReply<LeaseResult>.Success(LeaseResult.Unknown("another agent may have the same name"));
+        }
+
+        _ownLeases.Add(current.Id);
+        var reply = await _connection.CallAsync(
+            EtcdChannelKind.Lease,
+            EtcdMethods.Txn,
+            buildTransaction(current.Id),
+            attempt,
+            cancellationToken
+        );
+        if (reply.Message is { } response)
+        {
+            var key = UpdateCache(EtcdRequests.GetResultingKey(response), response.Header);
+            if (EtcdRequests.WasApplied(response))
+            {
+                _createRevision = key?.CreateRevision;
+            }
+
+            return Evaluate(key, current, response.Header);
+        }
+
+        if (EtcdErrors.Classify(reply.Status) != EtcdStatusKind.LeaseNotFound)
+        {
+            return GrpcReply<LeaseResult>.Failed(reply.Status);
+        }
+
+        // The lease expired after its last renewal, so nothing was written. The next attempt gets a new lease.
+        lease.Forget(current.Id);
+        return GrpcReply<LeaseResult>.Failed(GrpcStatus.Unconfirmed($"lease {current.Id:x} no longer exists"));
+    }
+
+    /// <summary>Determines whether this process holds the lock, from a key that was read after a renewal.</summary>
+    private GrpcReply<LeaseResult> Evaluate(StoredKey? key, EtcdLeaseState current, ResponseHeader header)
+    {
+        if (header.ClusterId != current.ClusterId)
+        {
+            return Unconfirmed(
+                $"etcd cluster {header.ClusterId:x} responded, but the lease is from cluster {current.ClusterId:x}"
+            );
+        }
+
+        if (current.Epoch != _connection.TermTracker.Epoch)
+        {
+            return Unconfirmed("etcd was replaced or restored after the lease was renewed");
+        }
+
+        if (key is null)
+        {
+            var free = LeaseResult.NotHeld("the leader key does not exist") with { IsFree = true };
+            return GrpcReply<LeaseResult>.Success(free);
+        }
+
+        if (FindMismatch(key, current) is { } mismatch)
+        {
+            return GrpcReply<LeaseResult>.Success(LeaseResult.NotHeld(mismatch));
+        }
+
+        // The Raft terms must be equal. After an etcd election between the two responses, the keepalive may have been
+        // answered by the deposed etcd leader. The lease would then expire one TTL after that election, which can be
+        // earlier than one TTL after the keepalive.
+        if (header.RaftTerm != current.RaftTerm)
+        {
+            return Unconfirmed(
+                $"the lease was renewed in Raft term {current.RaftTerm}, but the key was read in term {header.RaftTerm}"
+            );
+        }
+
+        _createRevision = key.CreateRevision;
+        _tenure = new LeaderTenure(current.Id, key.CreateRevision);
+        (_hasHeld, _heldInEpoch) = (true, _connection.TermTracker.Epoch);
+        return GrpcReply<LeaseResult>.Success(
+            new LeaseResult(LeaseOutcome.Held, current.SentAt, current.GuaranteedTtl, $"lease {current.Id:x}")
+            {
+                LeaseId = current.Id,
+            }
+        );
+    }
+
+    /// <summary>Returns why the leader key does not belong to this process, or null if it does.</summary>
+    private string? FindMismatch(StoredKey key, EtcdLeaseState current)
+    {
+        if (key.Value != _self.Value)
+        {
+            return $"the leader key contains '{PrintableText.Excerpt(key.Value)}'";
+        }
+
+        if (key.Lease != current.Id)
+        {
+            return $"the leader key is attached to lease {key.Lease:x}, not to {current.Id:x}";
+        }
+
+        return _createRevision is { } known && key.CreateRevision != known
+            ? "the leader key was deleted and created again"
+            : null;
+    }
+
+    private static GrpcReply<LeaseResult> Unconfirmed(string reason) =>
+        GrpcReply<LeaseResult>.Failed(GrpcStatus.Unconfirmed(reason));
+
+    private StoredKey? UpdateCache(KeyValue? key, ResponseHeader header)
+    {
+        var stored = key is null ? null : EtcdRequests.ToStoredKey(key, _keys.Prefix);
+        _cache.ApplyWriteResult(DcsKeys.Leader, stored, header.Revision);
+        return stored;
+    }
+}

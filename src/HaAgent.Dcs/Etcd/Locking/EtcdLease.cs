@@ -1,0 +1,235 @@
+using System.Globalization;
+using Etcdserverpb;
+using HaAgent.Core.Model;
+using HaAgent.Dcs.Etcd.Client;
+using HaAgent.Dcs.Etcd.Endpoints;
+using HaAgent.Dcs.Etcd.Protocol;
+using HaAgent.Dcs.Grpc;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Dcs.Etcd.Locking;
+
+/// <summary>An etcd lease as of its last grant or renewal.</summary>
+/// <param name="RequestedTtl">The TTL that this process requested.</param>
+/// <param name="SentAt">The time just before the last successful grant or keepalive request was sent.</param>
+/// <param name="GuaranteedTtl">
+/// How long after <paramref name="SentAt"/> the lease is certain to exist: the smaller of the requested and the
+/// returned TTL. Zero if the lease has expired.
+/// </param>
+/// <param name="RaftTerm">The Raft term in the response.</param>
+/// <param name="ClusterId">The ID of the etcd cluster that granted the lease.</param>
+internal sealed record EtcdLeaseState(
+    long Id,
+    TimeSpan RequestedTtl,
+    Instant SentAt,
+    TimeSpan GuaranteedTtl,
+    ulong RaftTerm,
+    ulong ClusterId
+)
+{
+    /// <summary>The <see cref="RaftTermTracker.Epoch"/> at <see cref="SentAt"/>.</summary>
+    public long Epoch { get; init; }
+
+    public bool HasExpired => GuaranteedTtl <= TimeSpan.Zero;
+}
+
+/// <summary>
+/// Manages the single etcd lease of this process. The lease is never revoked; when it expires, etcd deletes the keys
+/// attached to it.
+/// </summary>
+/// <remarks>
+/// Each keepalive uses its own gRPC stream with one request and one response, so a response cannot be matched to the
+/// wrong request. The stream is reset at the deadline, which discards a late response.
+/// </remarks>
+internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
+{
+    private volatile EtcdLeaseState? _current;
+
+    /// <summary>The current lease; null before the first grant and after the lease was lost or abandoned.</summary>
+    public EtcdLeaseState? Current => _current;
+
+    /// <summary>
+    /// Renews the lease, or gets a new one if there is none, it has expired, or <c>ttl</c> has changed.
+    /// </summary>
+    public Task<GrpcReply<EtcdLeaseState>> RenewOrGrantAsync(
+        EtcdAttempt attempt,
+        CancellationToken cancellationToken
+    ) => EnsureFreshAsync(maxAge: TimeSpan.Zero, attempt, cancellationToken);
+
+    /// <summary>
+    /// Like <see cref="RenewOrGrantAsync"/>, but skips the renewal if the last one was at most
+    /// <paramref name="maxAge"/> ago.
+    /// </summary>
+    public async Task<GrpcReply<EtcdLeaseState>> EnsureFreshAsync(
+        TimeSpan maxAge,
+        EtcdAttempt attempt,
+        CancellationToken cancellationToken
+    )
+    {
+        var lease = _current;
+        if (lease is null || lease.RequestedTtl != connection.Timing.Ttl)
+        {
+            return await GrantAsync(lease, attempt, cancellationToken);
+        }
+
+        if (lease.Epoch != connection.TermTracker.Epoch)
+        {
+            // A restored etcd may not have the lease, even if the lease was renewed a moment ago.
+            maxAge = TimeSpan.Zero;
+        }
+
+        // A renewal from an older Raft term cannot be reused: a deposed etcd leader may have answered it.
+        if (
+            maxAge > TimeSpan.Zero
+            && connection.Now - lease.SentAt <= maxAge
+            && lease.RaftTerm == connection.TermTracker.Term
+        )
+        {
+            return GrpcReply<EtcdLeaseState>.Success(lease);
+        }
+
+        var reply = await KeepAliveAsync(lease, attempt, cancellationToken);
+        if (reply.Message is not { HasExpired: true })
+        {
+            return reply;
+        }
+
+        Forget(lease.Id);
+        return await GrantAsync(previous: null, attempt, cancellationToken);
+    }
+
+    /// <summary>Discards a lease that etcd has reported as not found.</summary>
+    public void Forget(long id)
+    {
+        if (_current is { } lease && lease.Id == id)
+        {
+            _current = null;
+            DcsLog.LeaseNotFound(log, id);
+        }
+    }
+
+    /// <summary>Stops using the current lease and lets it expire. The next call gets a new lease.</summary>
+    public void Abandon() => _current = null;
+
+    /// <summary>Gets a new lease from etcd.</summary>
+    /// <param name="previous">The lease to replace, or null if there is none.</param>
+    /// <remarks>
+    /// An election and a housekeeping task can request a lease concurrently. Both must end up with the same lease;
+    /// otherwise the leader key could be attached to one lease while the other is renewed.
+    /// </remarks>
+    private async Task<GrpcReply<EtcdLeaseState>> GrantAsync(
+        EtcdLeaseState? previous,
+        EtcdAttempt attempt,
+        CancellationToken cancellationToken
+    )
+    {
+        var requestedTtl = connection.Timing.Ttl;
+        var sentAt = connection.Now;
+        var epoch = connection.TermTracker.Epoch;
+        var request = new LeaseGrantRequest { TTL = (long)Math.Ceiling(requestedTtl.TotalSeconds) };
+        var reply = await connection.CallAsync(
+            EtcdChannelKind.Lease,
+            EtcdMethods.LeaseGrant,
+            request,
+            attempt,
+            cancellationToken
+        );
+        if (reply.Message is not { } granted)
+        {
+            return GrpcReply<EtcdLeaseState>.Failed(reply.Status);
+        }
+
+        var grantedTtl = TimeSpan.FromSeconds(granted.TTL);
+        if (grantedTtl > requestedTtl)
+        {
+            connection.Notices.Add(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"etcd raised the TTL from {requestedTtl.TotalSeconds:0.###} s to its minimum of {granted.TTL} s (about 1.5 election timeouts); a failover can take that long, although the leader still relies on only {requestedTtl.TotalSeconds:0.###} s"
+                )
+            );
+        }
+
+        DcsLog.LeaseGranted(log, granted.ID, grantedTtl.TotalSeconds);
+        var lease = new EtcdLeaseState(
+            granted.ID,
+            requestedTtl,
+            sentAt,
+            Min(requestedTtl, grantedTtl),
+            granted.Header.RaftTerm,
+            granted.Header.ClusterId
+        )
+        {
+            Epoch = epoch,
+        };
+        var found = Interlocked.CompareExchange(ref _current, lease, previous);
+        if (ReferenceEquals(found, previous))
+        {
+            return GrpcReply<EtcdLeaseState>.Success(lease);
+        }
+
+        if (found?.RequestedTtl == connection.Timing.Ttl)
+        {
+            // Another caller was faster. The lease granted here expires unused.
+            return GrpcReply<EtcdLeaseState>.Success(found);
+        }
+
+        _current = lease;
+        return GrpcReply<EtcdLeaseState>.Success(lease);
+    }
+
+    private async Task<GrpcReply<EtcdLeaseState>> KeepAliveAsync(
+        EtcdLeaseState lease,
+        EtcdAttempt attempt,
+        CancellationToken cancellationToken
+    )
+    {
+        var sentAt = connection.Now;
+        var epoch = connection.TermTracker.Epoch;
+        var request = new LeaseKeepAliveRequest { ID = lease.Id };
+        var reply = await connection.CallAsync(
+            EtcdChannelKind.Lease,
+            EtcdMethods.LeaseKeepAlive,
+            request,
+            attempt,
+            cancellationToken
+        );
+        if (reply.Message is not { } response)
+        {
+            // etcd reports an unknown lease either with a TTL of zero or with the status NotFound.
+            return EtcdErrors.Classify(reply.Status) == EtcdStatusKind.LeaseNotFound
+                ? GrpcReply<EtcdLeaseState>.Success(lease with { GuaranteedTtl = TimeSpan.Zero })
+                : GrpcReply<EtcdLeaseState>.Failed(reply.Status);
+        }
+
+        if (response.ID != lease.Id)
+        {
+            return GrpcReply<EtcdLeaseState>.Failed(
+                GrpcStatus.Unconfirmed($"the keepalive response is for lease {response.ID:x}, not for {lease.Id:x}")
+            );
+        }
+
+        if (response.Header.ClusterId != lease.ClusterId)
+        {
+            // Another etcd cluster responded. Treat the lease as expired, even if that cluster has restored it from a
+            // snapshot.
+            return GrpcReply<EtcdLeaseState>.Success(lease with { GuaranteedTtl = TimeSpan.Zero });
+        }
+
+        var renewed = lease with
+        {
+            SentAt = sentAt,
+            GuaranteedTtl = Min(lease.RequestedTtl, TimeSpan.FromSeconds(Math.Max(0, response.TTL))),
+            RaftTerm = response.Header.RaftTerm,
+            Epoch = epoch,
+        };
+        if (!renewed.HasExpired)
+        {
+            Interlocked.CompareExchange(ref _current, renewed, lease);
+        }
+
+        return GrpcReply<EtcdLeaseState>.Success(renewed);
+    }
+
+    private static TimeSpan Min(TimeSpan a, TimeSpan b) => a < b ? a : b;
+}

@@ -1,0 +1,30 @@
+using HaAgent.Core.Model;
+
+namespace HaAgent.Dcs.Etcd.Locking;
+
+/// <summary>The remaining time of a lease.</summary>
+/// <param name="Remaining">Rounded down to whole seconds; zero or negative if the lease has expired.</param>
+/// <param name="RaftTerm">The Raft term in the response. A new etcd leader restarts the TTL of every lease.</param>
+public sealed record LeaseTimeToLive(TimeSpan Remaining, ulong RaftTerm);
+
+/// <summary>The DCS operations with which a starting agent checks whether another agent uses its member name.</summary>
+public interface INameConflictDcs
+{
+    /// <summary>
+    /// Whether another agent may be using this member name. While true, this process does not write the member key,
+    /// acquire the leader lock, or modify a leader key that is attached to another process's lease.
+    /// </summary>
+    bool IsNameUnverified { get; set; }
+
+    /// <summary>
+    /// Records that these leases belong to earlier agent processes of this node, and clears
+    /// <see cref="IsNameUnverified"/>. Any other lease that appears on this member's key is then attributed to a second
+    /// agent.
+    /// </summary>
+    void InheritLeases(IEnumerable<long> leases);
+
+    /// <summary>Reads how long a lease has left, without renewing it.</summary>
+    /// <returns>Null if etcd did not answer. Network errors are not thrown.</returns>
+    /// <remarks>etcd API reference, "LeaseTimeToLive".</remarks>
+    Task<LeaseTimeToLive?> ReadTimeToLiveAsync(long lease, Instant deadline, CancellationToken cancellationToken);
+}

@@ -1,0 +1,39 @@
+namespace HaAgent.Dcs.Etcd.Options;
+
+/// <summary>
+/// The <c>ttl</c>, <c>loop_wait</c> and <c>retry_timeout</c> settings, and the cache intervals derived from them.
+/// </summary>
+public sealed record EtcdTiming(TimeSpan Ttl, TimeSpan LoopWait, TimeSpan RetryTimeout)
+{
+    public static readonly EtcdTiming Default = new(
+        TimeSpan.FromSeconds(30),
+        TimeSpan.FromSeconds(10),
+        TimeSpan.FromSeconds(10)
+    );
+
+    private static readonly TimeSpan MaxLoopWait = TimeSpan.FromSeconds(10);
+
+    /// <summary>How long after the last read the keys are read again.</summary>
+    /// <remarks>
+    /// The interval is one second longer than the leader's renewal interval, so the leader needs no reads besides its
+    /// renewals. With the default settings it is also short enough that the other nodes detect a failed etcd member
+    /// before the leader's lease expires, which matters when both ran on the same host.
+    /// </remarks>
+    public TimeSpan RefreshInterval => (LoopWait < MaxLoopWait ? LoopWait : MaxLoopWait) + TimeSpan.FromSeconds(1);
+
+    /// <summary>The time needed for one failed attempt of minimum length and a switch to another endpoint.</summary>
+    private static readonly TimeSpan MinRetryAllowance = TimeSpan.FromSeconds(1.5);
+
+    /// <summary>
+    /// How long the cache may be used after it was last confirmed: the refresh interval plus time for retries, but at
+    /// most <c>ttl</c>.
+    /// </summary>
+    public TimeSpan MaxCacheAge
+    {
+        get
+        {
+            var maxAge = RefreshInterval + (RetryTimeout > MinRetryAllowance ? RetryTimeout : MinRetryAllowance);
+            return maxAge < Ttl ? maxAge : Ttl;
+        }
+    }
+}

@@ -1,0 +1,77 @@
+using Grpc.Core;
+using HaAgent.Core.Cluster;
+using HaAgent.Dcs.Grpc;
+
+namespace HaAgent.Dcs.Etcd.Protocol;
+
+/// <summary>How the client must react to the status of a call.</summary>
+internal enum EtcdStatusKind
+{
+    Ok,
+
+    /// <summary>
+    /// The lease in the request does not exist. This is the only status that proves the loss of a lease.
+    /// </summary>
+    LeaseNotFound,
+
+    /// <summary>
+    /// The endpoint is unreachable, slow or lagging. The outcome is unknown; retry on another endpoint.
+    /// </summary>
+    RetryOtherEndpoint,
+
+    /// <summary>The endpoint works, but the result is inconclusive; retry on the same endpoint.</summary>
+    RetrySameEndpoint,
+
+    /// <summary>The auth token is missing, has expired, or predates a change to etcd's users or roles.</summary>
+    NeedsLogin,
+
+    /// <summary>
+    /// The server rejected the request permanently, for example because it is out of space. This proves nothing about
+    /// the stored keys.
+    /// </summary>
+    Refused,
+}
+
+/// <summary>
+/// Classifies the status of etcd calls. Message texts are never used, because they differ between versions of etcd and
+/// between proxies.
+/// </summary>
+internal static class EtcdErrors
+{
+    public static EtcdStatusKind Classify(GrpcStatus status) =>
+        status switch
+        {
+            { Code: StatusCode.OK } => EtcdStatusKind.Ok,
+            { Origin: GrpcOrigin.Unconfirmed } => EtcdStatusKind.RetrySameEndpoint,
+            { Origin: not GrpcOrigin.Server } => EtcdStatusKind.RetryOtherEndpoint,
+
+            // Of the requests that this client sends, only those with a lease ID can return NotFound.
+            { Code: StatusCode.NotFound } => EtcdStatusKind.LeaseNotFound,
+
+            // etcd returns Unauthenticated for "invalid auth token", and InvalidArgument for "user name is empty" and
+            // "revision of auth store is old". PermissionDenied may mean that the token was issued before the role was
+            // granted.
+            { Code: StatusCode.Unauthenticated or StatusCode.InvalidArgument or StatusCode.PermissionDenied } =>
+                EtcdStatusKind.NeedsLogin,
+
+            { Code: StatusCode.FailedPrecondition or StatusCode.Aborted } => EtcdStatusKind.RetrySameEndpoint,
+            {
+                Code: StatusCode.ResourceExhausted
+                    or StatusCode.OutOfRange
+                    or StatusCode.Unimplemented
+                    or StatusCode.AlreadyExists
+            } => EtcdStatusKind.Refused,
+
+            // This includes Unavailable, DeadlineExceeded (the member has lost its quorum or its leader) and Unknown
+            // ("not a primary lessor").
+            _ => EtcdStatusKind.RetryOtherEndpoint,
+        };
+
+    public static DcsFailure ToDcsFailure(GrpcStatus status) =>
+        status.Origin switch
+        {
+            GrpcOrigin.Deadline => DcsFailure.TimedOut,
+            GrpcOrigin.Transport => DcsFailure.Unreachable,
+            _ => status.Code == StatusCode.DeadlineExceeded ? DcsFailure.TimedOut : DcsFailure.Inconclusive,
+        };
+}

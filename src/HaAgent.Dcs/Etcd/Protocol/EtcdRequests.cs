@@ -1,0 +1,247 @@
+using System.Text;
+using Etcdserverpb;
+using Google.Protobuf;
+using HaAgent.Dcs.Records;
+using Mvccpb;
+
+namespace HaAgent.Dcs.Etcd.Protocol;
+
+/// <summary>Builds the etcd requests that the client sends, and interprets transaction responses.</summary>
+/// <remarks>
+/// A transaction also reads its key, whether or not the comparison succeeds. The response therefore contains the key's
+/// value, revisions and lease, and no second request is needed.
+/// </remarks>
+internal static class EtcdRequests
+{
+    public static RangeRequest Read(string path) => new() { Key = ToBytes(path) };
+
+    public static RangeRequest ReadPrefix(string prefix) =>
+        new() { Key = ToBytes(prefix), RangeEnd = GetRangeEnd(prefix) };
+
+    public static WatchRequest Watch(string prefix, long fromRevision) =>
+        new()
+        {
+            CreateRequest = new WatchCreateRequest
+            {
+                Key = ToBytes(prefix),
+                RangeEnd = GetRangeEnd(prefix),
+                StartRevision = fromRevision,
+                Fragment = true,
+            },
+        };
+
+    public static DeleteRangeRequest DeletePrefix(string prefix) =>
+        new() { Key = ToBytes(prefix), RangeEnd = GetRangeEnd(prefix) };
+
+    /// <summary>Creates a key, provided that it does not exist.</summary>
+    public static TxnRequest Create(string path, string value, long lease) =>
+        Transaction([IsAbsent(path)], [PutOp(path, value, lease), ReadOp(path)], [ReadOp(path)]);
+
+    /// <summary>
+    /// Creates the leader key, provided that it does not exist and no other node has been leader since this node
+    /// decided to acquire the lock.
+    /// </summary>
+    /// <param name="unchangedKeys">
+    /// The keys that a leader writes, each with its revision at the time of the decision (0 if it was absent).
+    /// </param>
+    /// <remarks>
+    /// The request may reach etcd long after the decision. A leader in between would have changed the <c>status</c> key
+    /// or, in failsafe mode, the <c>failsafe</c> key.
+    /// </remarks>
+    public static TxnRequest Acquire(
+        string path,
+        string value,
+        long lease,
+        params ReadOnlySpan<(string Path, long Revision)> unchangedKeys
+    ) =>
+        Transaction(
+            [IsAbsent(path), .. unchangedKeys.ToArray().Select(record => HasVersion(record.Path, record.Revision))],
+            [PutOp(path, value, lease), ReadOp(path)],
+            [ReadOp(path)]
+        );
+
+    /// <summary>Creates an empty <c>initialize</c> key, and rewrites this node's member key unchanged.</summary>
+    /// <remarks>
+    /// An empty value does not identify its writer. Writing both keys in one revision does, because each node writes
+    /// only its own member key.
+    /// </remarks>
+    public static TxnRequest ClaimBootstrap(string path, string memberPath, StoredKey member) =>
+        Transaction(
+            [IsAbsent(path)],
+            [PutOp(path, "", lease: 0), PutOp(memberPath, member.Value, member.Lease), ReadOp(path)],
+            [ReadOp(path)]
+        );
+
+    /// <summary>Writes a key unconditionally.</summary>
+    public static TxnRequest Set(string path, string value, long lease) =>
+        Transaction([], [PutOp(path, value, lease), ReadOp(path)], []);
+
+    /// <summary>Writes a key, provided that it has this revision. Revision 0 means that the key is absent.</summary>
+    public static TxnRequest SetIfVersion(string path, string value, long modRevision, long lease = 0) =>
+        Transaction([HasVersion(path, modRevision)], [PutOp(path, value, lease), ReadOp(path)], [ReadOp(path)]);
+
+    /// <summary>
+    /// Writes or deletes a key, provided that it has this revision and the leader key still belongs to
+    /// <paramref name="tenure"/>.
+    /// </summary>
+    /// <param name="value">The new value, or null to delete the key.</param>
+    /// <param name="modRevision">The expected revision; 0 means that the key is absent.</param>
+    /// <remarks>
+    /// The request may reach etcd long after the decision, when another leader has already relied on the old value.
+    /// </remarks>
+    public static TxnRequest SetAsLeader(
+        string path,
+        string? value,
+        long modRevision,
+        string leaderPath,
+        string name,
+        LeaderTenure tenure
+    ) =>
+        Transaction(
+            [
+                HasVersion(path, modRevision),
+                HasValue(leaderPath, name),
+                HasLease(leaderPath, tenure.Lease),
+                HasCreateRevision(leaderPath, tenure.CreateRevision),
+            ],
+            value is null ? [DeleteOp(path)] : [PutOp(path, value, lease: 0), ReadOp(path)],
+            [ReadOp(path)]
+        );
+
+    /// <summary>Attaches the leader key to another lease, provided that the key still contains this name.</summary>
+    /// <param name="createRevision">If not null, the key must not have been deleted since this revision.</param>
+    /// <param name="mayCreate">Whether the same transaction creates the key if it does not exist.</param>
+    public static TxnRequest MoveToLease(string path, string name, long lease, long? createRevision, bool mayCreate)
+    {
+        var conditions = createRevision is { } revision
+            ? new[] { HasValue(path, name), HasCreateRevision(path, revision) }
+            : [HasValue(path, name)];
+        var otherwise = mayCreate ? new RequestOp { RequestTxn = Create(path, name, lease) } : ReadOp(path);
+        return Transaction(conditions, [PutOp(path, name, lease), ReadOp(path)], [otherwise]);
+    }
+
+    /// <summary>Deletes a key, provided that it has this value and this lease.</summary>
+    public static TxnRequest DeleteIfValueAndLease(string path, string value, long lease) =>
+        Transaction([HasValue(path, value), HasLease(path, lease)], [DeleteOp(path)], [ReadOp(path)]);
+
+    public static TxnRequest Delete(string path) => Transaction([], [DeleteOp(path)], []);
+
+    /// <summary>Deletes a key, provided that it has this revision.</summary>
+    public static TxnRequest DeleteIfVersion(string path, long modRevision) =>
+        Transaction([HasVersion(path, modRevision)], [DeleteOp(path)], [ReadOp(path)]);
+
+    /// <summary>
+    /// Builds a transaction that tests whether the user may read the cluster's keys and write the leader key. The write
+    /// never runs, because no key has a negative create revision, but etcd checks the permissions for both branches.
+    /// </summary>
+    public static TxnRequest ProbeLeaderPermission(DcsKeys keys)
+    {
+        var read = ReadPrefix(keys.Prefix);
+        read.Limit = 1;
+        return Transaction(
+            [HasCreateRevision(keys.LeaderPath, -1)],
+            [PutOp(keys.LeaderPath, "", lease: 0)],
+            [new RequestOp { RequestRange = read }]
+        );
+    }
+
+    /// <summary>Returns whether the transaction, or the transaction nested in it, applied its write.</summary>
+    public static bool WasApplied(TxnResponse response) =>
+        response.Succeeded || (GetNestedResponse(response)?.Succeeded ?? false);
+
+    /// <summary>Returns the key as of the end of the transaction, or null if it is absent.</summary>
+    public static KeyValue? GetResultingKey(TxnResponse response)
+    {
+        var responses = (GetNestedResponse(response) ?? response).Responses;
+        return responses
+            .LastOrDefault(operation => operation.ResponseRange is not null)
+            ?.ResponseRange.Kvs.FirstOrDefault();
+    }
+
+    public static StoredKey ToStoredKey(KeyValue key, string prefix) =>
+        new(
+            StoredText.Decode(key.Key.Span[Encoding.UTF8.GetByteCount(prefix)..]),
+            StoredText.Decode(key.Value.Span),
+            key.ModRevision,
+            key.CreateRevision,
+            key.Lease
+        );
+
+    private static TxnResponse? GetNestedResponse(TxnResponse response) =>
+        response.Responses.FirstOrDefault(operation => operation.ResponseTxn is not null)?.ResponseTxn;
+
+    private static TxnRequest Transaction(Compare[] compare, RequestOp[] success, RequestOp[] failure) =>
+        new()
+        {
+            Compare = { compare },
+            Success = { success },
+            Failure = { failure },
+        };
+
+    private static Compare IsAbsent(string path) => HasCreateRevision(path, 0);
+
+    private static Compare HasCreateRevision(string path, long revision) =>
+        new()
+        {
+            Key = ToBytes(path),
+            Target = Compare.Types.CompareTarget.Create,
+            Result = Compare.Types.CompareResult.Equal,
+            CreateRevision = revision,
+        };
+
+    private static Compare HasVersion(string path, long revision) =>
+        new()
+        {
+            Key = ToBytes(path),
+            Target = Compare.Types.CompareTarget.Mod,
+            Result = Compare.Types.CompareResult.Equal,
+            ModRevision = revision,
+        };
+
+    private static Compare HasLease(string path, long lease) =>
+        new()
+        {
+            Key = ToBytes(path),
+            Target = Compare.Types.CompareTarget.Lease,
+            Result = Compare.Types.CompareResult.Equal,
+            Lease = lease,
+        };
+
+    private static Compare HasValue(string path, string value) =>
+        new()
+        {
+            Key = ToBytes(path),
+            Target = Compare.Types.CompareTarget.Value,
+            Result = Compare.Types.CompareResult.Equal,
+            Value = ToBytes(value),
+        };
+
+    private static RequestOp PutOp(string path, string value, long lease) =>
+        new()
+        {
+            RequestPut = new PutRequest
+            {
+                Key = ToBytes(path),
+                Value = ToBytes(value),
+                Lease = lease,
+            },
+        };
+
+    private static RequestOp DeleteOp(string path) =>
+        new() { RequestDeleteRange = new DeleteRangeRequest { Key = ToBytes(path) } };
+
+    private static RequestOp ReadOp(string path) => new() { RequestRange = Read(path) };
+
+    private static ByteString ToBytes(string text) => ByteString.CopyFromUtf8(text);
+
+    /// <summary>
+    /// Returns the exclusive end of the key range with this prefix. The prefix ends with a slash, so incrementing its
+    /// last byte cannot overflow.
+    /// </summary>
+    private static ByteString GetRangeEnd(string prefix)
+    {
+        var bytes = Encoding.UTF8.GetBytes(prefix);
+        bytes[^1]++;
+        return ByteString.CopyFrom(bytes);
+    }
+}

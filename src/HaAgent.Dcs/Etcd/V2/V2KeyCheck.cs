@@ -1,0 +1,232 @@
+using System.Collections.Immutable;
+using System.Net;
+using System.Net.Http.Headers;
+using System.Net.Sockets;
+using System.Text;
+using System.Text.Json;
+using Etcdserverpb;
+using HaAgent.Dcs.Etcd.Client;
+using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Dcs.Grpc;
+
+namespace HaAgent.Dcs.Etcd.V2;
+
+/// <summary>
+/// Whether a cluster has keys in etcd's v2 key space, which is separate from the v3 key space and invisible to v3
+/// clients.
+/// </summary>
+public abstract record V2KeysResult
+{
+    private V2KeysResult() { }
+
+    /// <summary>
+    /// There are no v2 keys: a member that serves the v2 API has confirmed it, or no member serves that API.
+    /// </summary>
+    public sealed record None : V2KeysResult;
+
+    /// <summary>The cluster has v2 keys.</summary>
+    /// <param name="Url">The URL that returned the keys.</param>
+    public sealed record Found(string Url) : V2KeysResult;
+
+    /// <summary>The check was inconclusive.</summary>
+    public sealed record Unknown(string Reason) : V2KeysResult;
+}
+
+/// <summary>Queries all etcd members for a cluster's keys through the v2 API, which uses HTTP and JSON.</summary>
+/// <remarks>
+/// The v2 API is enabled per member (<c>--enable-v2</c>), but all members store the same keys. A member without the API
+/// gives no information, and one quorum read from a member with the API is conclusive.
+/// </remarks>
+internal static class V2KeyCheck
+{
+    private const int KeyNotFound = 100; // The errorCode in the body of etcd's 404 response.
+    private const int MaxResponseBytes = 1 << 24; // The keys of a cluster total a few kilobytes.
+
+    /// <summary>The result from one member. If the member has several addresses, the lowest value applies.</summary>
+    internal enum Answer
+    {
+        HasKeys,
+        NoKeys,
+        NotServed,
+        Unknown,
+    }
+
+    /// <summary>Returns the client URLs of each member that has started.</summary>
+    /// <param name="responder">
+    /// The URL that returned the list. It counts as a URL of the responding member, even if that member does not
+    /// advertise it.
+    /// </param>
+    /// <param name="isProxy">
+    /// Whether that URL is a proxy. Any member may be behind a proxy, so the URL is then returned as an additional
+    /// entry.
+    /// </param>
+    internal static ImmutableArray<ImmutableArray<Uri>> GetMemberAddresses(
+        MemberListResponse list,
+        Uri responder,
+        bool isProxy
+    )
+    {
+        // Ignore a URL that several members advertise, such as etcd's default http://localhost:2379. It reaches at most
+        // one of them.
+        var uniqueUrls = list
+            .Members.SelectMany(member => member.ClientURLs.Distinct())
+            .CountBy(url => url)
+            .Where(urlCount => urlCount.Value == 1)
+            .Select(urlCount => urlCount.Key)
+            .ToHashSet();
+        var members = list
+            .Members.Where(member => member.ClientURLs.Count > 0)
+            .Select(member =>
+                member
+                    .ClientURLs.Where(uniqueUrls.Contains)
+                    .Select(EtcdMemberRefresher.ParseClientUrl)
+                    .OfType<Uri>()
+                    .Concat(!isProxy && member.ID == list.Header.MemberId ? [responder] : [])
+                    .Distinct()
+                    .ToImmutableArray()
+            );
+        return isProxy ? [.. members, [responder]] : [.. members];
+    }
+
+    /// <summary>Queries all members in parallel and combines their results.</summary>
+    /// <param name="members">The client URLs of each member.</param>
+    public static async Task<V2KeysResult> QueryAsync(
+        EtcdOptions options,
+        ImmutableArray<ImmutableArray<Uri>> members,
+        TimeSpan timeout,
+        TimeProvider clock,
+        CancellationToken cancellationToken
+    )
+    {
+        using var deadline = new CancellationTokenSource(timeout, clock);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
+        using var http = new HttpClient(Http2Handlers.Create(timeout, options.Tls))
+        {
+            Timeout = Timeout.InfiniteTimeSpan,
+            MaxResponseContentBufferSize = MaxResponseBytes,
+        };
+        if (options.User is { } user)
+        {
+            var credentials = Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user.Name}:{user.Password}"));
+            http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Basic", credentials);
+        }
+
+        var path =
+            "/v2/keys" + string.Join('/', options.Keys.Prefix.TrimEnd('/').Split('/').Select(Uri.EscapeDataString));
+        var answers = await Task.WhenAll(members.Select(QueryMemberAsync)).ConfigureAwait(false);
+        cancellationToken.ThrowIfCancellationRequested();
+        return Combine(answers);
+
+        async Task<(string Url, Answer Answer, string Detail)> QueryMemberAsync(ImmutableArray<Uri> urls)
+        {
+            var queries = urls.Where(options.IsUrlAllowed)
+                .Select(url => QueryUrlAsync(http, new Uri(url, path), linked.Token));
+            var results = await Task.WhenAll(queries).ConfigureAwait(false);
+            return results.Length > 0
+                ? results.MinBy(result => result.Answer)
+                : ("a member", Answer.Unknown, "advertises no usable client URL");
+        }
+    }
+
+    internal static V2KeysResult Combine(IReadOnlyCollection<(string Url, Answer Answer, string Detail)> answers)
+    {
+        if (answers.FirstOrDefault(a => a.Answer == Answer.HasKeys) is { Url: { } url })
+        {
+            return new V2KeysResult.Found(url);
+        }
+
+        var unknown = answers.Where(a => a.Answer is Answer.Unknown).ToList();
+        if ((unknown.Count == 0 && answers.Count > 0) || answers.Any(a => a.Answer == Answer.NoKeys))
+        {
+            return new V2KeysResult.None();
+        }
+
+        return new V2KeysResult.Unknown(
+            string.Join("; ", unknown.Select(a => $"{a.Url}: {a.Detail}").DefaultIfEmpty("etcd lists no members"))
+        );
+    }
+
+    /// <summary>
+    /// Interprets an HTTP response. Anything that is not clearly from etcd, such as the error page of a proxy, is
+    /// inconclusive.
+    /// </summary>
+    internal static Answer ParseResponse(int statusCode, string body)
+    {
+        if (statusCode == (int)HttpStatusCode.NotFound && body.Trim() == "404 page not found")
+        {
+            return Answer.NotServed;
+        }
+
+        try
+        {
+            using var document = JsonDocument.Parse(body);
+            return document.RootElement.ValueKind == JsonValueKind.Object
+                ? ParseBody((HttpStatusCode)statusCode, document.RootElement)
+                : Answer.Unknown;
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        {
+            return Answer.Unknown;
+        }
+    }
+
+    private static Answer ParseBody(HttpStatusCode status, JsonElement body)
+    {
+        if (status == HttpStatusCode.NotFound && body.TryGetProperty("errorCode", out var error))
+        {
+            return error.TryGetInt32(out var number) && number == KeyNotFound ? Answer.NoKeys : Answer.Unknown;
+        }
+
+        if (
+            status == HttpStatusCode.OK
+            && body.TryGetProperty("node", out var node)
+            && node.ValueKind == JsonValueKind.Object
+        )
+        {
+            return ContainsKey(node) ? Answer.HasKeys : Answer.NoKeys;
+        }
+
+        return Answer.Unknown;
+    }
+
+    private static async Task<(string Url, Answer Answer, string Detail)> QueryUrlAsync(
+        HttpClient http,
+        Uri url,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            using var response = await http.GetAsync(new Uri(url + "?quorum=true&recursive=true"), cancellationToken)
+                .ConfigureAwait(false);
+            var body = await response.Content.ReadAsStringAsync(cancellationToken).ConfigureAwait(false);
+            return (
+                url.ToString(),
+                ParseResponse((int)response.StatusCode, body),
+                $"HTTP status {(int)response.StatusCode}"
+            );
+        }
+        catch (HttpRequestException e) when (e.InnerException is SocketException)
+        {
+            return (url.ToString(), Answer.Unknown, e.InnerException.Message);
+        }
+        catch (OperationCanceledException)
+        {
+            return (url.ToString(), Answer.Unknown, "timed out");
+        }
+        catch (Exception e) when (e is HttpRequestException or IOException)
+        {
+            return (url.ToString(), Answer.Unknown, e.Message);
+        }
+    }
+
+    /// <summary>
+    /// Returns whether a node is a key or a directory with a key below it. Empty directories do not count.
+    /// </summary>
+    private static bool ContainsKey(JsonElement node) =>
+        node.TryGetProperty("dir", out var directory) && directory.ValueKind == JsonValueKind.True
+            ? node.TryGetProperty("nodes", out var nodes)
+                && nodes.ValueKind == JsonValueKind.Array
+                && nodes.EnumerateArray().Any(ContainsKey)
+            : node.TryGetProperty("value", out _);
+}

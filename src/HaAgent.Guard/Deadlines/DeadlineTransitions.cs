@@ -1,0 +1,65 @@
+namespace HaAgent.Guard.Deadlines;
+
+/// <summary>The state of a deadline record.</summary>
+public enum DeadlineState
+{
+    /// <summary>
+    /// There is no deadline: the server cannot become writable, or the operator is responsible for it.
+    /// </summary>
+    Disarmed,
+
+    /// <summary>The server may accept writes until the deadline.</summary>
+    Armed,
+
+    /// <summary>
+    /// The deadline has passed and the guard terminates the server. The agent must treat its lease as lost until no
+    /// process of the server is left.
+    /// </summary>
+    Fired,
+}
+
+/// <summary>The allowed transitions of the deadline field that the agent and the guard share.</summary>
+/// <remarks>
+/// The field is 0 (disarmed), -1 (fired) or the deadline in nanoseconds of CLOCK_BOOTTIME. Every transition is a
+/// compare-and-swap, and none allocates.
+/// </remarks>
+public static class DeadlineTransitions
+{
+    public const long Disarmed = 0;
+    public const long Fired = -1;
+
+    public static DeadlineState GetState(long deadlineField) =>
+        deadlineField switch
+        {
+            Disarmed => DeadlineState.Disarmed,
+            > 0 => DeadlineState.Armed,
+            _ => DeadlineState.Fired,
+        };
+
+    /// <summary>Sets a new deadline or <see cref="Disarmed"/>. Only the agent calls this.</summary>
+    /// <returns>False if the guard has fired, in which case nothing is written.</returns>
+    public static bool TrySet(ref long deadlineField, long value)
+    {
+        while (true)
+        {
+            var current = Volatile.Read(ref deadlineField);
+            if (GetState(current) == DeadlineState.Fired)
+            {
+                return false;
+            }
+
+            if (Interlocked.CompareExchange(ref deadlineField, value, current) == current)
+            {
+                return true;
+            }
+        }
+    }
+
+    /// <summary>Marks the field as fired. The guard calls this when the deadline has passed.</summary>
+    /// <returns>False if the field no longer holds <paramref name="deadline"/>.</returns>
+    public static bool TryFire(ref long deadlineField, long deadline) =>
+        Interlocked.CompareExchange(ref deadlineField, Fired, deadline) == deadline;
+
+    /// <summary>Disarms a fired field. Call this only when no process of the server is left.</summary>
+    public static void Reset(ref long deadlineField) => Interlocked.CompareExchange(ref deadlineField, Disarmed, Fired);
+}

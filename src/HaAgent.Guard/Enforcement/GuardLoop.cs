@@ -1,0 +1,184 @@
+using HaAgent.Guard.Deadlines;
+using HaAgent.Guard.Linux;
+using HaAgent.Guard.Processes;
+
+namespace HaAgent.Guard.Enforcement;
+
+/// <summary>Watches one deadline record and terminates the server when the deadline passes.</summary>
+/// <remarks>
+/// The loop depends only on the record and on <c>/proc</c>, not on the DCS, the network or the disk. It marks the
+/// record as fired before it sends the first signal, so an agent that resumes at that moment cannot extend the
+/// deadline. While the record is fired, <see cref="ServerTerminator"/> terminates every PostgreSQL process of the data
+/// directory.
+/// </remarks>
+internal sealed class GuardLoop(
+    DeadlineRecord record,
+    ServerProcesses server,
+    BoottimeTimer timer,
+    WakeUpListener wakeUps,
+    GuardLogWriter log
+)
+{
+    /// <summary>The interval between checks after firing, or if wake-ups are unavailable, in nanoseconds.</summary>
+    private const long ShortCheckInterval = 250_000_000;
+
+    /// <summary>
+    /// The number of consecutive checks that must find no agent before the guard exits. A single check could fall
+    /// between the exit of one agent and the registration of the next.
+    /// </summary>
+    private const int ChecksWithoutAgentBeforeExit = 4;
+
+    private readonly ServerTerminator _terminator = new(record, server, log);
+    private int _checksWithoutAgent;
+    private int _postmasterPid;
+    private long _postmasterStartTicks;
+
+    /// <summary>The interval at which the guard records its heartbeat and checks that the agent is running.</summary>
+    private long CheckInterval =>
+        wakeUps.IsAvailable && record.AgentSendsWakeUps ? DeadlineRecord.GuardCheckInterval : ShortCheckInterval;
+
+    private bool IsAgentRunning => record.Agent is var (pid, start) && pid != 0 && ProcFs.GetStartTicks(pid) == start;
+
+    private static long Now => LinuxClock.Nanoseconds(LinuxClock.Boottime);
+
+    /// <summary>Runs until the agent is gone and nothing is left to guard, or until another guard takes over.</summary>
+    public void Run()
+    {
+        while (Check() is { } next)
+        {
+            if (record.State == DeadlineState.Disarmed)
+            {
+                log.Flush();
+            }
+
+            timer.SleepUntil(next, wakeUps.Descriptor);
+            wakeUps.Drain();
+        }
+
+        log.Flush(GuardLogWriter.WriteTimeoutMs);
+    }
+
+    /// <summary>
+    /// Runs the fencing code without any effect, so that nothing has to be loaded or compiled when the guard fires.
+    /// </summary>
+    /// <exception cref="IOException">A system call that fencing needs is not permitted.</exception>
+    public void WarmUp()
+    {
+        byte[] impossiblePath = [0];
+        using (var noServer = new ServerProcesses([impossiblePath], static () => false))
+        {
+            noServer.WarmUp();
+        }
+
+        _ = server.IsEmpty();
+        TrackPostmaster();
+        _ = record.TryFire(deadline: -2); // the deadline field never holds this value
+        _ = CheckAgentIsGone();
+        log.WarmUp();
+        wakeUps.Drain();
+        timer.SleepUntil(1);
+    }
+
+    /// <summary>Checks the record once and acts on its state.</summary>
+    /// <returns>The time of the next check, or null if the guard should exit.</returns>
+    private long? Check()
+    {
+        if (record.GuardPid != Environment.ProcessId)
+        {
+            return null;
+        }
+
+        var now = Now;
+        record.GuardLastCheckAt = now;
+        if (record.State != DeadlineState.Fired)
+        {
+            _terminator.Complete(); // the agent may have reset the record
+        }
+
+        switch (record.State)
+        {
+            case DeadlineState.Armed when record.Deadline is { } deadline:
+                if (now >= deadline)
+                {
+                    return Fire(deadline, now);
+                }
+
+                TrackPostmaster();
+                return Math.Min(deadline, now + CheckInterval);
+
+            case DeadlineState.Fired:
+                var next = Math.Min(_terminator.ScanIfDue(now), now + ShortCheckInterval);
+                return CheckAgentIsGone() && TryResetBeforeExit() ? null : next;
+
+            default:
+                return CheckAgentIsGone() ? null : now + CheckInterval;
+        }
+    }
+
+    private long Fire(long deadline, long now)
+    {
+        if (!record.TryFire(deadline))
+        {
+            return now;
+        }
+
+        _terminator.Begin(deadline, now);
+        return Math.Min(_terminator.ScanIfDue(now), now + ShortCheckInterval);
+    }
+
+    /// <summary>
+    /// Resets the fired record so that the guard can exit, once both the agent and the server are gone.
+    /// </summary>
+    /// <returns>False if the guard must keep running.</returns>
+    /// <remarks>
+    /// An operator may later start a server in this directory by hand. The reset keeps the guard of a later agent from
+    /// terminating that server because of this firing.
+    /// <para>
+    /// A running agent resets the record itself, because it must release the leader lock first, so this method checks
+    /// for an agent again. An agent that starts after that check finds no server and also resets the record. A record
+    /// that another guard has taken over is left to that guard.
+    /// </para>
+    /// </remarks>
+    private bool TryResetBeforeExit()
+    {
+        if (!server.IsEmpty() || IsAgentRunning || record.GuardPid != Environment.ProcessId)
+        {
+            return false;
+        }
+
+        record.Reset();
+        return true;
+    }
+
+    /// <summary>
+    /// Remembers the device and inode of the postmaster's working directory, so that the server is still found if the
+    /// directory is moved.
+    /// </summary>
+    private void TrackPostmaster()
+    {
+        if (_postmasterPid != 0 && ProcFs.GetStartTicks(_postmasterPid) == _postmasterStartTicks)
+        {
+            return;
+        }
+
+        // The identity is kept only while orphans of a dead postmaster remain. Once they are gone, the inode may be
+        // reused, or another server may be started in a directory that was moved away.
+        if (server.Identity != default && (server.FindPostmaster() != 0 || server.IsEmpty()))
+        {
+            server.Identity = default;
+        }
+
+        _postmasterPid = server.FindPostmaster();
+        _postmasterStartTicks = _postmasterPid == 0 ? 0 : ProcFs.GetStartTicks(_postmasterPid);
+        if (_postmasterPid != 0 && server.TryCaptureIdentity(_postmasterPid))
+        {
+            record.RecordIdentity(server.Identity.Device, server.Identity.Inode);
+        }
+    }
+
+    private bool CheckAgentIsGone()
+    {
+        _checksWithoutAgent = IsAgentRunning ? 0 : _checksWithoutAgent + 1;
+        return _checksWithoutAgent >= ChecksWithoutAgentBeforeExit;
+    }
+}

@@ -1,0 +1,102 @@
+using HaAgent.Guard.Deadlines;
+using HaAgent.Guard.Linux;
+using HaAgent.Guard.Processes;
+
+namespace HaAgent.Guard.Enforcement;
+
+/// <summary>
+/// Terminates every PostgreSQL process of the data directory while the deadline record is fired, and logs the result.
+/// </summary>
+internal sealed class ServerTerminator(DeadlineRecord record, ServerProcesses server, GuardLogWriter log)
+{
+    /// <summary>The interval between scans for server processes, in nanoseconds.</summary>
+    private const long ScanInterval = 100_000_000;
+
+    /// <summary>
+    /// The interval between scans while a process survives SIGKILL, in nanoseconds. Such a process is blocked on disk
+    /// I/O, and the guard can only wait.
+    /// </summary>
+    private const long HungScanInterval = 1_000_000_000;
+
+    private long _deadline;
+    private long _nextScanAt;
+
+    // These fields describe the termination that is in progress.
+    private long? _delayAfterDeadline;
+    private long _startedAt;
+    private bool _wasKilled;
+    private bool _hasLoggedSurvivors;
+
+    /// <summary>Whether a termination has started and some of the server's processes still exist.</summary>
+    public bool IsTerminating { get; private set; }
+
+    private static long Now => LinuxClock.Nanoseconds(LinuxClock.Boottime);
+
+    /// <summary>Starts fencing. Call this immediately after marking the record as fired.</summary>
+    public void Begin(long deadline, long now) =>
+        (_deadline, _nextScanAt, _delayAfterDeadline) = (deadline, 0, now - deadline);
+
+    /// <summary>Scans for server processes and terminates them, if a scan is due.</summary>
+    /// <returns>The time of the next scan, in nanoseconds of CLOCK_BOOTTIME.</returns>
+    public long ScanIfDue(long now)
+    {
+        if (now < _nextScanAt)
+        {
+            return _nextScanAt;
+        }
+
+        if (!server.IsEmpty())
+        {
+            Terminate(now);
+        }
+        else
+        {
+            Complete();
+        }
+
+        _nextScanAt = Now + (IsTerminating ? HungScanInterval : ScanInterval);
+        return _nextScanAt;
+    }
+
+    /// <summary>
+    /// Ends and logs the termination in progress, if any. Call this when no process is left: either the guard found
+    /// none, or the agent found none and reset the record.
+    /// </summary>
+    public void Complete()
+    {
+        if (IsTerminating)
+        {
+            log.LogTerminated(record.GetDataDirectory(), _wasKilled, _delayAfterDeadline, elapsed: Now - _startedAt);
+        }
+
+        (IsTerminating, _wasKilled, _hasLoggedSurvivors, _delayAfterDeadline) = (false, false, false, null);
+    }
+
+    private void Terminate(long now)
+    {
+        if (!IsTerminating)
+        {
+            (IsTerminating, _startedAt) = (true, now);
+        }
+
+        // Skip the immediate shutdown if the lease has already expired (because the whole machine was suspended) or if
+        // the processes have already been sent SIGKILL.
+        var hasLeaseExpired = _deadline != 0 && now - _deadline >= record.Margin;
+        var shutdownTimeout = _wasKilled || hasLeaseExpired ? 0 : record.Margin / GuardTimings.ShutdownTimeoutDivisor;
+        _wasKilled |= server.Terminate(shutdownTimeout);
+        if (server.IsEmpty() || record.State != DeadlineState.Fired)
+        {
+            Complete();
+        }
+        else if (!_hasLoggedSurvivors)
+        {
+            _hasLoggedSurvivors = true;
+            log.LogSurvivors(
+                record.GetDataDirectory(),
+                server.Scan().Length,
+                _delayAfterDeadline,
+                elapsed: Now - _startedAt
+            );
+        }
+    }
+}

@@ -1,0 +1,57 @@
+using System.Runtime.InteropServices;
+using System.Security.Cryptography;
+using System.Text;
+
+namespace HaAgent.Guard.Linux;
+
+/// <summary>
+/// Derives the key that names a data directory's files in the run directory. All paths that resolve to the same
+/// directory give the same key.
+/// </summary>
+/// <remarks>
+/// The key is based on the path and not on the inode, because the directory may not exist yet and replica creation
+/// replaces it while the agent keeps running.
+/// </remarks>
+public static partial class DataDirectoryKey
+{
+    /// <summary>Returns the SHA-256 of the path after resolving symbolic links.</summary>
+    public static byte[] Hash(string dataDirectory) => SHA256.HashData(Encoding.UTF8.GetBytes(Resolve(dataDirectory)));
+
+    /// <summary>Returns the key: the first 16 hexadecimal digits of <see cref="Hash"/>.</summary>
+    public static string Compute(string dataDirectory) => Convert.ToHexStringLower(Hash(dataDirectory).AsSpan(0, 8));
+
+    /// <summary>Returns the absolute path with symbolic links resolved. Trailing components need not exist.</summary>
+    public static string Resolve(string path)
+    {
+        var full = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
+        var missingSuffix = "";
+        for (var existing = full; ; existing = Path.GetDirectoryName(existing)!) // ends at "/" at the latest
+        {
+            if (RealPath(existing) is { } real)
+            {
+                return Path.TrimEndingDirectorySeparator(Path.Join(real, missingSuffix));
+            }
+
+            missingSuffix = Path.Join(Path.GetFileName(existing), missingSuffix);
+        }
+    }
+
+    private static string? RealPath(string path)
+    {
+        var buffer = RealPath(path, IntPtr.Zero);
+        if (buffer == IntPtr.Zero)
+        {
+            return path == "/" ? path : null;
+        }
+
+        var real = Marshal.PtrToStringUTF8(buffer);
+        Free(buffer);
+        return real;
+    }
+
+    [LibraryImport("libc", EntryPoint = "realpath", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial IntPtr RealPath(string path, IntPtr resolved);
+
+    [LibraryImport("libc", EntryPoint = "free")]
+    private static partial void Free(IntPtr memory);
+}

@@ -1,0 +1,200 @@
+using System.Runtime.InteropServices;
+using System.Text;
+
+namespace HaAgent.Guard.Linux;
+
+/// <summary>Reads information about a process from <c>/proc</c>, without allocating.</summary>
+/// <remarks>
+/// Everything except the command line comes from kernel memory, so it can be read while a disk hangs.
+/// </remarks>
+internal static unsafe partial class ProcFs
+{
+    private const int ReadOnlyCloseOnExec = 0x80000;
+    private const int PathBufferSize = 64;
+    private const int StatBufferSize = 1024;
+
+    // Field numbers in /proc/PID/stat; see proc(5).
+    private const int StateField = 3;
+    private const int ParentField = 4;
+    private const int StartTimeField = 22;
+
+    /// <summary>
+    /// Reads the link <c>/proc/PID/name</c>. The result is empty if the process has exited or belongs to another user.
+    /// </summary>
+    public static ReadOnlySpan<byte> ReadLinkTarget(int pid, ReadOnlySpan<byte> name, Span<byte> buffer)
+    {
+        var path = stackalloc byte[PathBufferSize];
+        FormatPath(pid, name, path);
+        fixed (byte* destination = buffer)
+        {
+            var length = ReadLink(path, destination, (nuint)buffer.Length);
+            return length > 0 ? buffer[..(int)length] : default;
+        }
+    }
+
+    /// <summary>
+    /// Like <see cref="ReadLinkTarget"/>, but removes the suffix that the kernel appends to the path of a deleted file.
+    /// </summary>
+    public static ReadOnlySpan<byte> ReadLinkPath(int pid, ReadOnlySpan<byte> name, Span<byte> buffer)
+    {
+        var deleted = " (deleted)"u8;
+        var link = ReadLinkTarget(pid, name, buffer);
+        return link.EndsWith(deleted) ? link[..^deleted.Length] : link;
+    }
+
+    /// <summary>
+    /// Reads the start of the file <c>/proc/PID/name</c>. The result is empty if the process has exited or access is
+    /// denied.
+    /// </summary>
+    public static ReadOnlySpan<byte> ReadFile(int pid, ReadOnlySpan<byte> name, Span<byte> buffer)
+    {
+        var path = stackalloc byte[PathBufferSize];
+        FormatPath(pid, name, path);
+        var descriptor = Open(path, ReadOnlyCloseOnExec);
+        if (descriptor < 0)
+        {
+            return default;
+        }
+
+        fixed (byte* destination = buffer)
+        {
+            var length = Read(descriptor, destination, (nuint)buffer.Length);
+            _ = Close(descriptor);
+            return length > 0 ? buffer[..(int)length] : default;
+        }
+    }
+
+    /// <summary>Reads a field of <c>/proc/PID/stat</c>. The result is empty if the process has exited.</summary>
+    /// <param name="field">
+    /// The field number as in proc(5). It must be at least 3, because field 2 can contain spaces.
+    /// </param>
+    public static ReadOnlySpan<byte> ReadStatField(int pid, int field, Span<byte> buffer)
+    {
+        var text = ReadFile(pid, "stat"u8, buffer);
+        var rest = text[(text.LastIndexOf((byte)')') + 1)..].TrimStart((byte)' ');
+        for (var current = StateField; current < field && !rest.IsEmpty; current++)
+        {
+            var space = rest.IndexOf((byte)' ');
+            rest = space < 0 ? default : rest[(space + 1)..];
+        }
+
+        var end = rest.IndexOfAny((byte)' ', (byte)'\n');
+        return end < 0 ? rest : rest[..end];
+    }
+
+    /// <summary>Returns the PID of the parent, or 0 if the process has exited.</summary>
+    public static int GetParentPid(int pid)
+    {
+        Span<byte> buffer = stackalloc byte[StatBufferSize];
+        return (int)ParseNumber(ReadStatField(pid, ParentField, buffer));
+    }
+
+    /// <summary>
+    /// Returns the start time in clock ticks since boot, or 0 if the process has exited or is a zombie.
+    /// </summary>
+    public static long GetStartTicks(int pid)
+    {
+        Span<byte> buffer = stackalloc byte[StatBufferSize];
+        var state = ReadStatField(pid, StateField, buffer);
+        if (state.IsEmpty || state[0] is (byte)'Z' or (byte)'X')
+        {
+            return 0;
+        }
+
+        return ParseNumber(ReadStatField(pid, StartTimeField, buffer));
+    }
+
+    /// <summary>Whether the process is stopped (by SIGSTOP or a debugger), is a zombie or has exited.</summary>
+    public static bool IsStoppedOrGone(int pid)
+    {
+        Span<byte> buffer = stackalloc byte[StatBufferSize];
+        var state = ReadStatField(pid, StateField, buffer);
+        return state.IsEmpty || state[0] is (byte)'T' or (byte)'t' or (byte)'Z' or (byte)'X';
+    }
+
+    /// <summary>Whether the process is in uninterruptible sleep (state D), which usually means disk I/O.</summary>
+    public static bool IsBlockedOnDisk(int pid)
+    {
+        Span<byte> buffer = stackalloc byte[StatBufferSize];
+        var state = ReadStatField(pid, StateField, buffer);
+        return !state.IsEmpty && state[0] == (byte)'D';
+    }
+
+    /// <summary>
+    /// Returns the device and inode of the target of a link such as <c>cwd</c>, or zeros if the process has exited.
+    /// </summary>
+    public static (long Device, long Inode) GetIdentity(int pid, ReadOnlySpan<byte> name)
+    {
+        var path = stackalloc byte[PathBufferSize];
+        FormatPath(pid, name, path);
+        return GetIdentity(path);
+    }
+
+    /// <summary>
+    /// Returns the device and inode of a path, or zeros if it does not exist. The lookup may read from disk.
+    /// </summary>
+    public static (long Device, long Inode) GetIdentity(ReadOnlySpan<byte> path)
+    {
+        var terminated = stackalloc byte[path.Length + 1];
+        path.CopyTo(new Span<byte>(terminated, path.Length));
+        terminated[path.Length] = 0;
+        return GetIdentity(terminated);
+    }
+
+    private static (long Device, long Inode) GetIdentity(byte* path)
+    {
+        // struct statx is the same on every architecture: stx_ino at 32, stx_dev_major and _minor at 136 and 140.
+        const int CurrentDirectory = -100;
+        const int DoNotSynchronize = 0x4000;
+        const uint InodeWanted = 0x100;
+        var result = stackalloc byte[256];
+        return StatX(CurrentDirectory, path, DoNotSynchronize, InodeWanted, result) == 0
+            ? (((long)*(uint*)(result + 136) << 32) | *(uint*)(result + 140), *(long*)(result + 32))
+            : default;
+    }
+
+    /// <summary>Parses a decimal number. Returns 0 if the text is not a number.</summary>
+    public static long ParseNumber(ReadOnlySpan<byte> digits)
+    {
+        var number = 0L;
+        foreach (var digit in digits)
+        {
+            if (digit is < (byte)'0' or > (byte)'9')
+            {
+                return 0;
+            }
+
+            number = (number * 10) + (digit - '0');
+        }
+
+        return number;
+    }
+
+    /// <summary>Writes <c>/proc/PID/name</c> to <paramref name="path"/> as a NUL-terminated string.</summary>
+    private static void FormatPath(int pid, ReadOnlySpan<byte> name, byte* path)
+    {
+        var prefix = "/proc/"u8;
+        var buffer = new Span<byte>(path, PathBufferSize);
+        prefix.CopyTo(buffer);
+        pid.TryFormat(buffer[prefix.Length..], out var digits);
+        var rest = buffer[(prefix.Length + digits)..];
+        rest[0] = (byte)'/';
+        name.CopyTo(rest[1..]);
+        rest[1 + name.Length] = 0;
+    }
+
+    [LibraryImport("libc", EntryPoint = "statx")]
+    private static partial int StatX(int directory, byte* path, int flags, uint mask, byte* result);
+
+    [LibraryImport("libc", EntryPoint = "readlink")]
+    private static partial nint ReadLink(byte* path, byte* buffer, nuint size);
+
+    [LibraryImport("libc", EntryPoint = "open")]
+    private static partial int Open(byte* path, int flags);
+
+    [LibraryImport("libc", EntryPoint = "read")]
+    private static partial nint Read(int descriptor, byte* buffer, nuint size);
+
+    [LibraryImport("libc", EntryPoint = "close")]
+    private static partial int Close(int descriptor);
+}

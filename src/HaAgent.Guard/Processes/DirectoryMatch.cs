@@ -1,0 +1,118 @@
+using System.Text;
+using HaAgent.Guard.Linux;
+
+namespace HaAgent.Guard.Processes;
+
+/// <summary>Decides whether a process belongs to a data directory. The agent and the guard both use it.</summary>
+/// <remarks>
+/// The same path can name different directories for two processes (mount namespaces, chroot), and different paths can
+/// name the same directory (bind mounts). So a path is evidence only for a process that has our view of the file
+/// system. Otherwise device and inode decide. See proc(5), <c>/proc/PID/cwd</c>, <c>root</c> and <c>ns/mnt</c>.
+/// </remarks>
+public static class DirectoryMatch
+{
+    private const int PathBufferSize = 4096;
+
+    /// <summary>Whether a process runs PostgreSQL in the data directory. Does not allocate.</summary>
+    /// <param name="paths">The absolute paths of the data directory, in UTF-8, without terminators.</param>
+    /// <param name="knownIdentity">
+    /// Device and inode of the directory in which the current server was seen; zeros if none was. If they are given,
+    /// no path is looked up, so a hung disk cannot block the call.
+    /// </param>
+    /// <returns>False also if the process is gone or belongs to another user.</returns>
+    public static bool IsServerIn(int pid, byte[][] paths, (long Device, long Inode) knownIdentity)
+    {
+        Span<byte> buffer = stackalloc byte[PathBufferSize];
+        return !ProcFs.ReadLinkTarget(pid, "cwd"u8, buffer).IsEmpty
+            && PostgresProcess.IsServer(pid, buffer)
+            && HasWorkingDirectory(pid, paths, knownIdentity);
+    }
+
+    /// <summary>Device and inode of a process's working directory; zeros if the process is gone.</summary>
+    public static (long Device, long Inode) GetWorkingDirectoryIdentity(int pid) => ProcFs.GetIdentity(pid, "cwd"u8);
+
+    /// <summary>Whether a path names the same directory for a process as for us. It need not exist yet.</summary>
+    /// <returns>False also if the process is gone or belongs to another user.</returns>
+    public static bool SeesSameDirectory(int pid, string path)
+    {
+        if (SharesFileSystemView(pid))
+        {
+            return true;
+        }
+
+        for (var part = DataDirectoryKey.Resolve(path); part is not null; part = Path.GetDirectoryName(part))
+        {
+            var ours = ProcFs.GetIdentity(Encoding.UTF8.GetBytes(part));
+            var theirs = ProcFs.GetIdentity(
+                Encoding.UTF8.GetBytes(FormattableString.Invariant($"/proc/{pid}/root{part}"))
+            );
+            if (ours != default || theirs != default)
+            {
+                return ours == theirs;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Runs each check once, so that the guard need not load or compile code when it fires.</summary>
+    internal static void WarmUp(int pid)
+    {
+        _ = HasWorkingDirectory(pid, ["/"u8.ToArray()], knownIdentity: default);
+        _ = SharesFileSystemView(pid);
+        _ = WasDeletedFrom(pid, "/"u8);
+    }
+
+    private static bool HasWorkingDirectory(int pid, byte[][] paths, (long Device, long Inode) knownIdentity)
+    {
+        var directory = GetWorkingDirectoryIdentity(pid);
+        if (knownIdentity != default && directory == knownIdentity)
+        {
+            return true; // even if it was renamed or deleted since
+        }
+
+        Span<byte> buffer = stackalloc byte[PathBufferSize];
+        var workingPath = ProcFs.ReadLinkPath(pid, "cwd"u8, buffer);
+        foreach (var path in paths)
+        {
+            // Comparing paths also finds a server whose directory was deleted or covered by a mount.
+            if (workingPath.SequenceEqual(path) && SharesFileSystemView(pid))
+            {
+                return true;
+            }
+        }
+
+        if (knownIdentity != default || directory == default)
+        {
+            return false;
+        }
+
+        foreach (var path in paths)
+        {
+            if (ProcFs.GetIdentity(path) == directory || (workingPath.SequenceEqual(path) && WasDeletedFrom(pid, path)))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Whether the process has the same mount namespace and the same root directory as this one.</summary>
+    private static bool SharesFileSystemView(int pid) =>
+        ProcFs.GetIdentity(pid, "ns/mnt"u8) == ProcFs.GetIdentity(Environment.ProcessId, "ns/mnt"u8)
+        && ProcFs.GetIdentity(pid, "root"u8) == ProcFs.GetIdentity(Environment.ProcessId, "root"u8);
+
+    /// <summary>
+    /// Whether the process's working directory was deleted from the parent directory of <paramref name="path"/>.
+    /// </summary>
+    /// <remarks>systemd can give each run of a service a new mount namespace, so this may be our own server.</remarks>
+    private static bool WasDeletedFrom(int pid, ReadOnlySpan<byte> path)
+    {
+        Span<byte> buffer = stackalloc byte[PathBufferSize];
+        var parent = ProcFs.GetIdentity(path[..(path.LastIndexOf((byte)'/') + 1)]);
+        return ProcFs.ReadLinkTarget(pid, "cwd"u8, buffer).EndsWith(" (deleted)"u8)
+            && parent != default
+            && parent == ProcFs.GetIdentity(pid, "cwd/.."u8);
+    }
+}

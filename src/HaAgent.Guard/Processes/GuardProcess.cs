@@ -1,0 +1,98 @@
+using System.Globalization;
+using System.Text;
+using HaAgent.Guard.Linux;
+
+namespace HaAgent.Guard.Processes;
+
+/// <summary>A handle to a running lease guard process, backed by a pidfd.</summary>
+public sealed class GuardProcess : IDisposable
+{
+    private readonly PidFd _handle;
+
+    private GuardProcess(int pid, PidFd handle)
+    {
+        Pid = pid;
+        _handle = handle;
+    }
+
+    public int Pid { get; }
+
+    public bool IsAlive => !WaitForExit(TimeSpan.Zero);
+
+    /// <summary>Opens a handle to the guard with the given PID.</summary>
+    /// <param name="pid">The PID of the guard, or 0 if there is none.</param>
+    /// <returns>Null if the process does not exist or is not a guard of this deadline record.</returns>
+    public static GuardProcess? TryOpen(int pid, string recordPath)
+    {
+        if (pid <= 0 || PidFd.TryOpen(pid) is not { } handle)
+        {
+            return null;
+        }
+
+        // Check the command line after opening the pidfd. Until then, the PID could have been reused.
+        if (IsGuard(pid, file => file == recordPath))
+        {
+            return new GuardProcess(pid, handle);
+        }
+
+        handle.Dispose();
+        return null;
+    }
+
+    /// <summary>
+    /// Kills all other guards whose deadline record has the same file name, such as a guard that watches a file that
+    /// has been replaced.
+    /// </summary>
+    /// <param name="dataDirectory">A guard for which this path names a different directory is not killed.</param>
+    /// <returns>The PIDs of the killed guards.</returns>
+    public static IReadOnlyList<int> KillOthers(int currentGuardPid, string recordPath, string dataDirectory)
+    {
+        var name = '/' + Path.GetFileName(recordPath);
+        var killed = new List<int>();
+        foreach (var directory in Directory.EnumerateDirectories("/proc"))
+        {
+            if (
+                !int.TryParse(Path.GetFileName(directory), NumberStyles.None, CultureInfo.InvariantCulture, out var pid)
+                || pid == currentGuardPid
+                || !IsGuard(pid, file => file.EndsWith(name, StringComparison.Ordinal))
+            )
+            {
+                continue;
+            }
+
+            using var handle = PidFd.TryOpen(pid);
+            if (
+                handle is not null
+                && IsGuard(pid, file => file.EndsWith(name, StringComparison.Ordinal))
+                && DirectoryMatch.SeesSameDirectory(pid, dataDirectory)
+                && handle.Send(PidFd.SigKill)
+            )
+            {
+                killed.Add(pid);
+            }
+        }
+
+        return killed;
+    }
+
+    /// <summary>Returns the start time of a process in clock ticks since boot, or 0 if it has exited.</summary>
+    public static long GetStartTicks(int pid) => ProcFs.GetStartTicks(pid);
+
+    /// <summary>Waits for the guard to exit. Returns false if it is still running after the timeout.</summary>
+    public bool WaitForExit(TimeSpan timeout) =>
+        Poll.Wait((int)_handle.DangerousGetHandle(), Poll.In, (int)timeout.TotalMilliseconds);
+
+    public void Kill() => _handle.Send(PidFd.SigKill);
+
+    public void Dispose() => _handle.Dispose();
+
+    /// <remarks>A process that was just started may still show its parent's command line for a moment.</remarks>
+    private static bool IsGuard(int pid, Predicate<string> matchesRecord)
+    {
+        Span<byte> buffer = stackalloc byte[8192];
+        var arguments = Encoding
+            .UTF8.GetString(ProcFs.ReadFile(pid, "cmdline"u8, buffer))
+            .Split('\0', StringSplitOptions.RemoveEmptyEntries);
+        return arguments is [.., "guard", var file] && matchesRecord(file);
+    }
+}

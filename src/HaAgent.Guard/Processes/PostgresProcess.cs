@@ -1,0 +1,72 @@
+using HaAgent.Guard.Linux;
+
+namespace HaAgent.Guard.Processes;
+
+/// <summary>Classifies PostgreSQL processes by their entries in <c>/proc</c>, without allocating.</summary>
+internal static class PostgresProcess
+{
+    private const int TitleBufferSize = 4096;
+
+    /// <summary>
+    /// Whether the process runs the PostgreSQL server executable. The process name is used if the <c>exe</c> link
+    /// cannot be read.
+    /// </summary>
+    /// <param name="buffer">A scratch buffer that is large enough for a path.</param>
+    public static bool IsServer(int pid, Span<byte> buffer)
+    {
+        // an upgrade may replace the file while the server runs
+        var executable = ProcFs.ReadLinkPath(pid, "exe"u8, buffer);
+        var name = executable.IsEmpty
+            ? ProcFs.ReadFile(pid, "comm"u8, buffer).TrimEnd((byte)'\n')
+            : executable[(executable.LastIndexOf((byte)'/') + 1)..];
+        return name.SequenceEqual("postgres"u8) || name.SequenceEqual("postmaster"u8);
+    }
+
+    /// <summary>Whether the process is a server in single-user mode.</summary>
+    /// <remarks>
+    /// The command line is stored in the process's own memory, so reading it can block while the process is blocked on
+    /// disk I/O. Such a process is therefore never reported as a single-user server.
+    /// </remarks>
+    public static bool IsSingleUser(int pid)
+    {
+        if (ProcFs.IsBlockedOnDisk(pid))
+        {
+            return false;
+        }
+
+        Span<byte> title = stackalloc byte[TitleBufferSize];
+        return ProcFs.ReadFile(pid, "cmdline"u8, title).IndexOf("\0--single"u8) >= 0;
+    }
+
+    /// <summary>Returns the PID of the postmaster among the given processes, or 0 if only orphans are left.</summary>
+    /// <remarks>
+    /// A new child looks like the postmaster until it sets its process title. The postmaster is therefore the process
+    /// whose parent is not in the list.
+    /// </remarks>
+    public static int FindPostmaster(ReadOnlySpan<int> serverPids)
+    {
+        foreach (var pid in serverPids)
+        {
+            if (!serverPids.Contains(ProcFs.GetParentPid(pid)) && !IsChild(pid))
+            {
+                return pid;
+            }
+        }
+
+        return 0;
+    }
+
+    /// <summary>
+    /// Whether the process title starts with <c>postgres: </c>, as it does for every child of a postmaster.
+    /// </summary>
+    private static bool IsChild(int pid)
+    {
+        if (ProcFs.IsBlockedOnDisk(pid))
+        {
+            return false;
+        }
+
+        Span<byte> title = stackalloc byte[16];
+        return ProcFs.ReadFile(pid, "cmdline"u8, title).StartsWith("postgres: "u8);
+    }
+}

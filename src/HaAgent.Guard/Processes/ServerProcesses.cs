@@ -1,0 +1,294 @@
+using System.Runtime.InteropServices;
+using System.Text;
+using HaAgent.Guard.Linux;
+
+namespace HaAgent.Guard.Processes;
+
+/// <summary>
+/// Finds the PostgreSQL processes of one data directory through <c>/proc</c> and terminates them with signals.
+/// </summary>
+/// <remarks>
+/// Every PostgreSQL process has the data directory as its working directory, and <see cref="DirectoryMatch"/> compares
+/// the two. This class reads no file in the data directory. <c>/proc/PID/cwd</c> comes from kernel memory, so it can be
+/// read while the disk hangs, and a reused PID cannot be mistaken for the old process. Archive commands and single-user
+/// servers have the same working directory but are excluded.
+/// <para>
+/// No method allocates after construction. The class is not thread-safe.
+/// </para>
+/// </remarks>
+public sealed unsafe partial class ServerProcesses : IDisposable
+{
+    internal const int MaxPasses = 50;
+    internal const int PollIntervalMs = 1;
+
+    /// <summary>The limit of the exponential backoff while waiting for killed processes to exit.</summary>
+    private const int MaxBackoffMs = 128;
+
+    private const int MaxProcesses = 8192;
+    private const int EntryBufferSize = 64 * 1024;
+    private const int LinkBufferSize = 4096;
+
+    // Offsets of d_reclen and d_name in struct linux_dirent64.
+    private const int EntryLengthOffset = 16;
+    private const int EntryNameOffset = 19;
+
+    private readonly byte[][] _directories;
+    private readonly int[] _pids = new int[MaxProcesses];
+    private readonly int[] _previousPids = new int[MaxProcesses];
+    private readonly Func<bool>? _mayKill;
+    private readonly byte* _entryBuffer = (byte*)NativeMemory.Alloc(EntryBufferSize);
+    private readonly byte* _linkBuffer = (byte*)NativeMemory.Alloc(LinkBufferSize);
+    private readonly int _procDescriptor;
+    private int _previousCount;
+
+    /// <summary>Opens <c>/proc</c> for scanning.</summary>
+    /// <param name="directories">The canonical paths of the data directory, as the kernel may report them.</param>
+    /// <exception cref="IOException"><c>/proc</c> cannot be opened.</exception>
+    public ServerProcesses(params IEnumerable<string> directories)
+        : this([.. directories.Select(Encoding.UTF8.GetBytes)]) { }
+
+    /// <summary>Opens <c>/proc</c> for scanning, with a condition for sending signals.</summary>
+    /// <param name="directories">The canonical paths of the data directory in UTF-8.</param>
+    /// <param name="mayKill">
+    /// Called for each process after its pidfd is open; null allows every signal. A server that starts after this
+    /// callback has begun to return false is therefore never signaled, however long this code was delayed.
+    /// </param>
+    internal ServerProcesses(byte[][] directories, Func<bool>? mayKill = null)
+    {
+        const int CloseOnExec = 0x80000;
+        _directories = directories;
+        _mayKill = mayKill;
+        _procDescriptor = Open("/proc", CloseOnExec);
+        if (_procDescriptor < 0)
+        {
+            throw new IOException($"/proc cannot be opened: {Marshal.GetLastPInvokeErrorMessage()}");
+        }
+    }
+
+    private Span<byte> LinkBuffer => new(_linkBuffer, LinkBufferSize);
+
+    /// <summary>Returns the PIDs of the server's processes. The span is valid until the next scan.</summary>
+    public ReadOnlySpan<int> Scan()
+    {
+        var count = 0;
+        _ = Seek(_procDescriptor, 0, 0);
+        for (long length; (length = Syscall(GetDirectoryEntries, _procDescriptor, _entryBuffer, EntryBufferSize)) > 0; )
+        {
+            for (var offset = 0; offset < length; offset += *(ushort*)(_entryBuffer + offset + EntryLengthOffset))
+            {
+                var name = MemoryMarshal.CreateReadOnlySpanFromNullTerminated(_entryBuffer + offset + EntryNameOffset);
+                var pid = (int)ProcFs.ParseNumber(name);
+                if (pid > 0 && count < MaxProcesses && IsServerProcess(pid))
+                {
+                    _pids[count++] = pid;
+                }
+            }
+        }
+
+        return _pids.AsSpan(0, count);
+    }
+
+    /// <summary>
+    /// Whether the process is a PostgreSQL process of this data directory, other than a single-user server.
+    /// </summary>
+    public bool IsServerProcess(int pid) =>
+        DirectoryMatch.IsServerIn(pid, _directories, Identity) && !PostgresProcess.IsSingleUser(pid);
+
+    /// <summary>Returns the PID of the postmaster, or 0 if there is none. Its orphans may still exist.</summary>
+    public int FindPostmaster() => PostgresProcess.FindPostmaster(Scan());
+
+    /// <summary>
+    /// The device and inode of the data directory, which identify it even after a move. Both are zero until a server
+    /// has been seen.
+    /// </summary>
+    public (long Device, long Inode) Identity { get; set; }
+
+    /// <summary>
+    /// Sets <see cref="Identity"/> from the working directory of a process. Returns false if that directory cannot be
+    /// examined.
+    /// </summary>
+    internal bool TryCaptureIdentity(int pid)
+    {
+        var found = DirectoryMatch.GetWorkingDirectoryIdentity(pid);
+        if (found == default)
+        {
+            return false;
+        }
+
+        Identity = found;
+        return true;
+    }
+
+    /// <summary>
+    /// Terminates the server with an immediate shutdown (SIGQUIT), followed by SIGKILL if the shutdown takes too long.
+    /// </summary>
+    /// <param name="shutdownTimeout">The timeout of the immediate shutdown, in nanoseconds.</param>
+    /// <returns>Whether SIGKILL was needed.</returns>
+    public bool Terminate(long shutdownTimeout)
+    {
+        var startedAt = LinuxClock.Nanoseconds(LinuxClock.Boottime);
+        if (SignalPostmaster(PidFd.SigQuit) != 0)
+        {
+            while (LinuxClock.Nanoseconds(LinuxClock.Boottime) - startedAt < shutdownTimeout)
+            {
+                if (IsEmpty())
+                {
+                    return false;
+                }
+
+                Poll.Sleep(PollIntervalMs);
+            }
+        }
+
+        if (IsEmpty())
+        {
+            return false;
+        }
+
+        Kill();
+        return true;
+    }
+
+    /// <summary>Stops the postmaster with SIGSTOP, kills all other processes, and then kills the postmaster.</summary>
+    /// <remarks>
+    /// A stopped postmaster cannot fork new processes. The method does not wait indefinitely for a killed process that
+    /// is blocked on disk I/O. This is safe because the kernel never lets that process return to user space.
+    /// </remarks>
+    public void Kill()
+    {
+        var postmaster = SignalPostmaster(PidFd.SigStop);
+
+        // SIGSTOP is asynchronous and the postmaster may be in the middle of a fork, so wait until it has stopped.
+        for (var i = 0; postmaster != 0 && i < MaxPasses && !ProcFs.IsStoppedOrGone(postmaster); i++)
+        {
+            Poll.Sleep(PollIntervalMs);
+        }
+
+        KillAllExcept(postmaster, maxDelayMs: PollIntervalMs);
+        KillAllExcept(excludedPid: 0, MaxBackoffMs);
+    }
+
+    /// <summary>Whether two consecutive scans find no process.</summary>
+    public bool IsEmpty() => Scan().IsEmpty && Scan().IsEmpty;
+
+    /// <summary>
+    /// Runs the termination code once, so that it is loaded before it is needed. Call this only on an instance that
+    /// matches no process.
+    /// </summary>
+    /// <exception cref="IOException">
+    /// A pidfd cannot be opened or signaled, so the guard could not terminate a server.
+    /// </exception>
+    internal void WarmUp()
+    {
+        _ = Terminate(shutdownTimeout: 1);
+        Kill();
+        var self = Environment.ProcessId;
+        _ = (
+            PostgresProcess.IsServer(self, LinkBuffer),
+            PostgresProcess.IsSingleUser(self),
+            ProcFs.IsStoppedOrGone(self)
+        );
+        _ = PostgresProcess.FindPostmaster([self, self]);
+        DirectoryMatch.WarmUp(self);
+        _ = TryCaptureIdentity(self);
+        Identity = default;
+        var descriptor = PidFd.Open(self);
+        if (descriptor < 0 || !PidFd.Send(descriptor, signal: 0))
+        {
+            throw new IOException(
+                $"pidfd_open is not permitted ({Marshal.GetLastPInvokeErrorMessage()}): the guard cannot stop PostgreSQL"
+            );
+        }
+
+        _ = Close(descriptor);
+    }
+
+    public void Dispose()
+    {
+        _ = Close(_procDescriptor);
+        NativeMemory.Free(_entryBuffer);
+        NativeMemory.Free(_linkBuffer);
+    }
+
+    /// <summary>
+    /// Scans and kills until two consecutive scans find nothing to kill. The delay doubles while the same processes
+    /// remain, so that a process that cannot exit does not make the guard waste CPU time.
+    /// </summary>
+    /// <param name="excludedPid">The PID not to kill, or 0 for none.</param>
+    /// <param name="maxDelayMs">The method returns when the delay would exceed this many milliseconds.</param>
+    private void KillAllExcept(int excludedPid, int maxDelayMs)
+    {
+        var (emptyScans, delayMs) = (0, PollIntervalMs);
+        _previousCount = 0;
+        for (var pass = 0; pass < MaxPasses && emptyScans < 2; pass++)
+        {
+            var pids = Scan();
+            var isUnchanged = pids.SequenceEqual(_previousPids.AsSpan(0, _previousCount));
+            pids.CopyTo(_previousPids);
+            _previousCount = pids.Length;
+            var foundAny = KillAllExcept(excludedPid, pids);
+            emptyScans = foundAny ? 0 : emptyScans + 1;
+            delayMs = foundAny && isUnchanged ? delayMs * 2 : PollIntervalMs;
+            if (delayMs > maxDelayMs)
+            {
+                return;
+            }
+
+            Poll.Sleep(delayMs);
+        }
+    }
+
+    /// <summary>Kills the given processes except one. Returns whether there was any process to kill.</summary>
+    private bool KillAllExcept(int excludedPid, ReadOnlySpan<int> pids)
+    {
+        var foundAny = false;
+        foreach (var pid in pids)
+        {
+            if (pid != excludedPid)
+            {
+                foundAny = true;
+                Signal(pid, PidFd.SigKill);
+            }
+        }
+
+        return foundAny;
+    }
+
+    /// <summary>Signals the postmaster and returns its PID, or 0 if no signal was sent.</summary>
+    private int SignalPostmaster(int signal)
+    {
+        var postmaster = FindPostmaster();
+        return postmaster != 0 && Signal(postmaster, signal) ? postmaster : 0;
+    }
+
+    /// <summary>Signals a process of this server, but never another process that has reused the PID.</summary>
+    private bool Signal(int pid, int signal)
+    {
+        var descriptor = PidFd.Open(pid);
+        if (descriptor < 0)
+        {
+            return false;
+        }
+
+        // Check again now that the pidfd is open, because the PID may have been reused since the scan.
+        var sent = IsServerProcess(pid) && _mayKill?.Invoke() != false && PidFd.Send(descriptor, signal);
+        _ = Close(descriptor);
+        return sent;
+    }
+
+    /// <summary>The system call number of getdents64(2), for which glibc before 2.30 has no wrapper.</summary>
+    private static readonly long GetDirectoryEntries =
+        RuntimeInformation.ProcessArchitecture == Architecture.X64 ? 217 : 61;
+
+    [LibraryImport("libc", EntryPoint = "syscall")]
+    private static partial long Syscall(long number, long descriptor, byte* buffer, long size);
+
+    [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int Open(string path, int flags);
+
+    [LibraryImport("libc", EntryPoint = "lseek")]
+    private static partial long Seek(int descriptor, long offset, int whence);
+
+    [LibraryImport("libc", EntryPoint = "close")]
+    private static partial int Close(int descriptor);
+}

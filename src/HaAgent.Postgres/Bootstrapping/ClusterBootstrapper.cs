@@ -1,0 +1,215 @@
+using HaAgent.Core.Server;
+using HaAgent.Postgres.Control;
+using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Libpq;
+using HaAgent.Postgres.Processes;
+using HaAgent.Postgres.Provisioning;
+using HaAgent.Postgres.Runtime;
+using HaAgent.Postgres.Settings;
+using HaAgent.Postgres.Sql;
+using HaAgent.Postgres.Versions;
+using Npgsql;
+
+namespace HaAgent.Postgres.Bootstrapping;
+
+/// <summary>
+/// Bootstraps a new cluster. It runs initdb or a custom method, and later creates the roles and runs
+/// <c>post_bootstrap</c> on the started server.
+/// </summary>
+internal sealed class ClusterBootstrapper(
+    ServerContext context,
+    DataDirectoryManager directoryManager,
+    CustomBootstrap custom
+)
+{
+    private static readonly TimeSpan InitDbTimeout = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan RoleCreationTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan ScriptTimeout = TimeSpan.FromHours(1);
+
+    public Task<StepResult> InitializeAsync(CancellationToken cancellationToken) =>
+        context.Options.BootstrapMethod is { } method
+            ? custom.InitializeAsync(method, cancellationToken)
+            : StepRunner.RunAsync(context, "initdb", () => InitDbAsync(cancellationToken));
+
+    public Task<StepResult> FinishInitializeAsync(CancellationToken cancellationToken) =>
+        StepRunner.RunAsync(context, "creating users", () => CreateRolesAndRunScriptAsync(cancellationToken));
+
+    private async Task<string?> InitDbAsync(CancellationToken cancellationToken)
+    {
+        var problem = context.Layout.ValidateForCreation(context.Configuration)
+            ?? directoryManager.PrepareForCreation("initdb");
+        if (problem is not null)
+        {
+            return problem;
+        }
+
+        try
+        {
+            problem = await RunInitDbAsync(cancellationToken);
+        }
+        catch (OperationCanceledException)
+        {
+            directoryManager.CleanUpFailedCreation();
+            throw;
+        }
+
+        if (problem is not null)
+        {
+            directoryManager.CleanUpFailedCreation();
+            return problem;
+        }
+
+        context.Backups.RestoreMissing(context.Configuration);
+        context.Files.AppendBootstrapHba(context.Configuration);
+
+        // The creation marker stays until the roles exist, so that an incomplete cluster is recognized as such.
+        return null;
+    }
+
+    private async Task<string?> CreateRolesAndRunScriptAsync(CancellationToken cancellationToken)
+    {
+        var options = context.Options;
+        await InSessionAsync(
+            session => EnsureRoleAsync(session, options.Superuser, "SUPERUSER LOGIN", requiresPassword: true),
+            cancellationToken
+        );
+        if (!options.PostBootstrap.IsEmpty && await RunPostBootstrapAsync(cancellationToken) is { } problem)
+        {
+            return problem;
+        }
+
+        await InSessionAsync(session => CreateReplicationAndRewindRolesAsync(session, options), cancellationToken);
+        context.CreationMarker.Remove();
+        return null;
+    }
+
+    private static async Task CreateReplicationAndRewindRolesAsync(SqlSession session, PostgresOptions options)
+    {
+        await EnsureRoleAsync(session, options.Replication, "REPLICATION LOGIN", requiresPassword: false);
+        if (options.Rewind.Username is { } rewind && rewind != options.Superuser.Username)
+        {
+            await EnsureRoleAsync(session, options.Rewind, "LOGIN", requiresPassword: false);
+            foreach (var function in PostgresQueries.RewindGrants)
+            {
+                await session.ExecuteAsync(PostgresQueries.GrantExecute(function, rewind));
+            }
+        }
+    }
+
+    private async Task<string?> RunInitDbAsync(CancellationToken cancellationToken)
+    {
+        var options = context.Options;
+        List<string> arguments = [.. options.InitDbArguments];
+        if (options.Superuser.Username is { } user)
+        {
+            arguments.Add($"--username={user}");
+        }
+
+        if (await NeedsScramOptionAsync(cancellationToken))
+        {
+            arguments.Add("--auth-host=scram-sha-256"); // This option also sets password_encryption.
+        }
+
+        string? passwordFile = null;
+        try
+        {
+            if (options.Superuser.Password is { } password)
+            {
+                // Pass the password in a private file, because all users can see a command line.
+                passwordFile = Path.Combine(Path.GetTempPath(), $"haagent-pw-{Guid.NewGuid():N}");
+                AtomicFile.Write(passwordFile, password + "\n");
+                arguments.Add($"--pwfile={passwordFile}");
+            }
+
+            arguments.Add($"--pgdata={options.DataDirectory}");
+
+            // initdb takes the cluster's default locale from the environment, so keep the agent's locale.
+            var command = new Command(context.Configuration.GetToolPath("initdb"), arguments) { UseCLocale = false };
+            var result = await context.Runner.RunAsync(command, InitDbTimeout, cancellationToken);
+            return result.Succeeded ? null : $"initdb: {result.ErrorSummary}";
+        }
+        finally
+        {
+            if (passwordFile is not null)
+            {
+                File.Delete(passwordFile);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Whether the <c>pg_hba.conf</c> rules require SCRAM while this version's initdb would store the superuser's
+    /// password as an MD5 hash.
+    /// </summary>
+    private async Task<bool> NeedsScramOptionAsync(CancellationToken cancellationToken)
+    {
+        var options = context.Options;
+        var rules = (context.Configuration.GetHbaLines(isPrimary: true) ?? []).Concat(options.BootstrapHba);
+        var needsScram =
+            options.Superuser.Password is not null
+            && rules.Any(line => line.Contains("scram-sha-256", StringComparison.Ordinal));
+        var hasAuthOption = options.InitDbArguments.Any(argument =>
+            argument.StartsWith("--auth=", StringComparison.Ordinal)
+            || argument.StartsWith("--auth-host", StringComparison.Ordinal)
+        );
+        if (!needsScram || hasAuthOption)
+        {
+            return false;
+        }
+
+        return await context.Binary.GetInfoAsync(cancellationToken) is { } binary
+            && !binary.Version.Has(PostgresCapability.ScramByDefault);
+    }
+
+    private async Task<string?> RunPostBootstrapAsync(CancellationToken cancellationToken)
+    {
+        var options = context.Options;
+        var endpoint = context.Connections.GetLocalEndpoint(
+            PostmasterPidFile.TryRead(context.DataDirectory),
+            context.Configuration.UseUnixSocket
+        );
+        var address = new UpstreamAddress(endpoint.Host, endpoint.Port, context.Configuration.Database);
+        PassFile.Write(options.PassFile, address, options.Superuser);
+        var (connection, environment) = ConnInfo.PrepareForTool(
+            ConnInfo.Build(address, options.Superuser, context.Configuration.Database, context.Binary.LastVersion),
+            options.PassFile
+        );
+        environment["PGOPTIONS"] = "-c synchronous_commit=local -c statement_timeout=0";
+        var command = new Command(options.PostBootstrap[0], [.. options.PostBootstrap.Skip(1), connection])
+        {
+            Environment = environment,
+            UseCLocale = false,
+        };
+        var result = await context.Runner.RunAsync(command, ScriptTimeout, cancellationToken);
+        return result.Succeeded
+            ? null
+            : $"bootstrap.post_bootstrap ({options.PostBootstrap[0]}): {result.ErrorSummary}";
+    }
+
+    private async Task InSessionAsync(Func<SqlSession, Task> work, CancellationToken cancellationToken)
+    {
+        await using var session = await context.ConnectAsync(RoleCreationTimeout, cancellationToken);
+        foreach (var statement in PostgresQueries.DisableStatementLogging)
+        {
+            await session.ExecuteAsync(statement);
+        }
+
+        await work(session);
+    }
+
+    private static async Task EnsureRoleAsync(
+        SqlSession session,
+        UserCredentials user,
+        string attributes,
+        bool requiresPassword
+    )
+    {
+        if (user.Username is not { } name || (requiresPassword && user.Password is null))
+        {
+            return;
+        }
+
+        var rows = await session.QueryAsync(PostgresQueries.RoleExists, name);
+        await session.ExecuteAsync(PostgresQueries.CreateOrAlterRole(rows is [[true]], user, attributes));
+    }
+}

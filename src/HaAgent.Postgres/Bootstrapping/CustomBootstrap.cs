@@ -1,0 +1,123 @@
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+using HaAgent.Postgres.ConfigFiles;
+using HaAgent.Postgres.Control;
+using HaAgent.Postgres.Provisioning;
+using HaAgent.Postgres.Reconfiguration;
+using HaAgent.Postgres.Runtime;
+
+namespace HaAgent.Postgres.Bootstrapping;
+
+/// <summary>
+/// Creates the data directory of a new cluster with the command of <c>bootstrap.method</c>, for example one that
+/// restores a backup.
+/// </summary>
+/// <remarks>
+/// The result is equivalent to that of initdb: a cleanly shut down primary to which no client has connected. WAL has
+/// been replayed to the recovery target, a new timeline has begun, and the configured superuser can log in.
+/// </remarks>
+internal sealed class CustomBootstrap(
+    ServerContext context,
+    DataDirectoryManager directoryManager,
+    FilePlanner planner,
+    ParameterCatalogCache catalogs
+)
+{
+    private readonly DataDirectoryCommand _command = new(context, directoryManager);
+    private readonly ArchiveRecovery _recovery = new(context);
+
+    public Task<StepResult> InitializeAsync(BootstrapMethod method, CancellationToken cancellationToken) =>
+        StepRunner.RunAsync(context, $"bootstrap.{method.Name}", () => CreateOrCleanUpAsync(method, cancellationToken));
+
+    private async Task<string?> CreateOrCleanUpAsync(BootstrapMethod method, CancellationToken cancellationToken)
+    {
+        var problem = RecoveryTarget.Validate(method)
+            ?? context.Layout.ValidateForCreation(context.Configuration)
+            ?? directoryManager.PrepareForCreation(method.Name);
+        if (problem is not null)
+        {
+            return problem;
+        }
+
+        try
+        {
+            problem = await StepRunner.TryAsync(() => RestoreAndRecoverAsync(method, cancellationToken));
+        }
+        catch (OperationCanceledException)
+        {
+            await context.Postmaster.Exited;
+            directoryManager.CleanUpFailedCreation();
+            throw;
+        }
+
+        if (problem is null)
+        {
+            // The creation marker stays until the roles exist, so that an incomplete cluster is recognized as such.
+            return null;
+        }
+
+        directoryManager.CleanUpFailedCreation();
+        return $"{problem}. The incomplete data directory was removed. "
+            + $"Correct bootstrap.{method.Name} or its backup, then start the agent again";
+    }
+
+    private Task<string?> RunCommandAsync(BootstrapMethod method, CancellationToken cancellationToken) =>
+        _command.RunAsync(
+            "bootstrap." + method.Name,
+            method.Program.Command[0],
+            method.BuildArguments(context.Options.Scope, context.DataDirectory),
+            new Dictionary<string, string> { ["PGPASSFILE"] = context.Options.PassFile },
+            systemIdentifier: "",
+            cancellationToken
+        );
+
+    private async Task<string?> RestoreAndRecoverAsync(BootstrapMethod method, CancellationToken cancellationToken)
+    {
+        var options = context.Options;
+        var progress = new CopyProgressMonitor(context);
+        if (
+            await progress.RunAsync(
+                token => RunCommandAsync(method, token),
+                hasExistingFiles: false,
+                cancellationToken
+            ) is
+            { } problem
+        )
+        {
+            return problem;
+        }
+
+        // Read the recovery settings first, because writing the configuration removes them.
+        var (recovery, targetProblem) = RecoveryTarget.ReadSettings(method, options.DataDirectory);
+        if (targetProblem is not null)
+        {
+            return targetProblem;
+        }
+
+        // No server is running, so the PID file came with the backup.
+        File.Delete(Path.Combine(options.DataDirectory, PostmasterPidFile.Name));
+        CopiedDataDirectory.PrepareForStart(context);
+        context.Files.AppendBootstrapHba(context.Configuration);
+        if (await context.Binary.GetInfoAsync(cancellationToken) is not { } binary)
+        {
+            return $"{context.Configuration.GetToolPath("postgres")} --version printed no version: check postgresql.bin_dir";
+        }
+
+        var catalog = await catalogs.GetForInstalledBinaryAsync(cancellationToken);
+        var plan = await planner.BuildPlanAsync(binary, catalog, isPrimary: true, source: null, cancellationToken);
+        context.Files.Write(plan, context.Warn);
+        context.Files.WriteSignalFiles(asPrimary: true);
+        StatsTempDirectory.Prepare(
+            context.Files.GetConfPath(plan.Configuration),
+            options.DataDirectory,
+            binary.Version,
+            context.Warn
+        );
+        if (recovery is not null && await _recovery.RunAsync(plan, recovery, cancellationToken) is { } recoveryProblem)
+        {
+            return $"the restored server did not reach the end of its recovery: {recoveryProblem}";
+        }
+
+        return await SuperuserPassword.SetAsync(context, plan, hasReplayed: recovery is not null, cancellationToken);
+    }
+}

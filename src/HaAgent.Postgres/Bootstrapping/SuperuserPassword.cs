@@ -1,0 +1,73 @@
+using HaAgent.Postgres.ConfigFiles;
+using HaAgent.Postgres.Processes;
+using HaAgent.Postgres.Runtime;
+using HaAgent.Postgres.Sql;
+
+namespace HaAgent.Postgres.Bootstrapping;
+
+/// <summary>
+/// Sets the configured superuser password in a restored cluster, which still has the password from the time of the
+/// backup.
+/// </summary>
+/// <remarks>
+/// A single-user backend needs no password and accepts no clients, so <c>pg_hba.conf</c> does not have to be opened
+/// temporarily, as Patroni does. The backend also performs crash recovery for a backup that needed no archive recovery.
+/// </remarks>
+internal static class SuperuserPassword
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromHours(12);
+
+    /// <summary>Sets the password.</summary>
+    /// <param name="hasReplayed">
+    /// Whether WAL has already been replayed. If not, the backend runs even without a configured password, because
+    /// replay could exceed the timeout of the first start.
+    /// </param>
+    /// <returns>An error message, or null on success.</returns>
+    public static async Task<string?> SetAsync(
+        ServerContext context,
+        FilePlan plan,
+        bool hasReplayed,
+        CancellationToken cancellationToken
+    )
+    {
+        var user = context.Options.Superuser;
+        var hasPassword = user is { Username: not null, Password: not null };
+        if (hasReplayed && !hasPassword)
+        {
+            return null;
+        }
+
+        // The statement contains the password, so disable all statement logging.
+        List<string> arguments = ["--single", "-j", "-D", context.DataDirectory];
+        foreach (
+            var setting in (string[])
+                [
+                    "config_file=" + context.Files.GetConfPath(plan.Configuration),
+                    "data_directory=" + context.DataDirectory,
+                    "lc_messages=C",
+                    "log_destination=stderr",
+                    "logging_collector=off",
+                    "log_statement=none",
+                    "log_min_duration_statement=-1",
+                    "log_min_error_statement=panic",
+                    "log_error_verbosity=terse",
+                    "synchronous_commit=local",
+                    "standard_conforming_strings=on",
+                ]
+        )
+        {
+            arguments.AddRange(["-c", setting]);
+        }
+
+        var command = new Command(plan.Configuration.GetToolPath("postgres"), [.. arguments, "template1"])
+        {
+            Environment = context.BuildServerEnvironment(),
+            Input = hasPassword ? PostgresQueries.EnsureRole(user, "SUPERUSER LOGIN") + ";\n\n" : "",
+        };
+        var result = await context.Runner.RunAsync(command, Timeout, cancellationToken);
+        await context.Postmaster.Exited;
+        return result.Succeeded && !result.Error.Contains("ERROR:", StringComparison.Ordinal)
+            ? null
+            : $"the restored server could not replay its WAL, or could not set the password of the superuser '{user.Username}': {result.ErrorSummary}";
+    }
+}

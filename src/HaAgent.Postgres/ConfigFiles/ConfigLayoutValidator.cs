@@ -1,0 +1,132 @@
+using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Parameters;
+using HaAgent.Postgres.Settings;
+
+namespace HaAgent.Postgres.ConfigFiles;
+
+/// <summary>
+/// Checks that the configuration files would start the server in <c>postgresql.data_dir</c>. Changes nothing.
+/// </summary>
+/// <remarks>
+/// PostgreSQL uses the <c>data_directory</c> of its configuration file if one is set. A file from another server, or
+/// from before the data was moved, would start a server in the wrong directory.
+/// </remarks>
+internal sealed class ConfigLayoutValidator(PostgresOptions options)
+{
+    /// <summary>Returns why a server must not be started with these files, or null if it can be.</summary>
+    public string? ValidateForStart(PostgresEffectiveConfiguration configuration) =>
+        CatchIoErrors(() => CheckDataDirectorySetting(ConfReader.Read(GetBaseFilePath(configuration))));
+
+    /// <summary>
+    /// Returns why a newly created data directory could not be started, or null. This detects the problem before initdb
+    /// or a base backup runs.
+    /// </summary>
+    /// <remarks>Files inside the data directory are ignored, because they will be replaced.</remarks>
+    public string? ValidateForCreation(PostgresEffectiveConfiguration configuration) =>
+        CatchIoErrors(() =>
+        {
+            var settings = ConfReader
+                .Read(GetBaseFilePath(configuration))
+                .FindAll(setting => IsOutsideDataDirectory(setting.File));
+            return CheckDataDirectorySetting(settings)
+                ?? CheckIncludedFiles(configuration, settings)
+                ?? CheckConfigDirectory();
+        });
+
+    /// <summary>
+    /// Returns the path of the file with the settings that the agent does not manage, written by the operator or by
+    /// initdb. The file may not exist yet.
+    /// </summary>
+    public string GetBaseFilePath(PostgresEffectiveConfiguration configuration)
+    {
+        if (configuration.CustomConf is { } custom)
+        {
+            return Path.GetFullPath(custom, options.ConfigDirectory);
+        }
+
+        var stem = Path.Combine(options.ConfigDirectory, configuration.ConfigBaseName);
+        var isOriginal =
+            !File.Exists(stem + ".base.conf")
+            && File.Exists(stem + ".conf")
+            && !PostgresConfFile.IsGenerated(File.ReadAllText(stem + ".conf"));
+        return isOriginal ? stem + ".conf" : stem + ".base.conf";
+    }
+
+    /// <summary>Whether two paths refer to the same directory, which need not exist yet.</summary>
+    internal static bool IsSameDirectory(string first, string second)
+    {
+        var (a, b) = (
+            Path.TrimEndingDirectorySeparator(Path.GetFullPath(first)),
+            Path.TrimEndingDirectorySeparator(Path.GetFullPath(second))
+        );
+        return a == b || ResolveLinks(a) == ResolveLinks(b);
+    }
+
+    private string? CheckDataDirectorySetting(List<ConfSetting> settings) =>
+        settings.FindEffective("data_directory") is { } setting
+        && !IsSameDirectory(setting.Value, options.DataDirectory)
+            ? $"{setting.Location} sets data_directory = '{setting.Value}', but postgresql.data_dir is '{options.DataDirectory}'. PostgreSQL would run "
+                + "the server in that other directory, so it is not started. Remove the line, or correct postgresql.data_dir"
+            : null;
+
+    private string? CheckIncludedFiles(PostgresEffectiveConfiguration configuration, List<ConfSetting> settings)
+    {
+        if (
+            configuration.CustomConf is { } custom
+            && GetBaseFilePath(configuration) is var file
+            && IsOutsideDataDirectory(file)
+            && !File.Exists(file)
+        )
+        {
+            return $"postgresql.custom_conf = '{custom}': {file} does not exist, "
+                + "and PostgreSQL does not start without it";
+        }
+
+        return settings.Find(setting => setting.IsBrokenInclude()) is { } broken
+            ? $"{broken.Location} has {broken.Name} = '{broken.Value}', which does not exist, and PostgreSQL does not start without it"
+            : null;
+    }
+
+    private string? CheckConfigDirectory()
+    {
+        var directory = options.ConfigDirectory;
+        if (!IsOutsideDataDirectory(directory))
+        {
+            return null;
+        }
+
+        var nearestExisting = UnixFileSystem.FindNearestExistingDirectory(directory);
+        if (UnixFileSystem.IsDirectoryWritable(nearestExisting))
+        {
+            return null;
+        }
+
+        return nearestExisting == directory
+            ? $"postgresql.config_dir = '{directory}': is not writable for this user, and the agent writes postgresql.conf there"
+            : $"postgresql.config_dir = '{directory}': does not exist and cannot be created, because {nearestExisting} is not writable for this user";
+    }
+
+    private bool IsOutsideDataDirectory(string path) =>
+        !(path + "/").StartsWith(options.DataDirectory + "/", StringComparison.Ordinal);
+
+    /// <summary>Resolves all symbolic links, even if the last components of the path do not exist yet.</summary>
+    private static string ResolveLinks(string path) =>
+        UnixFileSystem.GetRealPath(path)
+        ?? (
+            Path.GetDirectoryName(path) is { } parent
+                ? Path.Combine(ResolveLinks(parent), Path.GetFileName(path))
+                : path
+        );
+
+    private static string? CatchIoErrors(Func<string?> check)
+    {
+        try
+        {
+            return check();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return $"PostgreSQL's configuration cannot be read, so its data directory is unknown: {e.Message}";
+        }
+    }
+}

@@ -1,0 +1,105 @@
+using HaAgent.Core.Formats;
+using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Parameters;
+using HaAgent.Postgres.Settings;
+
+namespace HaAgent.Postgres.ConfigFiles;
+
+/// <summary>
+/// Finds and comments out host-specific settings in files that a base backup or a rewind copied from another member.
+/// </summary>
+/// <remarks>
+/// A copied <c>data_directory</c> would start the wrong server, a copied <c>hba_file</c> would apply the wrong
+/// authentication rules, and a missing <c>include_dir</c> would prevent the start. All other settings belong to the
+/// cluster and are kept.
+/// </remarks>
+internal static class CopiedSettings
+{
+    public static readonly string[] TlsFiles = ["ssl_cert_file", "ssl_key_file", "ssl_ca_file", "ssl_crl_file"];
+
+    private const string CommentPrefix = "# (of the member that this was copied from) ";
+
+    /// <summary>Addresses and file locations, which the agent sets itself.</summary>
+    private static readonly string[] HostSpecificParameters =
+    [
+        "data_directory",
+        "config_file",
+        "hba_file",
+        "ident_file",
+        "external_pid_file",
+        "listen_addresses",
+        "port",
+    ];
+
+    /// <summary>Whether the setting is an address or a path, which may differ between hosts.</summary>
+    public static bool IsPathOrAddress(ConfSetting setting) =>
+        Array.IndexOf(HostSpecificParameters, setting.Name) >= 0 || setting.Name == SocketDirectories.Parameter;
+
+    /// <summary>Whether the setting is valid only on the host for which it was written.</summary>
+    /// <param name="dataDirectory">The base for relative socket directories.</param>
+    public static bool IsHostSpecific(ConfSetting setting, string dataDirectory) =>
+        Array.IndexOf(HostSpecificParameters, setting.Name) >= 0
+        || setting.IsBrokenInclude()
+        || (
+            setting.Name == SocketDirectories.Parameter
+            && SocketDirectories
+                .Split(setting.Value)
+                .Any(directory =>
+                    directory[0] != '@'
+                    && !UnixFileSystem.IsDirectoryWritable(Path.GetFullPath(directory, dataDirectory))
+                )
+        );
+
+    /// <summary>Returns a warning for each configured TLS file that does not exist on this host.</summary>
+    /// <remarks>
+    /// Certificates outside the data directory are not copied, and PostgreSQL does not start without them. The settings
+    /// are kept anyway, because a server without TLS is useless to clients that require it.
+    /// </remarks>
+    /// <param name="conf">The settings of <c>postgresql.base.conf</c> and its included files.</param>
+    /// <param name="auto">The settings of <c>postgresql.auto.conf</c>, which override all others.</param>
+    /// <param name="parameters">The parameters that the agent sets, which override <paramref name="conf"/>.</param>
+    public static IEnumerable<string> DescribeMissingTlsFiles(
+        IReadOnlyCollection<ConfSetting> conf,
+        IReadOnlyCollection<ConfSetting> auto,
+        IReadOnlyDictionary<string, string> parameters
+    )
+    {
+        if (
+            ValueParsers.ParseBool(
+                auto.FindEffective("ssl")?.Value
+                    ?? parameters.GetValueOrDefault("ssl")
+                    ?? conf.FindEffective("ssl")?.Value
+            ) != true
+        )
+        {
+            return [];
+        }
+
+        return TlsFiles
+            .Select(name =>
+                auto.FindEffective(name) ?? (parameters.ContainsKey(name) ? null : conf.FindEffective(name))
+            )
+            .OfType<ConfSetting>()
+            .Where(setting => setting.Value.StartsWith('/') && !File.Exists(setting.Value))
+            .Select(setting =>
+                $"{setting.Location} came from the other member and sets {setting.Name} = '{setting.Value}', which this user cannot find here. PostgreSQL "
+                + $"does not start without it: put the file there, or set postgresql.parameters.{setting.Name} in this member's own file"
+            );
+    }
+
+    /// <summary>Comments out the line of each setting in its file.</summary>
+    /// <exception cref="IOException">A file cannot be written.</exception>
+    public static void CommentOut(IEnumerable<ConfSetting> settings, string dataDirectory)
+    {
+        foreach (var file in settings.GroupBy(setting => setting.File))
+        {
+            var lines = File.ReadAllText(file.Key).Split('\n');
+            foreach (var setting in file)
+            {
+                lines[setting.Line - 1] = CommentPrefix + lines[setting.Line - 1].TrimStart();
+            }
+
+            AtomicFile.WriteConfiguration(file.Key, string.Join('\n', lines), dataDirectory);
+        }
+    }
+}

@@ -1,0 +1,94 @@
+using System.Globalization;
+using HaAgent.Core.Formats;
+using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Settings;
+using HaAgent.Postgres.Versions;
+
+namespace HaAgent.Postgres.ConfigFiles;
+
+/// <summary>
+/// Prevents Debian from starting the server at boot. Debian starts every cluster in <c>/etc/postgresql/VERSION/NAME</c>
+/// whose <c>start.conf</c> is missing or contains <c>auto</c>, so a former primary could become writable alongside the
+/// new primary.
+/// </summary>
+internal static class DebianAutostart
+{
+    /// <summary>Where Debian looks for clusters at boot.</summary>
+    private const string ClustersDirectory = "/etc/postgresql";
+
+    private const string Content = """
+        # The agent for high availability starts and stops this server. Debian must not start it at boot:
+        # an old primary would take writes beside the new one.
+        disabled
+
+        """;
+
+    /// <summary><c>pg_lsclusters</c> fails for any user who cannot read <c>start.conf</c>.</summary>
+    private const UnixFileMode WorldReadable =
+        UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
+
+    /// <summary>
+    /// Writes <c>start.conf</c> in a new configuration directory. An existing configuration is left unchanged, because
+    /// the operator may have chosen its start mode deliberately.
+    /// </summary>
+    /// <exception cref="IOException">The file cannot be written.</exception>
+    public static void DisableForNewCluster(PostgresOptions options)
+    {
+        var file = GetStartConfPath(options);
+        if (HasDebianLayout(options) && !File.Exists(file) && !File.Exists(GetPostgresqlConfPath(options)))
+        {
+            AtomicFile.Write(file, Content, WorldReadable);
+        }
+    }
+
+    /// <summary>Returns a warning if Debian would start the server at boot, otherwise null.</summary>
+    /// <param name="clustersDirectory">Overrides Debian's directory in tests.</param>
+    public static string? GetWarning(PostgresOptions options, string clustersDirectory = ClustersDirectory)
+    {
+        var file = GetStartConfPath(options);
+        if (!HasDebianLayout(options) || !File.Exists(GetPostgresqlConfPath(options)))
+        {
+            return null;
+        }
+
+        // Other systems may use the same directory layout. Outside Debian's directory, a missing file is harmless.
+        var exists = File.Exists(file);
+        if (
+            exists
+                ? ReadStartMode(file) != "auto"
+                : !options.ConfigDirectory.StartsWith(clustersDirectory + "/", StringComparison.Ordinal)
+        )
+        {
+            return null;
+        }
+
+        var state = exists ? "says 'auto'" : "is missing";
+        return $"{file} {state}, so Debian starts this server at boot without the agent. After a failover an old "
+            + $"primary would accept writes alongside the new one. Run: echo disabled | sudo tee {ShellArguments.Quote(file)}";
+    }
+
+    private static bool HasDebianLayout(PostgresOptions options) =>
+        options.ConfigDirectory != options.DataDirectory
+        && int.TryParse(
+            Path.GetFileName(Path.GetDirectoryName(options.ConfigDirectory)),
+            NumberStyles.None,
+            CultureInfo.InvariantCulture,
+            out var major
+        )
+        && major is >= PostgresVersion.OldestMajor and <= PostgresVersion.NewestMajor;
+
+    /// <summary>Returns the first line that is not blank or a comment, as Debian's tools do.</summary>
+    private static string ReadStartMode(string file) =>
+        UnixFileSystem.IsReadable(file)
+            ? File.ReadLines(file)
+                .Select(line => line.Split('#')[0].Trim())
+                .FirstOrDefault(line => line.Length > 0, "auto")
+            : "";
+
+    private static string GetStartConfPath(PostgresOptions options) =>
+        Path.Combine(options.ConfigDirectory, "start.conf");
+
+    /// <summary>Debian recognizes a cluster by this file, even if the agent's file has another name.</summary>
+    private static string GetPostgresqlConfPath(PostgresOptions options) =>
+        Path.Combine(options.ConfigDirectory, "postgresql.conf");
+}

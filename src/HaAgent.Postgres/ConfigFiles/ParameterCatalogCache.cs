@@ -1,0 +1,99 @@
+using HaAgent.Postgres.Control;
+using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Parameters;
+using HaAgent.Postgres.Sql;
+
+namespace HaAgent.Postgres.ConfigFiles;
+
+/// <summary>
+/// Provides the <see cref="ParameterCatalog"/>: from the running server if possible, otherwise from the cache file,
+/// otherwise from <c>postgres --describe-config</c>.
+/// </summary>
+/// <remarks>
+/// Each catalog belongs to one server version. After a package upgrade, the executable on disk may be newer than the
+/// running server.
+/// </remarks>
+internal sealed class ParameterCatalogCache(ServerBinary binary, string dataDirectory)
+{
+    private volatile VersionedCatalog? _current;
+    private volatile ParameterCatalog? _complete;
+
+    /// <summary>The latest catalog from <c>pg_settings</c> of this data directory; null if there is none.</summary>
+    public ParameterCatalog? Complete => _complete;
+
+    private string CacheFile => Path.Combine(dataDirectory, "haagent.parameters.json");
+
+    /// <summary>Reads the previous agent's catalog, to check the first configuration from the DCS.</summary>
+    public async Task LoadAsync()
+    {
+        try
+        {
+            _complete = ParameterCatalog.FromJson(await File.ReadAllTextAsync(CacheFile), serverVersion: null);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The catalog will be read from the server once it is running.
+        }
+    }
+
+    /// <summary>Returns the catalog for a server that will be started from the installed executable.</summary>
+    public async Task<ParameterCatalog> GetForInstalledBinaryAsync(CancellationToken cancellationToken)
+    {
+        if (await binary.GetInfoAsync(cancellationToken) is not { } installed)
+        {
+            return ParameterCatalog.Empty;
+        }
+
+        if (_current is { } current && current.Version == installed.VersionText)
+        {
+            return current.Catalog;
+        }
+
+        var cached = File.Exists(CacheFile)
+            ? ParameterCatalog.FromJson(
+                await File.ReadAllTextAsync(CacheFile, cancellationToken),
+                installed.VersionText
+            )
+            : null;
+        var catalog = cached ?? await binary.DescribeAsync(cancellationToken);
+        _current = new VersionedCatalog(installed.VersionText, catalog);
+        return catalog;
+    }
+
+    /// <summary>Reads the catalog from the running server and caches it for later starts.</summary>
+    public async Task<ParameterCatalog> GetForRunningServerAsync(SqlSession session)
+    {
+        var version = (string)(await session.QueryAsync(PostgresQueries.Version))[0][0]!;
+        if (_current is { Catalog.IsComplete: true } current && current.Version == version)
+        {
+            return _complete = current.Catalog;
+        }
+
+        var rows = await session.QueryAsync(PostgresQueries.Parameters);
+        var catalog = ParameterCatalog.FromServer(
+            rows.Select(row => new ParameterRow(
+                (string)row[0]!, // name, vartype and context are never null
+                (string)row[1]!,
+                (string?)row[2],
+                (string?)row[3],
+                (string?)row[4],
+                [.. ((string?)row[5])?.Split('\n') ?? []],
+                (string)row[6]!
+            ))
+        );
+        _current = new VersionedCatalog(version, catalog);
+        _complete = catalog;
+        try
+        {
+            AtomicFile.Write(CacheFile, catalog.ToJson(version), AtomicFile.GetMode(CacheFile, dataDirectory));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The cache is only an optimization. A full disk is reported by the writes that matter.
+        }
+
+        return catalog;
+    }
+
+    private sealed record VersionedCatalog(string Version, ParameterCatalog Catalog);
+}

@@ -1,0 +1,270 @@
+using HaAgent.Core.Model;
+using HaAgent.Postgres.Control;
+using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Libpq;
+using HaAgent.Postgres.Parameters;
+using HaAgent.Postgres.Settings;
+using HaAgent.Postgres.Versions;
+
+namespace HaAgent.Postgres.ConfigFiles;
+
+/// <summary>Everything needed to write the configuration files of a server.</summary>
+/// <param name="Source">The WAL source of a standby, or null if there is none.</param>
+/// <param name="KeepsHba">
+/// Whether <c>pg_hba.conf</c> is left unchanged because PostgreSQL rejected the configured rules.
+/// </param>
+internal sealed record FilePlan(
+    PostgresEffectiveConfiguration Configuration,
+    ServerParameters Parameters,
+    PostgresVersion Version,
+    bool IsPrimary,
+    WalSource? Source,
+    bool KeepsHba = false
+)
+{
+    public bool IsStandbyLeader => Source?.Remote is not null;
+}
+
+/// <summary>Writes the server's configuration and signal files. All methods perform blocking I/O.</summary>
+/// <param name="options">Supplies names and paths, which a reload never changes.</param>
+/// <param name="backups">Used to restore lost files.</param>
+/// <param name="syncStandbyNames">
+/// Supplies <c>synchronous_standby_names</c>, which changes independently of the configuration.
+/// </param>
+internal sealed class ServerFiles(
+    PostgresOptions options,
+    ConfigFileBackups backups,
+    SyncStandbyNamesSetting syncStandbyNames
+)
+{
+    private const string RecoverySignal = "recovery.signal";
+
+    /// <summary>Writes the configuration files whose content differs.</summary>
+    /// <param name="warn">Receives a message for each setting that is omitted.</param>
+    /// <returns>True if any file was written.</returns>
+    /// <exception cref="IOException">A file cannot be written.</exception>
+    public bool Write(FilePlan plan, Action<string> warn)
+    {
+        lock (syncStandbyNames.WriteLock)
+        {
+            return WriteAll(plan, warn);
+        }
+    }
+
+    /// <summary>
+    /// Creates or removes the signal files that determine whether the server starts as a primary or a standby.
+    /// </summary>
+    public void WriteSignalFiles(bool asPrimary)
+    {
+        File.Delete(Path.Combine(options.DataDirectory, RecoverySignal));
+        var standby = Path.Combine(options.DataDirectory, DataDirectoryReader.StandbySignal);
+        if (asPrimary)
+        {
+            File.Delete(standby);
+            UnixFileSystem.SynchronizeDirectory(options.DataDirectory);
+        }
+        else if (!File.Exists(standby))
+        {
+            AtomicFile.Write(standby, "", AtomicFile.GetMode(standby, options.DataDirectory));
+        }
+    }
+
+    /// <summary>Returns the arguments for starting a postmaster with these files.</summary>
+    /// <remarks>
+    /// <c>-D</c> only locates the configuration file. <c>--data-directory</c> ensures that no file, not even one that
+    /// is being changed concurrently, can select another server's data.
+    /// </remarks>
+    public List<string> BuildCommandLine(FilePlan plan) =>
+        [
+            "-D",
+            options.DataDirectory,
+            "--data-directory=" + options.DataDirectory,
+            "--config-file=" + GetConfPath(plan.Configuration),
+            .. plan.Parameters.BuildCommandLine(),
+        ];
+
+    public string GetConfPath(PostgresEffectiveConfiguration configuration) =>
+        Path.Combine(options.ConfigDirectory, configuration.ConfigBaseName + ".conf");
+
+    /// <summary>
+    /// Appends <c>bootstrap.pg_hba</c> to the <c>pg_hba.conf</c> created by initdb, unless <c>postgresql.pg_hba</c> or
+    /// <c>hba_file</c> is set.
+    /// </summary>
+    public void AppendBootstrapHba(PostgresEffectiveConfiguration configuration)
+    {
+        if (
+            options.BootstrapHba.IsEmpty
+            || configuration.GetHbaLines(isPrimary: true) is not null
+            || configuration.GetParameters(isPrimary: true).ContainsKey("hba_file")
+        )
+        {
+            return;
+        }
+
+        var path = Path.Combine(options.ConfigDirectory, "pg_hba.conf");
+        var existingContent = File.Exists(path) ? File.ReadAllText(path) : "";
+        WriteIfDifferent(path, existingContent + string.Concat(options.BootstrapHba.Select(line => line + "\n")));
+    }
+
+    private bool WriteAll(FilePlan plan, Action<string> warn)
+    {
+        var configuration = plan.Configuration;
+        var parameters = new SortedDictionary<string, string>(plan.Parameters.Values, StringComparer.OrdinalIgnoreCase);
+        var (hbaLines, identLines) = (
+            configuration.GetHbaLines(plan.IsPrimary, plan.IsStandbyLeader),
+            configuration.GetIdentLines(plan.IsPrimary, plan.IsStandbyLeader)
+        );
+        var managedHbaPath = ResolveManagedFile(parameters, "hba_file", "pg_hba", hbaLines, warn);
+        var managedIdentPath = ResolveManagedFile(parameters, "ident_file", "pg_ident", identLines, warn);
+        syncStandbyNames.AddTo(parameters, GetConfPath(configuration));
+        var recovery = plan.IsPrimary ? null : BuildRecoverySettings(plan, warn);
+        var include = PrepareBaseFile(configuration, warn);
+        if (options.ConfigDirectory != options.DataDirectory || SetsDataDirectory(include))
+        {
+            // Tools such as pg_rewind and Debian's pg_lsclusters read the data directory from this file.
+            parameters["data_directory"] = options.DataDirectory;
+        }
+
+        var changed = WriteIfDifferent(
+            GetConfPath(configuration),
+            PostgresConfFile.Render(include, parameters, recovery),
+            modeTemplate: Path.GetFullPath(include, options.ConfigDirectory)
+        );
+        changed |= !plan.KeepsHba && WriteLines(managedHbaPath, hbaLines);
+        changed |= WriteLines(managedIdentPath, identLines);
+        return changed | CleanAutoConf();
+    }
+
+    /// <summary>
+    /// Whether the operator's file sets <c>data_directory</c>. Its spelling may differ from the command line, for
+    /// example through a symbolic link. PostgreSQL would report that as a pending restart unless the generated file
+    /// overrides it with the command line's spelling.
+    /// </summary>
+    /// <remarks>
+    /// The generated file omits the parameter where possible. Otherwise, starting a manual copy of the data directory
+    /// would start the original server.
+    /// </remarks>
+    private bool SetsDataDirectory(string include) =>
+        ConfReader.Read(Path.GetFullPath(include, options.ConfigDirectory)).FindEffective("data_directory") is not null;
+
+    private SortedDictionary<string, string> BuildRecoverySettings(FilePlan plan, Action<string> warn)
+    {
+        string? connInfo = null;
+        var credentials = plan.Configuration.Local.Replication;
+        if (plan.Source?.BuildConnInfo(credentials, plan.Configuration.Database, plan.Version) is { } keys)
+        {
+            PassFile.Write(options.PassFile, plan.Source.Hosts, credentials);
+            keys["application_name"] = options.Name;
+            if (plan.Configuration.KrbServiceName is { } service)
+            {
+                keys["krbsrvname"] = service;
+            }
+
+            if (credentials.Password is not null)
+            {
+                keys["passfile"] = options.PassFile;
+            }
+
+            connInfo = ConnInfo.Render(keys);
+        }
+
+        var slot = plan.Configuration.UseSlots
+            ? plan.Source?.GetSlotName(memberSlot: new NodeName(options.Name).ToSlotName())
+            : null;
+        var settings = RecoveryParameters.BuildForStandby(plan.Parameters.Recovery, connInfo, slot, plan.Version);
+        foreach (
+            var name in settings.Keys.Where(name => settings[name].Contains('\0', StringComparison.Ordinal)).ToList()
+        )
+        {
+            warn($"Removing recovery parameter={name}: its value contains a zero byte");
+            settings.Remove(name);
+        }
+
+        return settings;
+    }
+
+    /// <summary>
+    /// Returns the file that the generated file includes. On first use, the original <c>postgresql.conf</c> is renamed
+    /// to become the base file.
+    /// </summary>
+    private string PrepareBaseFile(PostgresEffectiveConfiguration configuration, Action<string> warn)
+    {
+        if (configuration.CustomConf is { } custom)
+        {
+            return custom;
+        }
+
+        var name = configuration.ConfigBaseName + ".base.conf";
+        var path = Path.Combine(options.ConfigDirectory, name);
+        if (!File.Exists(path))
+        {
+            var conf = GetConfPath(configuration);
+            if (File.Exists(conf) && !PostgresConfFile.IsGenerated(File.ReadAllText(conf)))
+            {
+                File.Move(conf, path);
+                UnixFileSystem.SynchronizeDirectory(options.ConfigDirectory);
+            }
+            else
+            {
+                var backup = backups.ReadBackup(name);
+                warn(
+                    backup is null
+                        ? $"{path} is missing, and there is no copy of it: PostgreSQL uses the defaults for its settings"
+                        : $"{path} was missing and is restored from the copy in {options.DataDirectory}"
+                );
+                WriteIfDifferent(path, backup ?? "");
+            }
+        }
+
+        return name;
+    }
+
+    /// <summary>Sets <c>hba_file</c> or <c>ident_file</c> in <paramref name="parameters"/>.</summary>
+    /// <returns>
+    /// The path that the agent writes, or null if the parameter points to a file that the operator manages.
+    /// </returns>
+    private string? ResolveManagedFile(
+        SortedDictionary<string, string> parameters,
+        string parameter,
+        string name,
+        List<string>? lines,
+        Action<string> warn
+    )
+    {
+        var managedPath = Path.Combine(options.ConfigDirectory, name + ".conf");
+        if (parameters.TryGetValue(parameter, out var configured) && configured.Length > 0)
+        {
+            var fullPath = Path.GetFullPath(configured, options.ConfigDirectory);
+            if (fullPath == managedPath || lines is null || File.Exists(fullPath))
+            {
+                parameters[parameter] = fullPath;
+                return fullPath == managedPath ? managedPath : null;
+            }
+
+            warn(
+                $"postgresql.parameters.{parameter} = '{configured}': {fullPath} does not exist. PostgreSQL gets the lines of postgresql.{name} instead"
+            );
+        }
+
+        parameters[parameter] = managedPath;
+        return managedPath;
+    }
+
+    private bool WriteLines(string? path, List<string>? lines) =>
+        path is not null && lines is not null && WriteIfDifferent(path, PostgresConfFile.RenderLines(lines));
+
+    /// <summary>
+    /// Removes recovery settings from <c>postgresql.auto.conf</c>, where they would override the agent's choice of
+    /// upstream server.
+    /// </summary>
+    private bool CleanAutoConf()
+    {
+        var path = PostgresConfFile.GetAutoConfPath(options.DataDirectory);
+        return File.Exists(path)
+            && PostgresConfFile.RemoveRecoverySettings(File.ReadAllText(path)) is { } cleaned
+            && WriteIfDifferent(path, cleaned);
+    }
+
+    private bool WriteIfDifferent(string path, string content, string? modeTemplate = null) =>
+        AtomicFile.WriteConfiguration(path, content, options.DataDirectory, modeTemplate);
+}

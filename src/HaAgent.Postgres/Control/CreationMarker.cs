@@ -1,0 +1,58 @@
+using HaAgent.Postgres.Settings;
+
+namespace HaAgent.Postgres.Control;
+
+/// <summary>A file next to the data directory that marks the directory as being created by the agent.</summary>
+/// <remarks>
+/// The marker is written first and removed last. Only its presence allows the agent to delete the directory's contents
+/// after a crash during creation (S5 in docs/invariants.md). It is outside the directory because pg_basebackup requires
+/// an empty target.
+/// <para>
+/// The first line names the creation method. Further lines list the tablespace directories that were empty before, or
+/// record that the server has accepted connections, in which case the directory is moved aside instead of deleted.
+/// </para>
+/// </remarks>
+internal sealed class CreationMarker(PostgresOptions options)
+{
+    private const string AcceptedConnectionsLine = "served";
+
+    /// <summary>In characters. The marker may be stored in an extended attribute, whose size is limited.</summary>
+    private const int MaxLength = 3000;
+
+    private readonly SidecarFile _file = new(options, "creating");
+
+    public bool Exists => _file.Exists;
+
+    public bool HasAcceptedConnections => Lines.Contains(AcceptedConnectionsLine);
+
+    /// <summary>
+    /// The tablespace directories that were empty or missing before, so that their contents come from this creation.
+    /// </summary>
+    public IEnumerable<string> Tablespaces => Lines.Where(Path.IsPathRooted);
+
+    private IEnumerable<string> Lines => (_file.Read() ?? "").Split('\n').Skip(1);
+
+    /// <summary>Writes the marker.</summary>
+    /// <param name="tablespaces">The tablespace directories to record.</param>
+    /// <exception cref="IOException">The marker cannot be written. The creation must not start.</exception>
+    public void Write(string method, params IEnumerable<string> tablespaces)
+    {
+        var text = method + "\n";
+        foreach (var directory in tablespaces.Where(directory => !directory.Contains('\n', StringComparison.Ordinal)))
+        {
+            text += text.Length + directory.Length < MaxLength ? directory + "\n" : "";
+        }
+
+        _file.Write(text);
+    }
+
+    public void RecordAcceptedConnections()
+    {
+        if (_file.Read() is { } text && !HasAcceptedConnections)
+        {
+            _file.Write(text.Split('\n')[0] + "\n" + AcceptedConnectionsLine + "\n");
+        }
+    }
+
+    public void Remove() => _file.Remove();
+}

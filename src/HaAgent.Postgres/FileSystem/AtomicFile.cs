@@ -1,0 +1,165 @@
+using HaAgent.Guard.Linux;
+
+namespace HaAgent.Postgres.FileSystem;
+
+/// <summary>
+/// Replaces files atomically: a concurrent reader, or a reader after a crash, sees either the complete old content or
+/// the complete new content.
+/// </summary>
+internal static class AtomicFile
+{
+    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+    private const string TemporarySuffix = ".haagent-new";
+
+    /// <summary>
+    /// Writes and fsyncs a temporary file, renames it to <paramref name="path"/>, and fsyncs the directory.
+    /// </summary>
+    /// <remarks>A symbolic link or FIFO at the path is replaced, not followed.</remarks>
+    /// <param name="mode">
+    /// The exact permission bits, regardless of the umask. They are set before any content is written.
+    /// </param>
+    /// <exception cref="IOException">The file could not be written. The old file is unchanged.</exception>
+    /// <exception cref="UnauthorizedAccessException">Permission to write the file was denied.</exception>
+    public static void Write(string path, string content, UnixFileMode mode = OwnerOnly)
+    {
+        var temporary = path + TemporarySuffix;
+        File.Delete(temporary);
+        using (
+            var file = new FileStream(
+                temporary,
+                new FileStreamOptions
+                {
+                    Mode = FileMode.CreateNew,
+                    Access = FileAccess.Write,
+                    Share = FileShare.None,
+                    UnixCreateMode = OwnerOnly,
+                }
+            )
+        )
+        {
+            File.SetUnixFileMode(file.SafeFileHandle, mode);
+            file.Write(System.Text.Encoding.UTF8.GetBytes(content));
+            file.Flush(flushToDisk: true);
+        }
+
+        File.Move(temporary, path, overwrite: true);
+        UnixFileSystem.SynchronizeDirectory(Path.GetDirectoryName(path)!);
+    }
+
+    /// <summary>Writes the file if its content or mode differs.</summary>
+    /// <returns>True if the file was written.</returns>
+    public static bool WriteIfDifferent(string path, string content, UnixFileMode mode)
+    {
+        if (OwnedFile.IsOwnedRegularFile(path) && HasContentAndMode(path, content, mode))
+        {
+            return false;
+        }
+
+        Write(path, content, mode);
+        return true;
+    }
+
+    /// <summary>Writes a configuration file if its content or mode differs.</summary>
+    /// <remarks>
+    /// A file outside the data directory keeps its mode, because other users may need to read it. For example, Debian's
+    /// <c>psql</c> wrapper reads <c>postgresql.conf</c> as the calling user.
+    /// </remarks>
+    /// <param name="modeTemplate">The file whose mode is used if <paramref name="path"/> does not exist yet.</param>
+    /// <returns>True if the file was written.</returns>
+    public static bool WriteConfiguration(
+        string path,
+        string content,
+        string dataDirectory,
+        string? modeTemplate = null
+    )
+    {
+        if (IsInside(path, dataDirectory))
+        {
+            return WriteThroughLink(path, content, GetMode(path, dataDirectory));
+        }
+
+        if (ContainsPassword(content))
+        {
+            return WriteThroughLink(path, content, OwnerOnly);
+        }
+
+        // Ignore the mode of a file that contains a password: the mode was restricted only for that reason.
+        var existingFile = Array.Find([path, modeTemplate], file =>
+            File.Exists(file) && !ContainsPassword(File.ReadAllText(file))
+        );
+        var mode = existingFile is null ? null : UnixFileSystem.Stat(existingFile)?.Mode;
+        return WriteThroughLink(path, content, mode ?? GetModeForNewFile(path, dataDirectory));
+    }
+
+    /// <summary>
+    /// Writes to the target of a symbolic link, so that a linked configuration file remains a link. This is safe
+    /// because only users who can change the server's configuration anyway can create such a link.
+    /// </summary>
+    private static bool WriteThroughLink(string path, string content, UnixFileMode mode)
+    {
+        var target = File.Exists(path) ? File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? path : path;
+        if (File.Exists(target) && HasContentAndMode(target, content, mode))
+        {
+            return false;
+        }
+
+        Write(target, content, mode);
+        return true;
+    }
+
+    private static bool HasContentAndMode(string path, string content, UnixFileMode mode) =>
+        File.ReadAllText(path) == content && File.GetUnixFileMode(path) == mode;
+
+    /// <summary>
+    /// Denies other users access to <c>pg_hba.conf</c> and <c>pg_ident.conf</c>, as Debian does. Authentication rules
+    /// may contain a password (<c>ldapbindpasswd</c>, <c>radiussecrets</c>).
+    /// </summary>
+    private static UnixFileMode GetModeForNewFile(string path, string dataDirectory) =>
+        Path.GetFileName(path) is "pg_hba.conf" or "pg_ident.conf"
+            ? GetMode(path, dataDirectory) & (OwnerOnly | UnixFileMode.GroupRead)
+            : GetMode(path, dataDirectory);
+
+    /// <summary>
+    /// Returns the mode for a new file. Inside the data directory it is 0600, or 0640 if the directory allows group
+    /// access. Elsewhere it follows the umask.
+    /// </summary>
+    public static UnixFileMode GetMode(string path, string dataDirectory)
+    {
+        if (IsInside(path, dataDirectory))
+        {
+            var isGroupReadable =
+                UnixFileSystem.Stat(dataDirectory) is (_, var mode) && mode.HasFlag(UnixFileMode.GroupRead);
+            return isGroupReadable ? OwnerOnly | UnixFileMode.GroupRead : OwnerOnly;
+        }
+
+        const UnixFileMode All =
+            OwnerOnly
+            | UnixFileMode.GroupRead
+            | UnixFileMode.GroupWrite
+            | UnixFileMode.OtherRead
+            | UnixFileMode.OtherWrite;
+        return All & ~ReadUmask();
+    }
+
+    private static bool IsInside(string path, string directory) =>
+        Path.GetFullPath(path).StartsWith(directory + "/", StringComparison.Ordinal);
+
+    /// <summary>Detects a password such as the <c>sslpassword</c> in <c>primary_conninfo</c>.</summary>
+    private static bool ContainsPassword(string content) =>
+        content.Contains("password=", StringComparison.OrdinalIgnoreCase);
+
+    private static UnixFileMode ReadUmask()
+    {
+        // umask(2) cannot read the mask without changing it for all threads, so use /proc.
+        const string Field = "Umask:";
+        foreach (var line in File.ReadLines("/proc/self/status"))
+        {
+            if (line.StartsWith(Field, StringComparison.Ordinal))
+            {
+                return (UnixFileMode)Convert.ToInt32(line[Field.Length..].Trim(), 8);
+            }
+        }
+
+        return UnixFileMode.GroupWrite | UnixFileMode.OtherRead | UnixFileMode.OtherWrite;
+    }
+}

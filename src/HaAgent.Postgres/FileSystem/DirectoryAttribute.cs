@@ -1,0 +1,58 @@
+using System.Runtime.InteropServices;
+using System.Text;
+
+namespace HaAgent.Postgres.FileSystem;
+
+/// <summary>
+/// Stores a short text in an extended attribute of a directory (xattr(7)). The attribute survives a reboot and the
+/// removal of the directory's contents.
+/// </summary>
+internal static unsafe partial class DirectoryAttribute
+{
+    private const int MaxValueBytes = 4096;
+
+    /// <summary>
+    /// Returns the value, or null if the attribute is not set or the file system does not support it.
+    /// </summary>
+    public static string? Read(string directory, string name)
+    {
+        var buffer = stackalloc byte[MaxValueBytes];
+        var length = GetAttribute(directory, GetQualifiedName(name), buffer, MaxValueBytes);
+        return length < 0 ? null : Encoding.UTF8.GetString(buffer, (int)length);
+    }
+
+    /// <summary>
+    /// Sets the attribute. Does nothing if the directory is missing or the file system has no extended attributes.
+    /// </summary>
+    /// <exception cref="IOException">The directory could not be fsynced.</exception>
+    public static void Write(string directory, string name, string text)
+    {
+        var bytes = Encoding.UTF8.GetBytes(text);
+        fixed (byte* value = bytes)
+        {
+            if (SetAttribute(directory, GetQualifiedName(name), value, (nuint)bytes.Length, 0) == 0)
+            {
+                UnixFileSystem.SynchronizeDirectory(directory);
+            }
+        }
+    }
+
+    public static void Remove(string directory, string name)
+    {
+        if (RemoveAttribute(directory, GetQualifiedName(name)) == 0)
+        {
+            UnixFileSystem.SynchronizeDirectory(directory);
+        }
+    }
+
+    private static string GetQualifiedName(string name) => "user.haagent." + name;
+
+    [LibraryImport("libc", EntryPoint = "getxattr", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial nint GetAttribute(string path, string name, byte* value, nuint size);
+
+    [LibraryImport("libc", EntryPoint = "setxattr", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int SetAttribute(string path, string name, byte* value, nuint size, int flags);
+
+    [LibraryImport("libc", EntryPoint = "removexattr", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int RemoveAttribute(string path, string name);
+}

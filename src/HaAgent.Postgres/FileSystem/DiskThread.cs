@@ -1,0 +1,98 @@
+namespace HaAgent.Postgres.FileSystem;
+
+/// <summary>A dedicated thread that performs file I/O for callers that must not block on a disk.</summary>
+/// <remarks>
+/// If the disk hangs, only this thread hangs. Each caller gets a <see cref="TimeoutException"/> after its own timeout.
+/// </remarks>
+internal sealed class DiskThread : IDisposable
+{
+    private const int MaxQueueLength = 64;
+
+    private readonly Queue<Action> _work = new();
+    private readonly TimeProvider _clock;
+    private readonly Thread _thread;
+    private bool _isDisposed;
+
+    public DiskThread(TimeProvider clock)
+    {
+        _clock = clock;
+        _thread = new Thread(Run) { IsBackground = true, Name = "postgres-disk" };
+        _thread.Start();
+    }
+
+    /// <summary>Queues an operation and returns its result.</summary>
+    /// <exception cref="TimeoutException">The operation did not finish in time. It may still run later.</exception>
+    /// <exception cref="IOException">The operation threw this exception.</exception>
+    public async Task<T> RunAsync<T>(Func<T> operation, TimeSpan timeout)
+    {
+        var completion = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
+        lock (_work)
+        {
+            ObjectDisposedException.ThrowIf(_isDisposed, this);
+            if (_work.Count == MaxQueueLength)
+            {
+                throw new TimeoutException("The disk is not responding: too many requests are queued.");
+            }
+
+            _work.Enqueue(() => Execute(operation, completion));
+            Monitor.Pulse(_work);
+        }
+
+        return await completion.Task.WaitAsync(timeout, _clock).ConfigureAwait(false);
+    }
+
+    /// <summary>Lets the thread exit after the queued work. Does not wait for it, because the disk may hang.</summary>
+    public void Dispose()
+    {
+        lock (_work)
+        {
+            _isDisposed = true;
+            Monitor.Pulse(_work);
+        }
+    }
+
+    private static void Execute<T>(Func<T> operation, TaskCompletionSource<T> completion)
+    {
+        try
+        {
+            completion.TrySetResult(operation());
+        }
+        catch (IOException e)
+        {
+            completion.TrySetException(e);
+        }
+        catch (UnauthorizedAccessException e)
+        {
+            completion.TrySetException(e);
+        }
+
+        if (completion.Task.IsFaulted)
+        {
+            _ = completion.Task.Exception; // Mark the exception as observed, in case the caller has timed out.
+        }
+    }
+
+    private void Run()
+    {
+        while (TakeNext() is { } work)
+        {
+            work();
+        }
+    }
+
+    /// <summary>
+    /// Waits for the next operation. Returns null once the queue is empty and this object is disposed.
+    /// </summary>
+    private Action? TakeNext()
+    {
+        lock (_work)
+        {
+            while (_work.Count == 0 && !_isDisposed)
+            {
+                Monitor.Wait(_work);
+            }
+
+            return _work.TryDequeue(out var work) ? work : null;
+        }
+    }
+}

@@ -1,0 +1,160 @@
+using System.Text;
+
+namespace HaAgent.Postgres.Introspection;
+
+/// <summary>
+/// Parses connection settings as libpq does: from a connection string, with the <c>PG*</c> environment variables as
+/// defaults.
+/// </summary>
+public static class LibpqSettings
+{
+    private static readonly (string Key, string Variable)[] EnvironmentVariables =
+    [
+        ("host", "PGHOST"),
+        ("port", "PGPORT"),
+        ("dbname", "PGDATABASE"),
+        ("user", "PGUSER"),
+        ("password", "PGPASSWORD"),
+        ("sslmode", "PGSSLMODE"),
+        ("sslcert", "PGSSLCERT"),
+        ("sslkey", "PGSSLKEY"),
+        ("sslpassword", "PGSSLPASSWORD"),
+        ("sslrootcert", "PGSSLROOTCERT"),
+        ("sslcrl", "PGSSLCRL"),
+        ("sslcrldir", "PGSSLCRLDIR"),
+        ("gssencmode", "PGGSSENCMODE"),
+        ("channel_binding", "PGCHANNELBINDING"),
+        ("sslnegotiation", "PGSSLNEGOTIATION"),
+    ];
+
+    /// <summary>Combines a connection string with the environment.</summary>
+    /// <param name="dsn">
+    /// <c>key=value …</c> or <c>postgresql://user@host:port/dbname?key=value</c>. Null to use only the environment.
+    /// </param>
+    /// <returns>The settings by libpq keyword, or null if <paramref name="dsn"/> is malformed.</returns>
+    public static Dictionary<string, string>? Read(string? dsn, IReadOnlyDictionary<string, string> environment)
+    {
+        ArgumentNullException.ThrowIfNull(environment);
+        var settings = dsn is null ? [] : Parse(dsn);
+        foreach (var (key, variable) in EnvironmentVariables)
+        {
+            if (
+                settings is not null
+                && !settings.ContainsKey(key)
+                && environment.GetValueOrDefault(variable) is { Length: > 0 } value
+            )
+            {
+                settings[key] = value;
+            }
+        }
+
+        return settings;
+    }
+
+    private static Dictionary<string, string>? Parse(string dsn)
+    {
+        var isUri =
+            dsn.StartsWith("postgres://", StringComparison.Ordinal)
+            || dsn.StartsWith("postgresql://", StringComparison.Ordinal);
+        return isUri ? ParseUri(dsn) : ParseKeywordValues(dsn);
+    }
+
+    private static Dictionary<string, string>? ParseUri(string url)
+    {
+        var rest = url[(url.IndexOf("://", StringComparison.Ordinal) + 3)..];
+        var queryStart = rest.IndexOf('?', StringComparison.Ordinal);
+        var query = queryStart < 0 ? "" : rest[(queryStart + 1)..];
+        rest = queryStart < 0 ? rest : rest[..queryStart];
+        var slash = rest.IndexOf('/', StringComparison.Ordinal);
+        var authority = slash < 0 ? rest : rest[..slash];
+        var userEnd = authority.LastIndexOf('@');
+        var user = userEnd < 0 ? "" : authority[..userEnd];
+        var host = authority[(userEnd + 1)..];
+        var passwordStart = user.IndexOf(':', StringComparison.Ordinal);
+        var portStart = host.LastIndexOf(':');
+        var hasPort = portStart > host.LastIndexOf(']');
+        var settings = new Dictionary<string, string>(StringComparer.Ordinal);
+        AddIfNotEmpty("user", passwordStart < 0 ? user : user[..passwordStart]);
+        AddIfNotEmpty("password", passwordStart < 0 ? "" : user[(passwordStart + 1)..]);
+        AddIfNotEmpty("host", (hasPort ? host[..portStart] : host).Trim('[', ']'));
+        AddIfNotEmpty("port", hasPort ? host[(portStart + 1)..] : "");
+        AddIfNotEmpty("dbname", slash < 0 ? "" : rest[(slash + 1)..]);
+        foreach (var pair in query.Split('&', StringSplitOptions.RemoveEmptyEntries))
+        {
+            var equals = pair.IndexOf('=', StringComparison.Ordinal);
+            if (equals <= 0)
+            {
+                return null;
+            }
+
+            AddIfNotEmpty(pair[..equals], pair[(equals + 1)..]);
+        }
+
+        return settings;
+
+        void AddIfNotEmpty(string key, string value)
+        {
+            if (value.Length > 0)
+            {
+                settings[key] = Uri.UnescapeDataString(value);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Parses the keyword/value form. A value may be enclosed in single quotes, and a backslash escapes the next
+    /// character.
+    /// </summary>
+    private static Dictionary<string, string>? ParseKeywordValues(string text)
+    {
+        var settings = new Dictionary<string, string>(StringComparer.Ordinal);
+        var i = 0;
+        while (true)
+        {
+            SkipWhiteSpace();
+            if (i == text.Length)
+            {
+                return settings;
+            }
+
+            var equals = text.IndexOf('=', i);
+            if (equals < 0 || text[i..equals].Trim() is not { Length: > 0 } key || key.Any(char.IsWhiteSpace))
+            {
+                return null;
+            }
+
+            i = equals + 1;
+            SkipWhiteSpace();
+            if (ReadValue() is not { } value)
+            {
+                return null;
+            }
+
+            settings[key] = value;
+        }
+
+        void SkipWhiteSpace()
+        {
+            while (i < text.Length && char.IsWhiteSpace(text[i]))
+            {
+                i++;
+            }
+        }
+
+        string? ReadValue()
+        {
+            var value = new StringBuilder();
+            var isQuoted = i < text.Length && text[i] == '\'';
+            i += isQuoted ? 1 : 0;
+            while (i < text.Length && (isQuoted ? text[i] != '\'' : !char.IsWhiteSpace(text[i])))
+            {
+                i += text[i] == '\\' && i + 1 < text.Length ? 1 : 0;
+                value.Append(text[i++]);
+            }
+
+            var isClosed = !isQuoted || i < text.Length;
+            i += isQuoted ? 1 : 0;
+            return isClosed ? value.ToString() : null;
+        }
+    }
+}

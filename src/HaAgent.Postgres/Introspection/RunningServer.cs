@@ -1,0 +1,170 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Text.Json.Nodes;
+using HaAgent.Core.Settings;
+using HaAgent.Postgres.Control;
+using HaAgent.Postgres.Settings;
+using HaAgent.Postgres.Sql;
+using HaAgent.Postgres.Versions;
+using Npgsql;
+
+namespace HaAgent.Postgres.Introspection;
+
+/// <summary>
+/// The properties of a running local server that are needed to generate an agent configuration for it.
+/// </summary>
+/// <param name="Settings">
+/// The parameters set by its files, command line and environment, and those that must be equal on all members.
+/// </param>
+/// <param name="ReplicationUser">
+/// The only replication role that is not a superuser. Null if there is none or more than one.
+/// </param>
+/// <param name="BinDirectory">The directory of the running <c>postgres</c> executable.</param>
+public sealed record RunningServer(
+    PostgresVersion Version,
+    ImmutableSortedDictionary<string, string> Settings,
+    string? ReplicationUser,
+    string BinDirectory
+)
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);
+
+    public string DataDirectory => Settings["data_directory"];
+
+    /// <summary>The <c>cluster_name</c> that the operator chose, or null if there is none.</summary>
+    /// <remarks>
+    /// Debian's default name, such as <c>15/main</c>, is ignored because it is the same on every host. With that scope,
+    /// two independent databases would be treated as one cluster, and the second agent would stop its server.
+    /// </remarks>
+    public string? Scope =>
+        Settings["cluster_name"] is { Length: > 0 } name && !name.Contains('/', StringComparison.Ordinal) ? name : null;
+
+    /// <summary>Connects to the server and reads its properties.</summary>
+    /// <param name="connection">The result of <see cref="LibpqSettings.Read"/>. It must contain <c>user</c>.</param>
+    /// <exception cref="ConfigurationException">
+    /// The server is unreachable, or the user lacks the required privileges.
+    /// </exception>
+    public static async Task<RunningServer> InspectAsync(
+        IReadOnlyDictionary<string, string> connection,
+        TimeProvider clock,
+        CancellationToken cancellationToken
+    )
+    {
+        ArgumentNullException.ThrowIfNull(connection);
+        var (version, settings, replicationUser) = await QueryAsync(connection, clock, cancellationToken);
+        return new RunningServer(version, settings, replicationUser, FindBinDirectory(settings["data_directory"]));
+    }
+
+    private static async Task<(
+        PostgresVersion Version,
+        ImmutableSortedDictionary<string, string> Settings,
+        string? ReplicationUser
+    )> QueryAsync(
+        IReadOnlyDictionary<string, string> connection,
+        TimeProvider clock,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            await using var session = await SqlSession.OpenAsync(
+                CreateDataSource(connection),
+                clock,
+                Timeout,
+                cancellationToken
+            );
+            if (await session.QueryAsync(PostgresQueries.IsSuperuser) is not [[true]])
+            {
+                throw new ConfigurationException("The provided user does not have superuser privilege");
+            }
+
+            var version = await session.QueryAsync(PostgresQueries.VersionNumber);
+            var settings = await session.QueryAsync(PostgresQueries.ConfiguredSettings);
+            var users = await session.QueryAsync(PostgresQueries.ReplicationUsers);
+            return (
+                new PostgresVersion((int)version[0][0]!),
+                settings.ToImmutableSortedDictionary(
+                    row => (string)row[0]!,
+                    row => row[1] as string ?? "",
+                    StringComparer.OrdinalIgnoreCase
+                ),
+                users is [[string onlyUser]] ? onlyUser : null
+            );
+        }
+        catch (Exception e) when (e is NpgsqlException or TimeoutException)
+        {
+            throw new ConfigurationException($"Failed to establish PostgreSQL connection: {e.Message}");
+        }
+    }
+
+    private static NpgsqlDataSource CreateDataSource(IReadOnlyDictionary<string, string> connection)
+    {
+        var section = new JsonObject { ["username"] = connection["user"] };
+        foreach (var (key, value) in connection)
+        {
+            section[key] = value;
+        }
+
+        var portText = connection.GetValueOrDefault("port") ?? "5432";
+        if (
+            !int.TryParse(portText, NumberStyles.None, CultureInfo.InvariantCulture, out var port)
+            || port is < 1 or > 65535
+        )
+        {
+            throw new ConfigurationException("Failed to parse DSN string");
+        }
+
+        var host = connection.GetValueOrDefault("host") is { Length: > 0 } given
+            ? given
+            : new[] { "/var/run/postgresql", "/tmp" }.FirstOrDefault(directory =>
+                File.Exists(string.Create(CultureInfo.InvariantCulture, $"{directory}/.s.PGSQL.{port}"))
+            ) ?? "localhost";
+        return PostgresConnections.CreateSource(
+            host,
+            port,
+            UserCredentials.Read(section, "--dsn"),
+            connection.GetValueOrDefault("dbname") ?? "postgres"
+        );
+    }
+
+    /// <summary>Returns the directory of the executable that the data directory's postmaster is running.</summary>
+    private static string FindBinDirectory(string dataDirectory)
+    {
+        PostmasterPidFile? file;
+        try
+        {
+            file = PostmasterPidFile.TryRead(dataDirectory);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new ConfigurationException(
+                $"Error while reading postmaster.pid file: {e.Message.TrimEnd('.')}. Run this as the user that PostgreSQL runs as."
+            );
+        }
+
+        if (file is null)
+        {
+            throw new ConfigurationException(
+                $"Failed to obtain postmaster pid from postmaster.pid file: {dataDirectory} is not on this host. Run this on the server's own machine."
+            );
+        }
+
+        var process = string.Create(CultureInfo.InvariantCulture, $"/proc/{file.Pid}");
+        if (!Directory.Exists(process))
+        {
+            throw new ConfigurationException("Obtained postmaster pid doesn't exist.");
+        }
+
+        try
+        {
+            return Path.GetDirectoryName(File.ResolveLinkTarget(process + "/exe", returnFinalTarget: false)?.FullName)
+                ?? "";
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new ConfigurationException(
+                $"The server's executable could not be determined: {e.Message.TrimEnd('.')}. Run this as the user that PostgreSQL runs as."
+            );
+        }
+    }
+}

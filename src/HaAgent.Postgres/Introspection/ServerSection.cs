@@ -1,0 +1,162 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+using HaAgent.Postgres.Parameters;
+
+namespace HaAgent.Postgres.Introspection;
+
+/// <summary>
+/// Converts a server's settings to an agent configuration, split into local settings and settings that all members
+/// share.
+/// </summary>
+public static class ServerSection
+{
+    /// <summary>
+    /// Commands, which may contain secrets, and paths on this host. They are never written to the DCS, which other
+    /// users may be able to read.
+    /// </summary>
+    private static readonly HashSet<string> LocalParameters = new(StringComparer.OrdinalIgnoreCase)
+    {
+        "archive_command",
+        "restore_command",
+        "archive_cleanup_command",
+        "recovery_end_command",
+        "ssl_passphrase_command",
+        "external_pid_file",
+        "unix_socket_directories",
+        "ssl_cert_file",
+        "ssl_key_file",
+        "ssl_ca_file",
+        "ssl_crl_file",
+        "ssl_crl_dir",
+    };
+
+    /// <summary>
+    /// Extension parameters, whose names contain a dot, are local too. Any of them may be a secret such as a key.
+    /// </summary>
+    private static bool IsLocal(string name) =>
+        LocalParameters.Contains(name) || name.Contains('.', StringComparison.Ordinal);
+
+    /// <summary>
+    /// Parameters that have their own agent setting or that the agent computes, such as a standby's upstream server and
+    /// its password.
+    /// </summary>
+    private static readonly HashSet<string> ManagedParameters = new(StringComparer.OrdinalIgnoreCase)
+    {
+        "data_directory",
+        "config_file",
+        "hba_file",
+        "ident_file",
+        "listen_addresses",
+        "port",
+        "cluster_name",
+        "primary_conninfo",
+        "primary_slot_name",
+        "promote_trigger_file",
+    };
+
+    /// <summary>Returns the parameters of a new cluster, for use when there is no server to inspect.</summary>
+    public static JsonObject BuildDefaultParameters()
+    {
+        var parameters = new JsonObject();
+        foreach (var (name, value) in ControlledParameters.Defaults)
+        {
+            parameters[name] = ToJsonValue(value);
+        }
+
+        return parameters;
+    }
+
+    /// <summary>Fills both configuration sections from the running server.</summary>
+    /// <param name="postgresql">The local <c>postgresql</c> section.</param>
+    /// <param name="shared"><c>bootstrap.dcs.postgresql</c>. Its parameters are replaced.</param>
+    /// <exception cref="ConfigurationException">A configuration file of the server cannot be read.</exception>
+    public static void Describe(RunningServer server, JsonObject postgresql, JsonObject shared)
+    {
+        ArgumentNullException.ThrowIfNull(server);
+        ArgumentNullException.ThrowIfNull(postgresql);
+        ArgumentNullException.ThrowIfNull(shared);
+        var settings = server.Settings;
+        var addresses = string.Join(
+            ',',
+            settings["listen_addresses"]
+                .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+                .Select(address => address.Contains(':', StringComparison.Ordinal) ? $"[{address}]" : address)
+        );
+        postgresql["listen"] = $"{(addresses.Length == 0 ? "localhost" : addresses)}:{settings["port"]}";
+        postgresql["data_dir"] = server.DataDirectory;
+        postgresql["bin_dir"] = server.BinDirectory;
+        var localParameters = ToJsonObject(settings.Where(setting => IsLocal(setting.Key)));
+        DescribeFiles(server, postgresql, localParameters);
+        if (localParameters.Count > 0)
+        {
+            postgresql["parameters"] = localParameters;
+        }
+
+        shared["parameters"] = ToJsonObject(
+            settings.Where(setting =>
+                !IsLocal(setting.Key)
+                && !ManagedParameters.Contains(setting.Key)
+                && (!ControlledParameters.IsControlled(setting.Key) || IsAccepted(setting.Key, setting.Value))
+            )
+        );
+    }
+
+    /// <summary>
+    /// Copies authentication rules into the configuration if the agent would overwrite their file. A file in another
+    /// location is only referenced.
+    /// </summary>
+    private static void DescribeFiles(RunningServer server, JsonObject postgresql, JsonObject parameters)
+    {
+        var configFile = server.Settings["config_file"];
+        var directory = Path.GetDirectoryName(configFile) ?? server.DataDirectory;
+        if (directory != server.DataDirectory)
+        {
+            postgresql["config_dir"] = directory;
+        }
+
+        if (Path.GetFileNameWithoutExtension(configFile) is not "postgresql" and { Length: > 0 } name)
+        {
+            postgresql["config_base_name"] = name;
+        }
+
+        if (server.Settings["hba_file"] is var hba && hba != Path.Combine(directory, "pg_hba.conf"))
+        {
+            parameters["hba_file"] = hba;
+        }
+        else if (AuthFileReader.ReadHbaRules(hba, server.Version) is { Count: > 0 } rules)
+        {
+            postgresql["pg_hba"] = ToJsonArray(rules);
+        }
+
+        if (server.Settings["ident_file"] is var ident && ident != Path.Combine(directory, "pg_ident.conf"))
+        {
+            parameters["ident_file"] = ident;
+        }
+        else if (AuthFileReader.ReadIdentRules(ident) is { Count: > 0 } maps)
+        {
+            postgresql["pg_ident"] = ToJsonArray(maps);
+        }
+    }
+
+    /// <summary>
+    /// Whether the agent would use this value. A rejected value is omitted, so that the output shows no value that has
+    /// no effect.
+    /// </summary>
+    private static bool IsAccepted(string name, string value)
+    {
+        var accepted = true;
+        _ = ControlledParameters.Validate(name, value, _ => accepted = false);
+        return accepted;
+    }
+
+    private static JsonObject ToJsonObject(IEnumerable<KeyValuePair<string, string>> settings) =>
+        new(settings.Select(setting => KeyValuePair.Create(setting.Key, (JsonNode?)ToJsonValue(setting.Value))));
+
+    private static JsonArray ToJsonArray(List<string> lines) => [.. lines.Select(line => (JsonNode)line)];
+
+    private static JsonValue ToJsonValue(string value) =>
+        long.TryParse(value, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
+        && number.ToString(CultureInfo.InvariantCulture) == value
+            ? JsonValue.Create(number)
+            : JsonValue.Create(value);
+}

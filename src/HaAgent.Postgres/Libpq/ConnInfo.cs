@@ -1,0 +1,192 @@
+using System.Globalization;
+using System.Text;
+using HaAgent.Core.Formats;
+using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Settings;
+using HaAgent.Postgres.Versions;
+
+namespace HaAgent.Postgres.Libpq;
+
+/// <summary>Builds libpq connection strings in keyword/value form.</summary>
+internal static class ConnInfo
+{
+    /// <summary>The keywords that are written, in output order. All others are omitted.</summary>
+    private static readonly string[] KeyOrder =
+    [
+        "dbname",
+        "user",
+        "passfile",
+        "password",
+        "host",
+        "port",
+        "sslmode",
+        "sslcompression",
+        "sslcert",
+        "sslkey",
+        "sslpassword",
+        "sslrootcert",
+        "sslcrl",
+        "sslcrldir",
+        "application_name",
+        "krbsrvname",
+        "gssencmode",
+        "channel_binding",
+        "target_session_attrs",
+        "sslnegotiation",
+        "keepalives_idle",
+        "keepalives_interval",
+        "keepalives_count",
+    ];
+
+    /// <summary>
+    /// Returns the keywords for connecting to <paramref name="target"/> as <paramref name="user"/>. The password is
+    /// never included, because it is in the password file.
+    /// </summary>
+    public static Dictionary<string, string> Build(
+        UpstreamAddress target,
+        UserCredentials user,
+        string database,
+        PostgresVersion version
+    )
+    {
+        var keys = new Dictionary<string, string>(StringComparer.Ordinal)
+        {
+            ["sslmode"] = "prefer",
+            ["gssencmode"] = "prefer",
+            ["channel_binding"] = "prefer",
+            ["sslnegotiation"] = "postgres",
+        };
+        foreach (var (key, value) in user.Connection)
+        {
+            keys[key] = value;
+        }
+
+        keys["host"] = target.Host;
+        keys["port"] = target.Port.ToString(CultureInfo.InvariantCulture);
+        keys["dbname"] = target.Database ?? database;
+        if (user.Username is { } name)
+        {
+            keys["user"] = name;
+        }
+
+        if (!version.Has(PostgresCapability.SslCrlDirectory))
+        {
+            keys.Remove("sslcrldir");
+        }
+
+        // libpq rejects sslnegotiation=direct if sslmode allows a fallback to plain text.
+        var isDirect = keys["sslnegotiation"] == "direct";
+        if (
+            !version.Has(PostgresCapability.SslNegotiation)
+            || (isDirect && keys["sslmode"] is not ("require" or "verify-ca" or "verify-full"))
+        )
+        {
+            keys.Remove("sslnegotiation");
+        }
+
+        return keys;
+    }
+
+    /// <summary>
+    /// Splits the keywords into a connection string for the command line, which all users can see, and environment
+    /// variables that point to the secrets.
+    /// </summary>
+    /// <param name="passFile">The password file. <c>sslpassword</c> is written to a service file next to it.</param>
+    public static (string Text, Dictionary<string, string> Environment) PrepareForTool(
+        Dictionary<string, string> keys,
+        string passFile
+    )
+    {
+        // With the kernel's default keepalive settings, the tool would wait two hours for a lost host.
+        (keys["keepalives_idle"], keys["keepalives_interval"], keys["keepalives_count"]) = ("10", "5", "3");
+        var environment = new Dictionary<string, string> { ["PGPASSFILE"] = passFile };
+        if (!keys.Remove("sslpassword", out var secret))
+        {
+            return (Render(keys), environment);
+        }
+
+        var serviceFile = passFile + ".service";
+        AtomicFile.Write(serviceFile, $"[haagent]\nsslpassword={secret}\n");
+        environment["PGSERVICEFILE"] = serviceFile;
+        return ("service=haagent " + Render(keys), environment);
+    }
+
+    public static string Render(IReadOnlyDictionary<string, string> keys)
+    {
+        var text = new StringBuilder();
+        foreach (var key in KeyOrder)
+        {
+            if (keys.TryGetValue(key, out var value))
+            {
+                text.Append(text.Length == 0 ? "" : " ").Append(key).Append('=').Append(Quote(value));
+            }
+        }
+
+        return text.ToString();
+    }
+
+    /// <summary>
+    /// Escapes quotes, backslashes and white space. An empty value must be quoted, or libpq would use the next keyword
+    /// as the value.
+    /// </summary>
+    private static string Quote(string value)
+    {
+        if (value.Length == 0)
+        {
+            return "''";
+        }
+
+        var quoted = new StringBuilder();
+        foreach (var c in value)
+        {
+            if (c is '\'' or '\\' || char.IsWhiteSpace(c))
+            {
+                quoted.Append('\\');
+            }
+
+            quoted.Append(c);
+        }
+
+        return quoted.ToString();
+    }
+}
+
+/// <summary>
+/// The address of another server, parsed from its <c>conn_url</c> (<c>postgres://host:port/database</c>).
+/// </summary>
+internal sealed record UpstreamAddress(string Host, int Port, string? Database)
+{
+    private const int DefaultPort = 5432;
+
+    public static bool TryParse(string? url, out UpstreamAddress address)
+    {
+        address = new UpstreamAddress("", Port: 0, Database: null);
+        var schemeEnd = url?.IndexOf("://", StringComparison.Ordinal) ?? -1;
+        if (schemeEnd < 0 || url![..schemeEnd] is not ("postgres" or "postgresql"))
+        {
+            return false;
+        }
+
+        var rest = url[(schemeEnd + 3)..];
+        var queryStart = rest.IndexOf('?', StringComparison.Ordinal);
+        rest = queryStart < 0 ? rest : rest[..queryStart];
+        var slash = rest.IndexOf('/', StringComparison.Ordinal);
+        var authority = slash < 0 ? rest : rest[..slash];
+        var database = slash < 0 ? "" : Uri.UnescapeDataString(rest[(slash + 1)..]);
+        authority = authority[(authority.LastIndexOf('@') + 1)..];
+        if (ValueParsers.ParseHostAndPort(authority, DefaultPort) is not ({ Length: > 0 } host, > 0 and var port))
+        {
+            return false;
+        }
+
+        // The password file has no way to escape a line feed, and libpq ends a value at a NUL.
+        host = Uri.UnescapeDataString(host);
+        if (!PrintableText.IsPrintable(host) || !PrintableText.IsPrintable(database))
+        {
+            return false;
+        }
+
+        address = new UpstreamAddress(host, port, database.Length == 0 ? null : database);
+        return true;
+    }
+}

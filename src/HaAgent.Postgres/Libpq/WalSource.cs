@@ -1,0 +1,70 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+using HaAgent.Postgres.Settings;
+using HaAgent.Postgres.Versions;
+
+namespace HaAgent.Postgres.Libpq;
+
+/// <summary>The upstream servers from which a standby receives WAL.</summary>
+/// <param name="Hosts">
+/// One member, or all hosts that may be the remote primary of a standby cluster. Empty if WAL comes only from an
+/// archive.
+/// </param>
+/// <param name="Remote">
+/// The <c>standby_cluster</c> settings, or null if the upstream is a member of this cluster.
+/// </param>
+internal sealed record WalSource(ImmutableArray<UpstreamAddress> Hosts, StandbyCluster? Remote)
+{
+    private const string Scheme = "postgres://";
+
+    /// <summary>Returns null if <paramref name="upstream"/> is null.</summary>
+    /// <exception cref="FormatException">The upstream's <c>conn_url</c> is invalid.</exception>
+    public static WalSource? FromUpstream(Upstream? upstream) =>
+        upstream is null
+            ? null
+            : new WalSource([.. GetUrls(upstream).Select(url => ParseAddress(upstream, url))], upstream.Remote);
+
+    /// <summary>Returns the URL of a member, or one URL for each host of a remote cluster.</summary>
+    public static IEnumerable<string> GetUrls(Upstream upstream)
+    {
+        if (upstream.Remote is null)
+        {
+            return [upstream.ConnUrl];
+        }
+
+        return upstream.HasAddress
+            ? upstream.ConnUrl[Scheme.Length..].Split(',').Select(address => Scheme + address)
+            : [];
+    }
+
+    /// <param name="memberSlot">The slot to use if the upstream is a member of this cluster.</param>
+    public string? GetSlotName(string memberSlot) => Remote is null ? memberSlot : Remote.Slot;
+
+    /// <summary>Returns the keywords for <c>primary_conninfo</c>, or null if there is no host to connect to.</summary>
+    public Dictionary<string, string>? BuildConnInfo(UserCredentials user, string database, PostgresVersion version)
+    {
+        if (Hosts.IsEmpty)
+        {
+            return null;
+        }
+
+        var keys = ConnInfo.Build(Hosts[0], user, database, version);
+        if (Hosts.Length > 1)
+        {
+            keys["host"] = string.Join(',', Hosts.Select(host => host.Host));
+            keys["port"] = string.Join(',', Hosts.Select(host => host.Port));
+            if (Remote?.Slot is not null)
+            {
+                keys["target_session_attrs"] = "read-write"; // the slot is on the primary
+            }
+        }
+
+        return keys;
+    }
+
+    private static UpstreamAddress ParseAddress(Upstream upstream, string url) =>
+        UpstreamAddress.TryParse(url, out var address)
+            ? address
+            : throw new FormatException($"cannot follow {upstream.Name}: its conn_url is '{upstream.ConnUrl}'");
+}

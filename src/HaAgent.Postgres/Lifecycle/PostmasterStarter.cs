@@ -1,0 +1,328 @@
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
+using HaAgent.Core.Replication;
+using HaAgent.Core.Server;
+using HaAgent.Postgres.ConfigFiles;
+using HaAgent.Postgres.Control;
+using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Libpq;
+using HaAgent.Postgres.Processes;
+using HaAgent.Postgres.Provisioning;
+using HaAgent.Postgres.Reconfiguration;
+using HaAgent.Postgres.Runtime;
+using HaAgent.Postgres.Settings;
+using HaAgent.Postgres.Sql;
+using HaAgent.Postgres.Wal;
+using Npgsql;
+
+namespace HaAgent.Postgres.Lifecycle;
+
+/// <summary>Starts the postmaster and waits until it is ready.</summary>
+internal sealed class PostmasterStarter(
+    ServerContext context,
+    ServerMonitor monitor,
+    ParameterCatalogCache catalogs,
+    FilePlanner planner
+)
+{
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>How often the PID file is read. With inotify, polling is only a fallback.</summary>
+    private static readonly TimeSpan PollIntervalWithoutWatch = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan PollIntervalWithWatch = TimeSpan.FromMilliseconds(500);
+
+    public async Task<StartResult> RunAsync(
+        StartPlan plan,
+        Instant deadline,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            var killCount = context.Postmaster.KillCount;
+            var readyDeadline = context.Now + timeout;
+            if (context.Postmaster.Process is ServerProcess.SingleUser single)
+            {
+                return Failed($"a single-user server (pid {single.Pid}) holds the data directory");
+            }
+
+            if (context.Postmaster.Process is ServerProcess.Running)
+            {
+                return await WaitUntilReadyAsync(readyDeadline, () => "", cancellationToken);
+            }
+
+            return await StartAsync(plan, deadline, readyDeadline, killCount, cancellationToken);
+        }
+        catch (IOException e)
+        {
+            return Failed(e.Message);
+        }
+        catch (UnauthorizedAccessException e)
+        {
+            return Failed(e.Message);
+        }
+        catch (FormatException e)
+        {
+            return Failed(e.Message);
+        }
+    }
+
+    private async Task<StartResult> StartAsync(
+        StartPlan plan,
+        Instant deadline,
+        Instant readyDeadline,
+        int killCount,
+        CancellationToken cancellationToken
+    )
+    {
+        if (await context.Binary.GetInfoAsync(cancellationToken) is not { } binary)
+        {
+            return Failed(
+                $"{context.Configuration.GetToolPath("postgres")} --version printed no version: check postgresql.bin_dir"
+            );
+        }
+
+        if (ValidateDataDirectory() is { } problem)
+        {
+            return Failed(problem);
+        }
+
+        var source = WalSource.FromUpstream(plan.Follow);
+        var catalog = await catalogs.GetForInstalledBinaryAsync(cancellationToken);
+        var files = await BuildPlanAsync();
+        var role = plan.AsPrimary ? "as primary" : "in recovery";
+        PgLog.Starting(context.PostmasterLog, binary.Version, context.DataDirectory, role);
+        var identity = UnixFileSystem.GetIdentity(context.DataDirectory);
+        if (plan.ExpectedDirectory.IsKnown && identity != plan.ExpectedDirectory)
+        {
+            return Failed(
+                $"{context.DataDirectory} is not the directory that PostgreSQL ran from: another one has been mounted or copied there"
+            );
+        }
+
+        PrepareSyncStandbyNames(plan);
+        var firstResult = await LaunchAsync(files, deadline, readyDeadline, killCount, cancellationToken);
+        var result = firstResult;
+        while (result.Outcome == StartOutcome.Failed && await PlanRetryAsync(files, BuildPlanAsync) is { } retryPlan)
+        {
+            files = retryPlan;
+            result = await LaunchAsync(files, deadline, readyDeadline, killCount, cancellationToken);
+        }
+
+        if (result.Outcome == StartOutcome.Running)
+        {
+            if (files.KeepsHba)
+            {
+                PgLog.StartedWithLastHba(context.Log, firstResult.Detail);
+            }
+
+            await AfterReadyAsync(cancellationToken);
+        }
+        else if (result.Outcome == StartOutcome.Failed)
+        {
+            PgLog.StartFailed(context.PostmasterLog, result.Detail);
+        }
+
+        return result;
+
+        Task<FilePlan> BuildPlanAsync() =>
+            planner.BuildPlanAsync(binary, catalog, plan.AsPrimary, source, cancellationToken);
+    }
+
+    /// <summary>Returns why no server may be started from the data directory, or null.</summary>
+    private string? ValidateDataDirectory()
+    {
+        if (context.RewindMarker.Exists)
+        {
+            return $"a rewind or a removal of {context.DataDirectory} was interrupted "
+                + $"({context.RewindMarker.Location}): the member must be reinitialized";
+        }
+
+        foreach (var linked in LinkedDirectory.FindAll(context.DataDirectory))
+        {
+            if (linked.FindOtherServer(context.DataDirectory) is { } other)
+            {
+                return $"{linked.Link} points to {linked.Target}, which the server in {other} also uses: "
+                    + "a manually copied data directory needs its own WAL and tablespace directories";
+            }
+        }
+
+        return context.Layout.ValidateForStart(context.Configuration);
+    }
+
+    private void PrepareSyncStandbyNames(StartPlan plan)
+    {
+        if (!plan.AsPrimary)
+        {
+            // A standby has no commits of its own, but the first commits after a promotion must wait.
+            context.SyncStandbyNames.Set(SyncStandbyNamesSyntax.Placeholder);
+        }
+        else if (plan.SyncStandbyNames is { } names)
+        {
+            context.SyncStandbyNames.Set(names);
+            context.SyncStandbyNames.ResetAlterSystem(names, context.Warn);
+        }
+    }
+
+    /// <summary>Returns the plan for another attempt after a failed start, or null if a retry would not help.</summary>
+    private async Task<FilePlan?> PlanRetryAsync(FilePlan failed, Func<Task<FilePlan>> buildPlan)
+    {
+        // The server may have reported an invalid pg_hba.conf only in its own log. If the rules have changed since the
+        // last successful start, retry with the old ones.
+        if (!failed.KeepsHba && context.Backups.RestoreHba())
+        {
+            return failed with { KeepsHba = true };
+        }
+
+        // A standby may have found higher limits of its primary in the WAL. The control file then contains them.
+        var next = failed.IsPrimary ? failed : await buildPlan() with { KeepsHba = failed.KeepsHba };
+        return next.Parameters.BuildCommandLine().SequenceEqual(failed.Parameters.BuildCommandLine()) ? null : next;
+    }
+
+    private async Task<StartResult> LaunchAsync(
+        FilePlan plan,
+        Instant deadline,
+        Instant readyDeadline,
+        int killCount,
+        CancellationToken cancellationToken
+    )
+    {
+        foreach (var name in plan.Parameters.DeferredValues.Keys)
+        {
+            PgLog.ParameterRaised(context.Log, name, plan.Parameters.Values[name]);
+        }
+
+        context.Files.Write(plan, context.Warn);
+        _ = context.IsFirstComparison();
+        StatsTempDirectory.Prepare(
+            context.Files.GetConfPath(plan.Configuration),
+            context.DataDirectory,
+            plan.Version,
+            context.Warn
+        );
+        context.Files.WriteSignalFiles(plan.IsPrimary);
+        TimelinePlaceholders.RemoveUnused(context.DataDirectory);
+        SocketLocks.Prepare(
+            plan.Parameters.Values.GetValueOrDefault(SocketDirectories.Parameter),
+            context.Options.Port,
+            context.Options
+        );
+        var environment = context.BuildServerEnvironment();
+        if (Environment.GetEnvironmentVariable("PG_MALLOC_ARENA_MAX") is { Length: > 0 } arenas)
+        {
+            environment["MALLOC_ARENA_MAX"] = arenas;
+        }
+
+        var log = LogTail.Begin(context.Options.PostmasterLog);
+        List<string> commandLine =
+        [
+            plan.Configuration.GetToolPath("postgres"),
+            .. context.Files.BuildCommandLine(plan),
+        ];
+        var setsid = Setsid.Find()
+            ?? throw new IOException("setsid (package util-linux) was not found in $PATH, /usr/bin or /bin");
+        cancellationToken.ThrowIfCancellationRequested();
+        if (WriteDeadline.HasPassed(context.Clock, deadline))
+        {
+            return new StartResult(StartOutcome.DeadlinePassed, "the deadline for the start had passed");
+        }
+
+        if (!Spawn(setsid, commandLine, environment))
+        {
+            return Failed($"the server exited immediately: {log.Read()}");
+        }
+
+        if (context.Postmaster.KillCount != killCount)
+        {
+            // Fencing began during this start, and may have searched for processes before the postmaster existed.
+            context.Postmaster.Kill();
+            return new StartResult(StartOutcome.DeadlinePassed, "the node was fenced during the start");
+        }
+
+        return await WaitUntilReadyAsync(readyDeadline, log.Read, cancellationToken);
+    }
+
+    /// <returns>False if the postmaster exited before it could be tracked.</returns>
+    private bool Spawn(string setsid, List<string> commandLine, Dictionary<string, string> environment)
+    {
+        lock (context.SpawnGate)
+        {
+            var log = context.Options.PostmasterLog;
+            var process = DetachedProcess.Start(setsid, commandLine, environment, log, context.Events);
+            return process is not null && context.Postmaster.AdoptStarted(process);
+        }
+    }
+
+    /// <summary>
+    /// Waits for the status in the PID file or for the postmaster's exit. Does not connect to the server.
+    /// </summary>
+    private async Task<StartResult> WaitUntilReadyAsync(
+        Instant readyDeadline,
+        Func<string> log,
+        CancellationToken cancellationToken
+    )
+    {
+        using var watch = FileWatch.TryCreate(context.DataDirectory, context.Events);
+        while (true)
+        {
+            var changed = watch?.Changed;
+            var exited = context.Postmaster.Exited;
+            if (context.Postmaster.Process is not ServerProcess.Running running)
+            {
+                return Failed($"the server exited during startup: {log()}");
+            }
+
+            if (
+                PostmasterPidFile.TryRead(context.DataDirectory)
+                    is { Status: PostmasterStatus.Ready or PostmasterStatus.Standby } file
+                && file.Pid == running.Pid
+            )
+            {
+                return new StartResult(StartOutcome.Running, "");
+            }
+
+            var remaining = readyDeadline - context.Now;
+            if (remaining <= TimeSpan.Zero)
+            {
+                return new StartResult(StartOutcome.StillStarting, "the server is still starting up");
+            }
+
+            var interval = watch is null ? PollIntervalWithoutWatch : PollIntervalWithWatch;
+            await TaskWait.AnyAsync(
+                context.Clock,
+                remaining < interval ? remaining : interval,
+                cancellationToken,
+                exited,
+                changed ?? exited
+            );
+        }
+    }
+
+    /// <summary>
+    /// Refreshes <see cref="ReadingCache.Latest"/>, caches the server's parameter catalog, and backs up the
+    /// configuration files that it accepted.
+    /// </summary>
+    private async Task AfterReadyAsync(CancellationToken cancellationToken)
+    {
+        context.CreationMarker.RecordAcceptedConnections();
+        await monitor.ProbeAsync(context.Now + ProbeTimeout, cancellationToken);
+        monitor.RequestPoll();
+        try
+        {
+            await using var session = await context.ConnectAsync(ProbeTimeout, cancellationToken);
+            await catalogs.GetForRunningServerAsync(session);
+            await new ReloadReporter(session, context).BackUpAcceptedFilesAsync();
+        }
+        catch (NpgsqlException e)
+        {
+            PgLog.StepFailed(context.Log, "reading the settings of the started server", SqlErrors.Describe(e));
+        }
+        catch (TimeoutException e)
+        {
+            PgLog.StepFailed(context.Log, "reading the settings of the started server", e.Message);
+        }
+    }
+
+    private static StartResult Failed(string detail) => new(StartOutcome.Failed, detail);
+}

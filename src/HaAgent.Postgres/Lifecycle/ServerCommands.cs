@@ -1,0 +1,207 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+using HaAgent.Guard.Linux;
+using HaAgent.Postgres.Control;
+using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Runtime;
+using HaAgent.Postgres.Slots;
+using HaAgent.Postgres.Sql;
+using HaAgent.Postgres.Wal;
+using Npgsql;
+
+namespace HaAgent.Postgres.Lifecycle;
+
+/// <summary>
+/// Sends individual commands to the running server: checkpoint, promotion, resuming replay, and slot changes.
+/// </summary>
+internal sealed class ServerCommands(ServerContext context)
+{
+    private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan LogicalSlotTimeout = TimeSpan.FromMinutes(1);
+
+    /// <summary>
+    /// Runs a checkpoint on a separate connection without a statement timeout, because its duration depends on the
+    /// number of dirty pages.
+    /// </summary>
+    public Task<StepResult> CheckpointAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
+        StepRunner.RunAsync(context, "checkpoint", async () =>
+        {
+            await using var session = await context.ConnectAsync(timeout, cancellationToken);
+            await session.ExecuteAsync(PostgresQueries.Checkpoint);
+            return null;
+        });
+
+    /// <remarks>
+    /// Since version 14, a standby pauses replay if its primary has a higher limit, such as <c>max_connections</c>.
+    /// Resuming makes it shut down, and the next start applies the higher limit. The server reports this like a pause
+    /// by the operator, so the limits are compared to distinguish the two.
+    /// </remarks>
+    public Task<StepResult> ResumeReplayAsync(CancellationToken cancellationToken) =>
+        StepRunner.RunAsync(context, "checking why replay is paused", isRoutine: true, async () =>
+        {
+            var limits = await context.ControlData.ReadPrimaryLimitsAsync(cancellationToken);
+            await using var session = await context.ConnectAsync(CommandTimeout, cancellationToken);
+            foreach (var (name, primaryLimit) in limits)
+            {
+                var rows = await session.QueryAsync(PostgresQueries.Setting, name);
+                if (rows is [[string text]] && long.Parse(text, CultureInfo.InvariantCulture) < primaryLimit)
+                {
+                    PgLog.ReplayPaused(context.Log, name, text, primaryLimit);
+                    await session.ExecuteAsync(PostgresQueries.ResumeReplay);
+                    return null;
+                }
+            }
+
+            return null;
+        });
+
+    /// <remarks>
+    /// Like <c>pg_ctl promote</c>, this creates a file and sends a signal. The file alone can trigger the promotion,
+    /// because the postmaster checks for it whenever a child signals. The deadline is therefore checked immediately
+    /// before the file is created, and a file that was created too late is removed before the signal is sent.
+    /// </remarks>
+    public Task<StepResult> PromoteAsync(Timeline next, Instant deadline, CancellationToken cancellationToken) =>
+        StepRunner.RunAsync(context, "promotion", () =>
+        {
+            var isIssued = false;
+            try
+            {
+                var problem = Promote(next, deadline, cancellationToken);
+                isIssued = problem is null;
+                return Task.FromResult(problem);
+            }
+            finally
+            {
+                if (!isIssued)
+                {
+                    TimelinePlaceholders.RemoveUnused(context.DataDirectory);
+                }
+            }
+        });
+
+    public Task<StepResult> ChangeSlotsAsync(ImmutableArray<SlotChange> changes, CancellationToken cancellationToken) =>
+        changes.Any(change => change is SlotChange.CreateLogical or SlotChange.AdvanceLogical)
+            ? ChangeLogicalSlotsAsync(changes, cancellationToken)
+            : StepRunner.RunAsync(
+                context,
+                $"changing replication slots ({DescribeChanges(changes)})",
+                isRoutine: changes.All(change => change is SlotChange.Advance),
+                async () =>
+                {
+                    await using var session = await context.ConnectAsync(CommandTimeout, cancellationToken);
+                    return await ReplicationSlots.ChangeAsync(session, changes);
+                }
+            );
+
+    /// <summary>
+    /// Applies the changes per database, because logical decoding runs in the slot's database. An unreachable database
+    /// does not block the others.
+    /// </summary>
+    /// <remarks>
+    /// Failures are not logged here. They can persist for days, as with a missing plugin, and the caller reports them
+    /// once.
+    /// </remarks>
+    private async Task<StepResult> ChangeLogicalSlotsAsync(
+        ImmutableArray<SlotChange> changes,
+        CancellationToken cancellationToken
+    )
+    {
+        var startedAt = context.Now;
+        var problems = new List<string>();
+        foreach (
+            var databaseChanges in changes.GroupBy(change =>
+                (change as SlotChange.CreateLogical)?.Database ?? (change as SlotChange.AdvanceLogical)?.Database
+            )
+        )
+        {
+            var problem = await StepRunner.TryAsync(async () =>
+            {
+                await using var session = await context.ConnectAsync(
+                    LogicalSlotTimeout,
+                    cancellationToken,
+                    databaseChanges.Key
+                );
+                return await ReplicationSlots.ChangeAsync(session, [.. databaseChanges]);
+            });
+            if (problem is not null)
+            {
+                problems.Add(
+                    $"{string.Join(", ", databaseChanges.Select(change => change.Name))} in {databaseChanges.Key}: {problem}"
+                );
+            }
+        }
+
+        return problems.Count == 0
+            ? StepResult.Ok(context.Now - startedAt)
+            : StepResult.Failed(string.Join("; ", problems), context.Now - startedAt);
+    }
+
+    /// <returns>An error message, or null if PostgreSQL was signaled.</returns>
+    private string? Promote(Timeline next, Instant deadline, CancellationToken cancellationToken)
+    {
+        const string TooLate = "the deadline for the promotion had passed";
+        var path = Path.Combine(context.DataDirectory, "promote");
+        var mode = AtomicFile.GetMode(path, context.DataDirectory);
+        if (context.Postmaster.Process is not ServerProcess.Running)
+        {
+            return "PostgreSQL is not running";
+        }
+
+        var control = PgControlFile.Read(context.DataDirectory);
+        if (control.State != ControlState.InArchiveRecovery)
+        {
+            return $"the server is not a standby: its control file says {control.State}";
+        }
+
+        SkipUsedTimelines(control.Checkpoint.Timeline, next);
+        cancellationToken.ThrowIfCancellationRequested();
+        var killCount = context.Postmaster.KillCount;
+        var options = new FileStreamOptions
+        {
+            Mode = FileMode.Create,
+            Access = FileAccess.Write,
+            UnixCreateMode = mode,
+        };
+        if (WriteDeadline.HasPassed(context.Clock, deadline))
+        {
+            return TooLate;
+        }
+
+        new FileStream(path, options).Dispose();
+        if (WriteDeadline.HasPassed(context.Clock, deadline) || context.Postmaster.KillCount != killCount)
+        {
+            File.Delete(path);
+            return TooLate;
+        }
+
+        return context.Postmaster.Signal(PidFd.SigUsr1) ? null : "the server has exited";
+    }
+
+    private void SkipUsedTimelines(Timeline current, Timeline next)
+    {
+        if (next.Value > current.Value + TimelinePlaceholders.MaxSkipped)
+        {
+            PgLog.TimelineImplausible(context.Log, next, current);
+        }
+        else if (TimelinePlaceholders.SkipTo(context.DataDirectory, current, next) is > 0 and var skipped)
+        {
+            PgLog.TimelinesSkipped(context.Log, next, skipped);
+        }
+    }
+
+    private static string DescribeChanges(ImmutableArray<SlotChange> changes) =>
+        string.Join(
+            ", ",
+            changes.Select(change =>
+                change switch
+                {
+                    SlotChange.CreatePhysical => $"create {change.Name}",
+                    SlotChange.Drop => $"drop {change.Name}",
+                    _ => $"advance {change.Name}",
+                }
+            )
+        );
+}

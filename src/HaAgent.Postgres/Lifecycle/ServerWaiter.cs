@@ -1,0 +1,256 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+using HaAgent.Guard.Linux;
+using HaAgent.Postgres.Control;
+using HaAgent.Postgres.Processes;
+using HaAgent.Postgres.Runtime;
+
+namespace HaAgent.Postgres.Lifecycle;
+
+/// <summary>
+/// Waits for the server to exit, to lose its clients, or to reach a state in its control file, and unblocks a stalled
+/// shutdown or promotion.
+/// </summary>
+internal sealed class ServerWaiter(ServerContext context)
+{
+    private static readonly TimeSpan ScanInterval = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan PollIntervalWithoutWatch = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan PollIntervalWithWatch = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>A walsender that sends nothing for this long during a shutdown is considered hung.</summary>
+    private static readonly TimeSpan WalSenderStallTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan SignalDelay = TimeSpan.FromMilliseconds(200);
+
+    private static readonly TimeSpan WakeUpInterval = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>
+    /// After this time a promotion has either begun or is blocked by something that a signal cannot resolve.
+    /// </summary>
+    private static readonly TimeSpan PromotionTimeout = TimeSpan.FromSeconds(2);
+
+    public async Task<bool> WaitForExitAsync(Instant deadline, CancellationToken cancellationToken)
+    {
+        while (context.Postmaster is { Process: not ServerProcess.SingleUser, Exited.IsCompleted: false })
+        {
+            var remaining = deadline - context.Now;
+            if (remaining <= TimeSpan.Zero)
+            {
+                return false;
+            }
+
+            await TaskWait
+                .AnyAsync(context.Clock, remaining, cancellationToken, context.Postmaster.Exited)
+                .ConfigureAwait(false);
+        }
+
+        return true;
+    }
+
+    /// <remarks>
+    /// Polls, because there is no notification when a process that is not a child exits. Used only during a shutdown.
+    /// </remarks>
+    public async Task<bool> WaitForNoClientsAsync(Instant deadline, CancellationToken cancellationToken)
+    {
+        while (context.Postmaster.HasClientBackends(context.Options.Scope))
+        {
+            if (context.Now >= deadline)
+            {
+                return false;
+            }
+
+            await Task.Delay(ScanInterval, context.Clock, cancellationToken);
+        }
+
+        return true;
+    }
+
+    public async Task<bool> WaitForControlStateAsync(
+        ImmutableArray<ControlState> states,
+        Instant deadline,
+        CancellationToken cancellationToken
+    )
+    {
+        FileWatch? watch = null;
+        try
+        {
+            var path = Path.Combine(context.DataDirectory, PgControlFile.RelativePath);
+            watch = await context.Disk.RunAsync(
+                () => FileWatch.TryCreate(path, context.Events),
+                GetRemainingTime(deadline)
+            );
+            return await WaitForControlStateAsync(watch, states, deadline, cancellationToken);
+        }
+        catch (TimeoutException)
+        {
+            return false; // The disk is not responding.
+        }
+        finally
+        {
+            watch?.Dispose();
+        }
+    }
+
+    /// <remarks>
+    /// PostgreSQL waits first for its clients, then for each walsender to send all WAL, then for the shutdown
+    /// checkpoint. The text changes whenever there is progress, even with <c>update_process_title = off</c>.
+    /// </remarks>
+    public async Task<string> DescribeShutdownBlockerAsync(Instant deadline)
+    {
+        try
+        {
+            var state = await ReadStateAsync(deadline);
+            var unarchivedSegments = await context.Disk.RunAsync(CountUnarchivedSegments, GetRemainingTime(deadline));
+            return ShutdownBlocker.Describe(
+                [.. context.Postmaster.GetChildren().Select(Describe)],
+                context.Options.Scope,
+                state,
+                unarchivedSegments
+            );
+        }
+        catch (TimeoutException)
+        {
+            return "the disk of the data directory, which is not responding";
+        }
+    }
+
+    /// <remarks>
+    /// Acts only while a primary is waiting for nothing but its walsenders: its clients are gone, and its shutdown
+    /// checkpoint has not begun.
+    /// </remarks>
+    public async Task TerminateHungWalSendersAsync(CancellationToken cancellationToken)
+    {
+        var candidates = HungWalSenders.FindCandidates(context.Postmaster.GetChildren(), context.Options.Scope);
+        if (
+            candidates.IsEmpty
+            || await ReadStateAsync(context.Now + WalSenderStallTimeout) != ControlState.InProduction
+        )
+        {
+            return;
+        }
+
+        await Task.Delay(WalSenderStallTimeout, context.Clock, cancellationToken);
+        if (await ReadStateAsync(context.Now + WalSenderStallTimeout) != ControlState.InProduction)
+        {
+            return;
+        }
+
+        foreach (
+            var sender in candidates.Intersect(
+                HungWalSenders.FindCandidates(context.Postmaster.GetChildren(), context.Options.Scope)
+            )
+        )
+        {
+            PgLog.HungWalSenderTerminated(context.PostmasterLog, sender.Title);
+            using var process = PidFd.TryOpen(sender.Pid);
+
+            // After the first signal, the walsender hangs while sending an error to the replica. The second signal
+            // makes it exit immediately.
+            if (process is not null && ProcScan.GetTitle(sender.Pid) == sender.Title && process.Send(PidFd.SigTerm))
+            {
+                await Task.Delay(SignalDelay, context.Clock, cancellationToken);
+                process.Send(PidFd.SigTerm);
+            }
+        }
+    }
+
+    private static string Describe(ProcEntry child) =>
+        BackendTitle.IsWalSenderWithoutPosition(child.Title)
+            ? $"{child.Title} (has read {ProcScan.GetBytesRead(child.Pid)} bytes)"
+            : child.Title;
+
+    private int CountUnarchivedSegments()
+    {
+        var archiveStatus = Path.Combine(context.DataDirectory, "pg_wal", "archive_status");
+        return Directory.Exists(archiveStatus) ? Directory.EnumerateFiles(archiveStatus, "*.ready").Count() : 0;
+    }
+
+    /// <summary>Wakes the startup process until a requested promotion has begun.</summary>
+    /// <remarks>
+    /// In a fast switchover, the request may arrive just as PostgreSQL tries to reconnect to the old primary. The
+    /// startup process then sleeps for <c>wal_retrieve_retry_interval</c> (5 s by default) before it acts. Repeating
+    /// the promotion signal wakes it and has no other effect.
+    /// </remarks>
+    public async Task WaitForPromotionAsync()
+    {
+        var deadline = context.Now + PromotionTimeout;
+        while (
+            !await WaitForControlStateAsync(
+                [ControlState.InProduction],
+                context.Now + WakeUpInterval,
+                CancellationToken.None
+            )
+            && context.Now < deadline
+            && !context.Postmaster.Exited.IsCompleted
+        )
+        {
+            foreach (
+                var startup in context
+                    .Postmaster.GetChildren()
+                    .Where(child => BackendTitle.IsStartup(child.Title, context.Options.Scope))
+            )
+            {
+                using var process = PidFd.TryOpen(startup.Pid);
+                if (process is not null && ProcScan.GetTitle(startup.Pid) == startup.Title)
+                {
+                    process.Send(PidFd.SigUsr2);
+                }
+            }
+        }
+    }
+
+    private async Task<bool> WaitForControlStateAsync(
+        FileWatch? watch,
+        ImmutableArray<ControlState> states,
+        Instant deadline,
+        CancellationToken cancellationToken
+    )
+    {
+        while (true)
+        {
+            // Get both tasks before reading the file, so that no change is missed.
+            var changed = watch?.Changed;
+            var exited = context.Postmaster.Exited;
+            var hasExited = exited.IsCompleted || context.Postmaster.Process is ServerProcess.SingleUser;
+            if (await ReadStateAsync(deadline) is { } state && states.Contains(state))
+            {
+                return true;
+            }
+
+            var remaining = deadline - context.Now;
+            if (hasExited || remaining <= TimeSpan.Zero)
+            {
+                return false;
+            }
+
+            var interval = watch is null ? PollIntervalWithoutWatch : PollIntervalWithWatch;
+            await TaskWait.AnyAsync(
+                context.Clock,
+                remaining < interval ? remaining : interval,
+                cancellationToken,
+                exited,
+                changed ?? exited
+            );
+        }
+    }
+
+    private async Task<ControlState?> ReadStateAsync(Instant deadline)
+    {
+        try
+        {
+            return (
+                await context.Disk.RunAsync(() => PgControlFile.Read(context.DataDirectory), GetRemainingTime(deadline))
+            ).State;
+        }
+        catch (IOException)
+        {
+            return null;
+        }
+        catch (UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+
+    private TimeSpan GetRemainingTime(Instant deadline) => TaskWait.ClampTimeout(deadline - context.Now);
+}

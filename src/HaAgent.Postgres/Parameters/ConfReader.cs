@@ -1,0 +1,163 @@
+using System.Text;
+using System.Text.RegularExpressions;
+using HaAgent.Postgres.FileSystem;
+
+namespace HaAgent.Postgres.Parameters;
+
+/// <summary>One assignment in a PostgreSQL configuration file, with its file name and line number.</summary>
+/// <param name="Name">The parameter name, converted to lower case as PostgreSQL does.</param>
+internal sealed record ConfSetting(string Name, string Value, string File, int Line)
+{
+    /// <summary>The file and line as the start of a message, for example <c>postgresql.conf, line 3,</c>.</summary>
+    public string Location => string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{File}, line {Line},");
+}
+
+/// <summary>Parses <c>postgresql.conf</c> and its included files as PostgreSQL does (<c>guc-file.l</c>).</summary>
+/// <remarks>
+/// The agent needs these values quickly and before a start. <c>pg_file_settings</c> requires a running server, and
+/// <c>postgres -C</c> returns only one value per call, without file and line.
+/// </remarks>
+internal static partial class ConfReader
+{
+    private const long MaxBytes = 64 << 20;
+    private const int MaxIncludeDepth = 10;
+
+    /// <summary>
+    /// Returns all settings, including the include directives, in the order in which PostgreSQL reads them. The last
+    /// assignment to a name takes effect.
+    /// </summary>
+    /// <returns>An empty list if the file does not exist.</returns>
+    /// <exception cref="IOException">A file cannot be read.</exception>
+    /// <exception cref="UnauthorizedAccessException">Permission to read a file was denied.</exception>
+    public static List<ConfSetting> Read(string path)
+    {
+        var settings = new List<ConfSetting>();
+        Read(path, settings, depth: 0);
+        return settings;
+    }
+
+    /// <summary>Returns the last assignment to <paramref name="name"/>, or null if there is none.</summary>
+    public static ConfSetting? FindEffective(this IEnumerable<ConfSetting> settings, string name) =>
+        settings.LastOrDefault(setting => setting.Name == name);
+
+    /// <summary>
+    /// Whether the setting includes a missing file or directory, which prevents PostgreSQL from starting.
+    /// </summary>
+    public static bool IsBrokenInclude(this ConfSetting setting) =>
+        setting.Name switch
+        {
+            "include" => !File.Exists(GetIncludePath(setting)),
+            "include_dir" => !Directory.Exists(GetIncludePath(setting)),
+            _ => false,
+        };
+
+    /// <summary>Resolves the path of an include directive relative to the file that contains the directive.</summary>
+    public static string GetIncludePath(ConfSetting include) =>
+        Path.GetFullPath(include.Value, Path.GetDirectoryName(include.File)!);
+
+    /// <summary>Parses one file without following its include directives.</summary>
+    public static IEnumerable<ConfSetting> Parse(string path, string content) =>
+        content
+            .Split('\n')
+            .Select((line, index) => (Match: SettingPattern().Match(line), Number: index + 1))
+            .Where(line => line.Match.Success)
+            .Select(line => new ConfSetting(
+                NormalizeName(line.Match.Groups["name"].Value),
+                Unquote(line.Match.Groups["value"].Value),
+                path,
+                line.Number
+            ));
+
+    /// <summary>
+    /// Parameter names are case-insensitive, except for <c>data_directory</c>: PostgreSQL searches for that exact
+    /// spelling before it processes the other parameters.
+    /// </summary>
+    private static string NormalizeName(string written) =>
+        written.ToLowerInvariant() is var name && name == "data_directory" ? written : name;
+
+    private static void Read(string path, List<ConfSetting> settings, int depth)
+    {
+        if (depth > MaxIncludeDepth || !File.Exists(path))
+        {
+            return;
+        }
+
+        // FIFOs and devices have length zero, and reading them might never end.
+        var length = new FileInfo(UnixFileSystem.GetRealPath(path) ?? path).Length;
+        if (length > MaxBytes)
+        {
+            throw new IOException($"{path} is larger than 64 MB, so it is not a configuration file");
+        }
+
+        foreach (var setting in Parse(path, length == 0 ? "" : File.ReadAllText(path)))
+        {
+            settings.Add(setting);
+            foreach (var included in GetIncludedFiles(setting))
+            {
+                Read(included, settings, depth + 1);
+            }
+        }
+    }
+
+    private static IEnumerable<string> GetIncludedFiles(ConfSetting setting) =>
+        setting.Name switch
+        {
+            "include" or "include_if_exists" => [GetIncludePath(setting)],
+            "include_dir" when Directory.Exists(GetIncludePath(setting)) => Directory
+                .EnumerateFiles(GetIncludePath(setting))
+                .Where(file =>
+                    file.EndsWith(".conf", StringComparison.Ordinal) && !Path.GetFileName(file).StartsWith('.')
+                )
+                .Order(StringComparer.Ordinal),
+            _ => [],
+        };
+
+    private static string Unquote(string value)
+    {
+        if (!value.StartsWith('\''))
+        {
+            return value;
+        }
+
+        var text = new StringBuilder();
+        for (var i = 1; i < value.Length - 1; i++)
+        {
+            // A quote is escaped by doubling it. A backslash is followed by an escape letter, an octal number, or a
+            // literal character.
+            if (value[i] == '\\' && OctalPattern().Match(value, i + 1) is { Success: true } octal)
+            {
+                text.Append((char)Convert.ToInt32(octal.Value, 8));
+                i += octal.Length;
+            }
+            else if (value[i] is '\\')
+            {
+                text.Append(
+                    value[++i] switch
+                    {
+                        'n' => '\n',
+                        'r' => '\r',
+                        't' => '\t',
+                        'b' => '\b',
+                        'f' => '\f',
+                        var other => other,
+                    }
+                );
+            }
+            else
+            {
+                i += value[i] == '\'' ? 1 : 0;
+                text.Append(value[i]);
+            }
+        }
+
+        return text.ToString();
+    }
+
+    [GeneratedRegex(
+        @"^\s*(?<name>[A-Za-z_\u0080-\uffff][\w$.]*)(?![\w$.])\s*=?\s*(?<value>'(?:[^'\\]|\\.|'')*'|[^\s#'=]+)\s*(?:#.*)?$"
+    )]
+    private static partial Regex SettingPattern();
+
+    [GeneratedRegex(@"\G[0-7]{1,3}")]
+    private static partial Regex OctalPattern();
+}

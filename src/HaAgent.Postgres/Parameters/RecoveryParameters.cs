@@ -1,0 +1,87 @@
+using HaAgent.Postgres.Versions;
+
+namespace HaAgent.Postgres.Parameters;
+
+/// <summary>
+/// Identifies and builds recovery settings. The list of names is the same for all versions, because it determines where
+/// a setting is written.
+/// </summary>
+internal static class RecoveryParameters
+{
+    private static readonly HashSet<string> Names = new(StringComparer.OrdinalIgnoreCase)
+    {
+        "archive_cleanup_command",
+        "restore_command",
+        "recovery_end_command",
+        "primary_conninfo",
+        "primary_slot_name",
+        "recovery_target",
+        "recovery_target_time",
+        "recovery_target_xid",
+        "recovery_target_timeline",
+        "recovery_target_name",
+        "recovery_target_lsn",
+        "recovery_target_inclusive",
+        "recovery_target_action",
+        "pause_at_recovery_target",
+        "recovery_min_apply_delay",
+        "standby_mode",
+        "trigger_file",
+        "promote_trigger_file",
+    };
+
+    public static bool Contains(string name) => Names.Contains(name);
+
+    /// <summary>
+    /// Returns the settings of a standby: <c>postgresql.recovery_conf</c> without recovery targets and upstream
+    /// settings, plus the settings needed to follow the upstream server.
+    /// </summary>
+    /// <param name="primaryConnInfo">Null if there is no upstream server.</param>
+    /// <param name="slotName">Null if no replication slot is used.</param>
+    public static SortedDictionary<string, string> BuildForStandby(
+        IEnumerable<KeyValuePair<string, string>> recoveryConf,
+        string? primaryConnInfo,
+        string? slotName,
+        PostgresVersion version
+    )
+    {
+        var settings = new SortedDictionary<string, string>(StringComparer.Ordinal);
+        foreach (var (name, value) in recoveryConf)
+        {
+            var lower = name.ToLowerInvariant();
+            if (lower is "trigger_file" or "promote_trigger_file")
+            {
+                if (version.Has(PostgresCapability.PromoteTriggerFile))
+                {
+                    settings["promote_trigger_file"] = value;
+                }
+            }
+            else if (
+                Names.Contains(lower)
+                && lower
+                    is not ("primary_conninfo" or "primary_slot_name" or "standby_mode" or "pause_at_recovery_target")
+                && !lower.StartsWith("recovery_target", StringComparison.Ordinal)
+            )
+            {
+                settings[lower] = value;
+            }
+        }
+
+        settings["recovery_target_timeline"] = "latest";
+
+        // Explicitly empty, so that old values in another file can neither end recovery nor name another primary.
+        foreach (var target in (string[])["", "_name", "_time", "_xid", "_lsn"])
+        {
+            settings["recovery_target" + target] = "";
+        }
+
+        settings["primary_conninfo"] = primaryConnInfo ?? "";
+        settings["primary_slot_name"] = primaryConnInfo is null ? "" : slotName ?? "";
+        if (version.Has(PostgresCapability.PromoteTriggerFile))
+        {
+            settings.TryAdd("promote_trigger_file", "");
+        }
+
+        return settings;
+    }
+}

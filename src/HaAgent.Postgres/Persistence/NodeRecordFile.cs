@@ -1,0 +1,129 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Runtime;
+using HaAgent.Postgres.Settings;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Postgres.Persistence;
+
+/// <summary>Keeps the <see cref="NodeRecord"/> in a JSON file next to the data directory.</summary>
+/// <remarks>
+/// The file has a disk thread of its own. Saves happen in the order of the calls, a slow <c>fsync</c> does not delay
+/// the probes of the data directory, and a hanging disk blocks neither the caller nor the exit of the agent.
+/// </remarks>
+public sealed class NodeRecordFile : INodeRecordFile, IDisposable
+{
+    private static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly SidecarFile _file;
+    private readonly DiskThread _disk;
+    private readonly TimeProvider _clock;
+    private NodeRecord? _recordAtStartup;
+
+    private NodeRecordFile(PostgresOptions options, TimeProvider clock)
+    {
+        _file = new SidecarFile(options, "record");
+        _disk = new DiskThread(clock);
+        _clock = clock;
+    }
+
+    /// <summary>Loads the record for <see cref="Read"/>. A corrupt or unreadable file is logged, not thrown.</summary>
+    public static async Task<NodeRecordFile> OpenAsync(PostgresOptions options, TimeProvider clock, ILogger log)
+    {
+        var file = new NodeRecordFile(options, clock);
+        try
+        {
+            var json = await file._disk.RunAsync(file._file.Read, DiskTimeout).ConfigureAwait(false);
+            file._recordAtStartup = json is null ? null : Parse(json);
+        }
+        catch (Exception e) when (IsDiskError(e) || IsFormatError(e))
+        {
+            PgLog.NodeRecordUnreadable(log, file._file.Location, e.Message);
+        }
+
+        return file;
+    }
+
+    public NodeRecord? Read() => _recordAtStartup;
+
+    public async Task<StepResult> SaveAsync(NodeRecord record, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(record);
+        var started = Instant.Now(_clock);
+        try
+        {
+            await _disk.RunAsync(() => Write(record), DiskTimeout).WaitAsync(cancellationToken).ConfigureAwait(false);
+            return StepResult.Ok(Instant.Now(_clock) - started);
+        }
+        catch (Exception e) when (IsDiskError(e) || e is OperationCanceledException or ObjectDisposedException)
+        {
+            return StepResult.Failed($"could not write {_file.Location}: {e.Message}", Instant.Now(_clock) - started);
+        }
+    }
+
+    public void Dispose() => _disk.Dispose();
+
+    private static bool IsDiskError(Exception e) => e is IOException or UnauthorizedAccessException or TimeoutException;
+
+    private static bool IsFormatError(Exception e) =>
+        e is KeyNotFoundException or InvalidOperationException or FormatException;
+
+    private bool Write(NodeRecord record)
+    {
+        var json = new JsonObject
+        {
+            ["system_identifier"] = record.SystemIdentifier,
+            ["copy_id"] = record.CopyId,
+            ["timeline"] = record.Reached.Timeline.Value,
+            ["lsn"] = record.Reached.Lsn.Value,
+            ["unverified"] = record.IsUnverified,
+            ["newer_history"] = record.HasNewerHistory,
+            ["cluster_timeline"] = record.ClusterTimeline.Value,
+            ["dcs_cluster_id"] = record.Dcs.ClusterId,
+            ["dcs_revision"] = record.Dcs.Revision,
+            ["sync_leader"] = record.Sync.Leader.ToString(),
+            ["sync_quorum"] = record.Sync.Quorum,
+            ["sync_standbys"] = new JsonArray([.. record.Sync.Voters.Select(name => JsonValue.Create(name))]),
+        };
+        _file.Write(json.ToJsonString() + "\n");
+        return true;
+    }
+
+    private static NodeRecord Parse(string json)
+    {
+        if (!JsonInput.TryParse(json, out var root, out var problem))
+        {
+            throw new FormatException(problem);
+        }
+
+        return new NodeRecord
+        {
+            SystemIdentifier = ParseString(root.GetProperty("system_identifier")),
+            CopyId = ParseString(root.GetProperty("copy_id")),
+            Reached = new(ParseTimeline(root.GetProperty("timeline")), new(root.GetProperty("lsn").GetUInt64())),
+            IsUnverified = root.GetProperty("unverified").GetBoolean(),
+            HasNewerHistory = root.GetProperty("newer_history").GetBoolean(),
+            ClusterTimeline = ParseTimeline(root.GetProperty("cluster_timeline")),
+            Dcs = new(root.GetProperty("dcs_cluster_id").GetUInt64(), root.GetProperty("dcs_revision").GetInt64()),
+            Sync = new(
+                new(ParseString(root.GetProperty("sync_leader"))),
+                root.GetProperty("sync_quorum").GetUInt16(),
+                [.. root.GetProperty("sync_standbys").EnumerateArray().Select(ParseString)],
+                DcsVersion.Absent
+            ),
+        };
+    }
+
+    private static Timeline ParseTimeline(JsonElement value) =>
+        value.GetUInt32() is <= Timeline.MaxId and var id
+            ? new Timeline(id)
+            : throw new FormatException("A timeline is out of range.");
+
+    private static string ParseString(JsonElement value) =>
+        value.GetString() ?? throw new FormatException("A string is null.");
+}

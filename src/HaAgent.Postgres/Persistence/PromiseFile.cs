@@ -1,0 +1,122 @@
+using System.Globalization;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
+using HaAgent.Postgres.Settings;
+
+namespace HaAgent.Postgres.Persistence;
+
+/// <summary>
+/// Stores the failsafe promise not to lead in a file next to the data directory, so that it also binds the next agent
+/// that starts this server.
+/// </summary>
+/// <remarks>
+/// The file has one line: the boot ID, the promise's expiry on that boot's clock, its duration (both in ticks of 100
+/// ns), and the leader's name. After a reboot the elapsed time is unknown, so the full duration applies again.
+/// </remarks>
+public sealed class PromiseFile(PostgresOptions options, TimeProvider clock) : IPromiseFile
+{
+    /// <summary>The duration assumed if the file cannot be read. It is longer than any usual <c>ttl</c>.</summary>
+    private static readonly TimeSpan FallbackDuration = TimeSpan.FromMinutes(1);
+
+    /// <summary>Longer than any valid <c>ttl</c>, and short enough for a timer.</summary>
+    private static readonly TimeSpan MaxDuration = TimeSpan.FromDays(7);
+
+    private readonly SidecarFile _file = new(options, "promise");
+    private readonly Lock _gate = new();
+    private Instant _savedUntil;
+
+    public FailsafePromise? Read()
+    {
+        var now = Instant.Now(clock);
+        try
+        {
+            if (_file.Read() is not { } line)
+            {
+                return null;
+            }
+
+            var parts = line.Trim().Split(' ', 4);
+            var (until, length) = (new Instant(ParseTicks(parts[1])), TimeSpan.FromTicks(ParseTicks(parts[2])));
+            var end = parts[0] == ReadBootId() ? until : now + length;
+            return end <= now + MaxDuration && PrintableText.IsName(parts[3])
+                ? new FailsafePromise(new NodeName(parts[3]), now, end)
+                : new FailsafePromise(NodeName.None, now, now + FallbackDuration);
+        }
+        catch (Exception e)
+            when (e
+                    is IOException
+                        or UnauthorizedAccessException
+                        or FormatException
+                        or OverflowException
+                        or IndexOutOfRangeException
+            )
+        {
+            return new FailsafePromise(NodeName.None, now, now + FallbackDuration);
+        }
+    }
+
+    public Task<bool> SaveAsync(FailsafePromise promise, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(promise);
+        return Task.Run(() => Save(promise), cancellationToken);
+    }
+
+    public Task DeleteAsync(FailsafePromise promise, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(promise);
+        return Task.Run(() => Forget(promise), cancellationToken);
+    }
+
+    private bool Save(FailsafePromise promise)
+    {
+        lock (_gate)
+        {
+            if (promise.Until <= _savedUntil)
+            {
+                return true;
+            }
+
+            try
+            {
+                _file.Write(
+                    string.Create(
+                        CultureInfo.InvariantCulture,
+                        $"{ReadBootId()} {promise.Until.Ticks} {(promise.Until - promise.GivenAt).Ticks} {promise.To.Value}\n"
+                    )
+                );
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                return false;
+            }
+
+            _savedUntil = promise.Until;
+            return true;
+        }
+    }
+
+    private void Forget(FailsafePromise promise)
+    {
+        lock (_gate)
+        {
+            if (promise.Until < _savedUntil)
+            {
+                return;
+            }
+
+            try
+            {
+                _file.Remove();
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                // The remaining file is harmless. At worst it delays this node by one ttl after the next reboot.
+            }
+        }
+    }
+
+    private static long ParseTicks(string text) => long.Parse(text, NumberStyles.None, CultureInfo.InvariantCulture);
+
+    private static string ReadBootId() => File.ReadAllText("/proc/sys/kernel/random/boot_id").Trim();
+}

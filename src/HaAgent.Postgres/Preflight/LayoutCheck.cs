@@ -1,0 +1,116 @@
+using System.Text.Json.Nodes;
+using HaAgent.Core.Settings;
+using HaAgent.Postgres.ConfigFiles;
+using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Parameters;
+using HaAgent.Postgres.Processes;
+using HaAgent.Postgres.Settings;
+
+namespace HaAgent.Postgres.Preflight;
+
+/// <summary>
+/// Checks before the agent starts whether the configuration files belong to the data directory. Changes nothing.
+/// </summary>
+internal static class LayoutCheck
+{
+    /// <summary>
+    /// Debian's <c>pg_createcluster</c> creates configuration directories as <c>VERSION/NAME</c> below this path.
+    /// </summary>
+    private const string DebianConfigRoot = "/etc/postgresql";
+
+    /// <summary>Returns a description of the problem.</summary>
+    /// <param name="dynamicConfig">The dynamic configuration known so far, which may set <c>custom_conf</c>.</param>
+    /// <param name="debianConfigRoot">Overrides Debian's directory in tests.</param>
+    /// <returns>Null if there is no problem, or if a server is already running and therefore needs its agent.</returns>
+    public static string? FindProblem(
+        PostgresOptions options,
+        JsonObject dynamicConfig,
+        string debianConfigRoot = DebianConfigRoot
+    )
+    {
+        if (
+            ProcScan
+                .FindServerProcesses([
+                    options.DataDirectory,
+                    UnixFileSystem.GetRealPath(options.DataDirectory) ?? options.DataDirectory,
+                ])
+                .Count > 0
+        )
+        {
+            return null;
+        }
+
+        var (layout, configuration) = (
+            new ConfigLayoutValidator(options),
+            PostgresEffectiveConfiguration.Build(options, dynamicConfig)
+        );
+        if (!File.Exists(Path.Combine(options.DataDirectory, "PG_VERSION")))
+        {
+            return layout.ValidateForCreation(configuration);
+        }
+
+        return layout.ValidateForStart(configuration)
+            ?? (
+                File.Exists(layout.GetBaseFilePath(configuration))
+                    ? null
+                    : CheckDebianConfigDirectory(options, debianConfigRoot)
+            );
+    }
+
+    /// <summary>
+    /// Returns the result of <see cref="FindProblem"/> as an exception. The message begins with the responsible setting
+    /// or file.
+    /// </summary>
+    public static ConfigurationException? FindError(PostgresOptions options, JsonObject dynamicConfig)
+    {
+        if (FindProblem(options, dynamicConfig) is not { } text)
+        {
+            return null;
+        }
+
+        return text.StartsWith("postgresql.", StringComparison.Ordinal)
+            ? ConfigurationException.WithText(text.Split(' ')[0], value: null, text + ".")
+            : new ConfigurationException(text + ".");
+    }
+
+    /// <summary>
+    /// For a data directory without configuration files, checks whether Debian keeps them in a separate directory.
+    /// </summary>
+    private static string? CheckDebianConfigDirectory(PostgresOptions options, string debianConfigRoot)
+    {
+        var readable = new EnumerationOptions { IgnoreInaccessible = true };
+        var directories = Directory.Exists(debianConfigRoot)
+            ? Directory
+                .EnumerateDirectories(debianConfigRoot, "*", readable)
+                .SelectMany(version => Directory.EnumerateDirectories(version, "*", readable))
+            : [];
+        return
+            directories.FirstOrDefault(directory =>
+                ReadDataDirectorySetting(directory) is { } dataDirectory
+                && ConfigLayoutValidator.IsSameDirectory(dataDirectory, options.DataDirectory)
+            )
+                is { } found
+            ? $"postgresql.config_dir = '{options.ConfigDirectory}': contains no PostgreSQL configuration. The configuration of '{options.DataDirectory}' is in "
+                + $"{found}: set postgresql.config_dir to it"
+            : null;
+    }
+
+    /// <summary>
+    /// Returns null if the setting is absent or the file is unreadable. An unreadable file belongs to another user's
+    /// cluster.
+    /// </summary>
+    private static string? ReadDataDirectorySetting(string configDirectory)
+    {
+        try
+        {
+            return ConfReader
+                .Read(Path.Combine(configDirectory, "postgresql.conf"))
+                .FindEffective("data_directory")
+                ?.Value;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,328 @@
+using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
+using System.Text.Json.Nodes;
+using HaAgent.Core.Settings;
+using HaAgent.Guard.Linux;
+using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Processes;
+using HaAgent.Postgres.Settings;
+using HaAgent.Postgres.Versions;
+
+namespace HaAgent.Postgres.Preflight;
+
+/// <summary>Checks at startup whether the agent can run PostgreSQL on this host. Changes nothing.</summary>
+public static class PostgresPreflight
+{
+    private static readonly TimeSpan VersionTimeout = TimeSpan.FromSeconds(10);
+
+    private static readonly string[] RequiredTools = ["postgres", "initdb", "pg_controldata", "pg_basebackup"];
+
+    /// <summary>Runs all checks.</summary>
+    /// <param name="dynamicConfig">The dynamic configuration known so far, which may set <c>bin_dir</c>.</param>
+    /// <returns>
+    /// One exception per problem, each naming the setting, its value and the remedy. Empty if there are no problems.
+    /// </returns>
+    public static async Task<IReadOnlyList<ConfigurationException>> CheckAsync(
+        PostgresOptions options,
+        JsonObject dynamicConfig,
+        TimeProvider clock,
+        CancellationToken cancellationToken
+    )
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        var problems = new List<ConfigurationException>();
+        if (UnixFileSystem.CurrentUser == 0)
+        {
+            problems.Add(
+                new ConfigurationException(
+                    "The agent runs as root, which PostgreSQL refuses: run it as the user that owns the data directory, usually postgres."
+                )
+            );
+            return problems; // Permission checks are meaningless for root.
+        }
+
+        var configuration = PostgresEffectiveConfiguration.Build(options, dynamicConfig);
+        CheckDataDirectory(options, problems);
+        CheckPassFile(options, problems);
+        CheckExecutables(configuration, problems);
+        if (problems.Count == 0)
+        {
+            await CheckVersionAsync(options, configuration, new ProcessRunner(clock), problems, cancellationToken);
+        }
+
+        CheckListen(options, problems);
+        if (LayoutCheck.FindError(options, dynamicConfig) is { } layout)
+        {
+            problems.Add(layout);
+        }
+
+        return problems;
+    }
+
+    private static void CheckDataDirectory(PostgresOptions options, List<ConfigurationException> problems)
+    {
+        const string Setting = "postgresql.data_dir";
+        var path = options.DataDirectory;
+        if (UnixFileSystem.Stat(path) is not var (owner, mode))
+        {
+            var parent = UnixFileSystem.FindNearestExistingDirectory(Path.GetDirectoryName(path)!);
+            if (!UnixFileSystem.IsDirectoryWritable(parent))
+            {
+                problems.Add(
+                    new ConfigurationException(
+                        Setting,
+                        path,
+                        $"does not exist and cannot be created: {parent} is not writable for this user. Create an empty data directory owned by this user."
+                    )
+                );
+            }
+
+            return;
+        }
+
+        const UnixFileMode ForbiddenModeBits =
+            UnixFileMode.GroupWrite | UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
+        if (!Directory.Exists(path))
+        {
+            problems.Add(new ConfigurationException(Setting, path, "is not a directory."));
+        }
+        else if (owner != UnixFileSystem.CurrentUser)
+        {
+            problems.Add(
+                new ConfigurationException(
+                    Setting,
+                    path,
+                    string.Create(
+                        CultureInfo.InvariantCulture,
+                        $"belongs to user id {owner}, but the agent runs as user id {UnixFileSystem.CurrentUser}. Change the owner, or run the agent as that user."
+                    )
+                )
+            );
+        }
+        else if ((mode & ForbiddenModeBits) != 0 && File.Exists(Path.Combine(path, "PG_VERSION")))
+        {
+            problems.Add(
+                new ConfigurationException(
+                    Setting,
+                    path,
+                    $"has mode {Convert.ToString((int)mode, 8)}, which PostgreSQL refuses. Make it 0700 or 0750."
+                )
+            );
+        }
+        else if (!UnixFileSystem.IsDirectoryWritable(path))
+        {
+            problems.Add(
+                new ConfigurationException(Setting, path, "is not writable for its owner. Make its mode 0700 or 0750.")
+            );
+        }
+    }
+
+    private static void CheckPassFile(PostgresOptions options, List<ConfigurationException> problems)
+    {
+        var directory = UnixFileSystem.FindNearestExistingDirectory(Path.GetDirectoryName(options.PassFile)!);
+        if (Directory.Exists(options.PassFile))
+        {
+            problems.Add(
+                new ConfigurationException(
+                    "postgresql.pgpass",
+                    options.PassFile,
+                    "is a directory. Give the path of a file that the agent may write."
+                )
+            );
+        }
+        else if (!UnixFileSystem.IsDirectoryWritable(directory))
+        {
+            problems.Add(
+                new ConfigurationException(
+                    "postgresql.pgpass",
+                    options.PassFile,
+                    $"cannot be written: {directory} is not writable for this user."
+                )
+            );
+        }
+        else if (IsProtectedByStickyBit(options.PassFile, directory) && IsPidFileAbsent(options))
+        {
+            problems.Add(
+                new ConfigurationException(
+                    "postgresql.pgpass",
+                    options.PassFile,
+                    "belongs to another user and cannot be replaced. Choose a path in a directory of the agent's user."
+                )
+            );
+        }
+    }
+
+    /// <summary>In a directory with the sticky bit, only its owner can replace the files of other users.</summary>
+    private static bool IsProtectedByStickyBit(string file, string directory) =>
+        OwnedFile.HasAnotherOwner(file)
+        && UnixFileSystem.Stat(directory) is var (owner, mode)
+        && mode.HasFlag(UnixFileMode.StickyBit)
+        && owner != UnixFileSystem.CurrentUser;
+
+    /// <summary>Another user's file in /tmp must not keep the agent of a running primary from starting.</summary>
+    private static bool IsPidFileAbsent(PostgresOptions options) =>
+        !File.Exists(Path.Combine(options.DataDirectory, "postmaster.pid"));
+
+    private static void CheckExecutables(
+        PostgresEffectiveConfiguration configuration,
+        List<ConfigurationException> problems
+    )
+    {
+        var searchPath = configuration.BinDirectory.Length > 0 ? configuration.BinDirectory : "$PATH";
+        if (configuration.BinDirectory is { Length: > 0 } directory && !Directory.Exists(directory))
+        {
+            problems.Add(
+                new ConfigurationException(
+                    "postgresql.bin_dir",
+                    directory,
+                    "does not exist. Give the directory of the PostgreSQL server executables."
+                )
+            );
+            return;
+        }
+
+        foreach (var executable in configuration.UsePgRewind ? [.. RequiredTools, "pg_rewind"] : RequiredTools)
+        {
+            var path = configuration.GetToolPath(executable);
+            if (!UnixFileSystem.IsExecutable(path))
+            {
+                problems.Add(
+                    new ConfigurationException(
+                        "postgresql.bin_dir",
+                        configuration.BinDirectory,
+                        $"does not contain '{Path.GetFileName(path)}' in '{searchPath}'."
+                    )
+                );
+            }
+        }
+
+        if (Setsid.Find() is null)
+        {
+            problems.Add(
+                new ConfigurationException(
+                    "setsid was not found in $PATH, /usr/bin or /bin: install the package util-linux."
+                )
+            );
+        }
+    }
+
+    private static async Task CheckVersionAsync(
+        PostgresOptions options,
+        PostgresEffectiveConfiguration configuration,
+        ProcessRunner runner,
+        List<ConfigurationException> problems,
+        CancellationToken cancellationToken
+    )
+    {
+        var executable = configuration.GetToolPath("postgres");
+        var result = await runner.RunAsync(new Command(executable, ["--version"]), VersionTimeout, cancellationToken);
+        if (!PostgresVersion.TryParse(result.Output, out var version))
+        {
+            problems.Add(
+                new ConfigurationException(
+                    "postgresql.bin_dir",
+                    configuration.BinDirectory,
+                    $"{executable} --version printed no version: {result.ErrorSummary}"
+                )
+            );
+            return;
+        }
+
+        if (!version.IsSupported)
+        {
+            problems.Add(
+                new ConfigurationException(
+                    "postgresql.bin_dir",
+                    configuration.BinDirectory,
+                    $"contains PostgreSQL {version}; the supported versions are {PostgresVersion.OldestMajor} to {PostgresVersion.NewestMajor}."
+                )
+            );
+        }
+
+        var versionFile = Path.Combine(options.DataDirectory, "PG_VERSION");
+        if (
+            UnixFileSystem.IsReadable(versionFile)
+            && PostgresVersion.TryParse(
+                await File.ReadAllTextAsync(versionFile, cancellationToken),
+                out var dataVersion
+            )
+            && dataVersion.Major != version.Major
+        )
+        {
+            problems.Add(
+                new ConfigurationException(
+                    "postgresql.data_dir",
+                    options.DataDirectory,
+                    $"contains a cluster of PostgreSQL {dataVersion.Major}, but the executables are version {version.Major}. Correct postgresql.bin_dir, or upgrade."
+                )
+            );
+        }
+    }
+
+    /// <summary>
+    /// Checks that the listen addresses can be bound. Skipped if the local server is running, because it keeps its port
+    /// while no agent runs.
+    /// </summary>
+    private static void CheckListen(PostgresOptions options, List<ConfigurationException> problems)
+    {
+        var canonical = UnixFileSystem.GetRealPath(options.DataDirectory) ?? options.DataDirectory;
+        if (ProcScan.FindServerProcesses([options.DataDirectory, canonical]).Count > 0)
+        {
+            return;
+        }
+
+        foreach (var host in options.ListenAddresses.Split(','))
+        {
+            var address = ParseListenAddress(host);
+            if (address is not null && TryBind(address, options.Port) is { } bindError)
+            {
+                problems.Add(
+                    new ConfigurationException(
+                        "postgresql.listen",
+                        string.Create(CultureInfo.InvariantCulture, $"{options.ListenAddresses}:{options.Port}"),
+                        bindError
+                    )
+                );
+            }
+        }
+    }
+
+    private static IPAddress? ParseListenAddress(string host)
+    {
+        if (host is "*")
+        {
+            return IPAddress.Any;
+        }
+
+        return IPAddress.TryParse(host, out var parsed) ? parsed : null;
+    }
+
+    /// <summary>Returns why the address cannot be bound, or null if it can.</summary>
+    private static string? TryBind(IPAddress address, int port)
+    {
+        try
+        {
+            using var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+            // Use the same socket option as PostgreSQL.
+            socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, optionValue: true);
+            socket.Bind(new IPEndPoint(address, port));
+            return null;
+        }
+        catch (SocketException e) when (e.SocketErrorCode == SocketError.AddressAlreadyInUse)
+        {
+            return string.Create(
+                CultureInfo.InvariantCulture,
+                $"Port {port} is already in use. Stop the process that listens on it, or choose another port."
+            );
+        }
+        catch (SocketException e) when (e.SocketErrorCode == SocketError.AddressNotAvailable)
+        {
+            return $"{address} is not an address of this host.";
+        }
+        catch (SocketException e)
+        {
+            return $"cannot be listened on: {e.Message}.";
+        }
+    }
+}

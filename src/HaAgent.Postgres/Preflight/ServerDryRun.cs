@@ -1,0 +1,195 @@
+using System.Text.Json.Nodes;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Settings;
+using HaAgent.Postgres.ConfigFiles;
+using HaAgent.Postgres.DivergedWal;
+using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Settings;
+using HaAgent.Postgres.Sql;
+
+namespace HaAgent.Postgres.Preflight;
+
+/// <summary>
+/// Implements the PostgreSQL part of <c>--validate-config</c>: checks that the files and directories needed for a start
+/// exist on this host. Changes nothing.
+/// </summary>
+public static class ServerDryRun
+{
+    private static readonly string[] ClientFiles = ["sslcert", "sslkey", "sslrootcert", "sslcrl"];
+
+    /// <summary>Returns one exception per problem found.</summary>
+    /// <param name="dynamicConfig">The dynamic configuration that a new cluster would start with.</param>
+    public static async Task<IReadOnlyList<ConfigurationException>> CheckAsync(
+        PostgresOptions options,
+        JsonObject dynamicConfig,
+        TimeProvider clock,
+        CancellationToken cancellationToken
+    )
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        var problems = new List<ConfigurationException>();
+        if (UnixFileSystem.CurrentUser != 0)
+        {
+            problems.AddRange(await PostgresPreflight.CheckAsync(options, dynamicConfig, clock, cancellationToken));
+        }
+        else
+        {
+            // Validating as root is allowed, because the agent itself will run as another user.
+            CheckCreation("postgresql.data_dir", options.DataDirectory, problems);
+            if (LayoutCheck.FindError(options, dynamicConfig) is { } layout)
+            {
+                problems.Add(layout);
+            }
+        }
+
+        var configuration = PostgresEffectiveConfiguration.Build(options, dynamicConfig);
+        CheckDirectories(configuration, problems);
+        CheckFiles(configuration, problems);
+        return problems;
+    }
+
+    /// <summary>Returns the warnings that a start would log, such as ignored settings.</summary>
+    /// <param name="dynamicConfig">The dynamic configuration that a new cluster would start with.</param>
+    public static IEnumerable<string> GetWarnings(PostgresOptions options, JsonObject dynamicConfig)
+    {
+        IEnumerable<string> configured = PostgresEffectiveConfiguration.Build(options, dynamicConfig).Warnings;
+        if (options.DivergedWal.MaxSize > 0 && DivergedWalArchive.Locate(options) is null)
+        {
+            configured = configured.Append(DivergedWalArchive.NoLocationMessage + ".");
+        }
+
+        return DebianAutostart.GetWarning(options) is { } warning ? configured.Append(warning) : configured;
+    }
+
+    private static void CheckCreation(string setting, string path, List<ConfigurationException> problems)
+    {
+        if (FindRootOnlyParent(path) is { } directory)
+        {
+            AddIfNew(
+                problems,
+                setting,
+                path,
+                $"does not exist, and only root may create it in {directory}. Create it, and give it to the user that the agent runs as."
+            );
+        }
+    }
+
+    private static string? FindRootOnlyParent(string path)
+    {
+        var directory = UnixFileSystem.FindNearestExistingDirectory(path);
+        return
+            !Path.Exists(path)
+            && UnixFileSystem.Stat(directory) is (0, var mode)
+            && !mode.HasFlag(UnixFileMode.OtherWrite)
+            ? directory
+            : null;
+    }
+
+    private static void CheckDirectories(
+        PostgresEffectiveConfiguration configuration,
+        List<ConfigurationException> problems
+    )
+    {
+        var local = configuration.Local;
+        if (local.ConfigDirectory != local.DataDirectory)
+        {
+            CheckCreation("postgresql.config_dir", local.ConfigDirectory, problems);
+        }
+
+        var parameters = configuration.GetParameters(isPrimary: true);
+        if (
+            PostgresConnections.FindFirstSocketDirectory(
+                parameters.GetValueOrDefault("unix_socket_directories") ?? ""
+            ) is
+            { } sockets
+        )
+        {
+            RequireDirectory("postgresql.parameters.unix_socket_directories", sockets);
+        }
+
+        // PostgreSQL creates its log directory, but not the parents of that directory.
+        if (
+            ValueParsers.ParseBool(parameters.GetValueOrDefault("logging_collector")) == true
+            && parameters.GetValueOrDefault("log_directory") is ['/', ..] log
+            && !Directory.Exists(log)
+        )
+        {
+            RequireDirectory(
+                "postgresql.parameters.log_directory",
+                Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(log)) ?? "/"
+            );
+        }
+
+        void RequireDirectory(string setting, string path)
+        {
+            if (!Directory.Exists(path))
+            {
+                AddIfNew(
+                    problems,
+                    setting,
+                    path,
+                    "there is no such directory. Create it, and give it to the user that PostgreSQL runs as."
+                );
+            }
+        }
+    }
+
+    private static void CheckFiles(PostgresEffectiveConfiguration configuration, List<ConfigurationException> problems)
+    {
+        var local = configuration.Local;
+        var parameters = configuration.GetParameters(isPrimary: true);
+        RequireFile("postgresql.custom_conf", configuration.CustomConf);
+        RequireFile("postgresql.parameters.hba_file", parameters.GetValueOrDefault("hba_file"));
+        RequireFile("postgresql.parameters.ident_file", parameters.GetValueOrDefault("ident_file"));
+        if (ValueParsers.ParseBool(parameters.GetValueOrDefault("ssl")) == true)
+        {
+            foreach (var name in CopiedSettings.TlsFiles)
+            {
+                RequireFile("postgresql.parameters." + name, parameters.GetValueOrDefault(name));
+            }
+        }
+
+        foreach (
+            var (user, credentials) in new[]
+            {
+                ("superuser", local.Superuser),
+                ("replication", local.Replication),
+                ("rewind", local.Rewind),
+            }
+        )
+        {
+            if (user != "rewind" || credentials != local.Superuser)
+            {
+                foreach (var name in ClientFiles)
+                {
+                    RequireFile(
+                        $"postgresql.authentication.{user}.{name}",
+                        credentials.Connection.GetValueOrDefault(name)
+                    );
+                }
+            }
+        }
+
+        // Relative paths are skipped, because they refer to directories that may be created later.
+        void RequireFile(string setting, string? path)
+        {
+            if (
+                path is ['/', ..]
+                && !System.IO.File.Exists(path)
+                && Path.GetDirectoryName(path) != local.ConfigDirectory
+            )
+            {
+                AddIfNew(problems, setting, path, "there is no such file. Correct the path, or put the file there.");
+            }
+        }
+    }
+
+    /// <summary>Adds a problem unless the preflight checks have already reported it.</summary>
+    private static void AddIfNew(List<ConfigurationException> problems, string setting, string path, string remedy)
+    {
+        if (!problems.Exists(problem => problem.Message.StartsWith($"{setting} = '{path}'", StringComparison.Ordinal)))
+        {
+            problems.Add(new ConfigurationException(setting, path, remedy));
+        }
+    }
+}

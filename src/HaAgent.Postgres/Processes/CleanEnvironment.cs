@@ -1,0 +1,60 @@
+using System.Collections;
+
+namespace HaAgent.Postgres.Processes;
+
+/// <summary>
+/// Builds the environment for PostgreSQL and its tools, without the agent's own variables, which may contain secrets.
+/// </summary>
+internal static class CleanEnvironment
+{
+    private static readonly string[] DroppedPrefixes = ["PATRONI_", "HAAGENT_", "KUBERNETES_", "DOTNET_", "COMPlus_"];
+
+    /// <summary>
+    /// Variables that would change the behavior of PostgreSQL's tools, and variables that systemd intends only for the
+    /// agent.
+    /// </summary>
+    private static readonly HashSet<string> DroppedNames = new(StringComparer.Ordinal)
+    {
+        "NOTIFY_SOCKET",
+        "WATCHDOG_USEC",
+        "WATCHDOG_PID",
+        "LISTEN_FDS",
+        "LISTEN_PID",
+        "LISTEN_FDNAMES",
+        "PGDATA",
+        "PGHOST",
+        "PGHOSTADDR",
+        "PGPORT",
+        "PGUSER",
+        "PGDATABASE",
+        "PGPASSWORD",
+        "PGPASSFILE",
+        "PGOPTIONS",
+        "PGSERVICE",
+        "PGSERVICEFILE",
+        "PGAPPNAME",
+        "PGCONNECT_TIMEOUT",
+        "PGTARGETSESSIONATTRS",
+    };
+
+    public static IEnumerable<KeyValuePair<string, string>> Build(IReadOnlyDictionary<string, string> added)
+    {
+        foreach (DictionaryEntry entry in Environment.GetEnvironmentVariables())
+        {
+            var name = (string)entry.Key;
+            if (
+                !added.ContainsKey(name)
+                && !DroppedNames.Contains(name)
+                && !Array.Exists(DroppedPrefixes, prefix => name.StartsWith(prefix, StringComparison.Ordinal))
+            )
+            {
+                yield return new(name, (string?)entry.Value ?? "");
+            }
+        }
+
+        foreach (var (name, value) in added)
+        {
+            yield return new(name, value);
+        }
+    }
+}

@@ -1,0 +1,220 @@
+using System.Runtime.InteropServices;
+using System.Text;
+using HaAgent.Guard.Linux;
+
+namespace HaAgent.Postgres.Processes;
+
+/// <summary>Starts a command in a new session, detached from the agent, with its output redirected to a file.</summary>
+/// <remarks>
+/// A managed process cannot fork, because only async-signal-safe code may run between fork and exec. Instead,
+/// <c>posix_spawn</c> starts util-linux's <c>setsid --fork --wait</c>, whose child creates a session and executes the
+/// command. As soon as the agent has a pidfd for the child, it kills setsid. The child is then reparented to init and
+/// survives the agent.
+/// <para>
+/// <c>--wait</c> makes the PID reliable: it cannot be reused while the process is a child of the live setsid. Fencing
+/// must be able to signal a postmaster from its start, long before it writes its PID file.
+/// </para>
+/// <para>
+/// <see cref="System.Diagnostics.Process"/> is unsuitable. It cannot redirect output to a file, and PostgreSQL's
+/// children would inherit the runtime's ignored SIGPIPE. This class resets all signal dispositions and the signal mask.
+/// </para>
+/// </remarks>
+internal static unsafe partial class DetachedProcess
+{
+    private const int AttributesBytes = 1024; // glibc: 336 bytes; musl: 336
+    private const int FileActionsBytes = 512; // glibc: 80 bytes; musl: 80
+    private const short SetSignalDefaults = 0x4;
+    private const short SetSignalMask = 0x8;
+
+    private const int NoHang = 1;
+
+    /// <summary>Starts the command.</summary>
+    /// <returns>
+    /// The process, or null if it exited before a pidfd could be opened. The output file then contains the reason.
+    /// </returns>
+    /// <exception cref="IOException">setsid could not be started.</exception>
+    public static TrackedProcess? Start(
+        string setsid,
+        IReadOnlyList<string> commandLine,
+        IReadOnlyDictionary<string, string> environment,
+        string outputFile,
+        KernelEvents events
+    )
+    {
+        List<string> arguments = ["setsid", "--fork", "--wait", .. commandLine];
+        using var argv = new NativeStrings(arguments);
+        using var envp = new NativeStrings([
+            .. CleanEnvironment.Build(environment).Select(variable => $"{variable.Key}={variable.Value}"),
+        ]);
+        var setsidPid = Spawn(setsid, argv, envp, outputFile);
+        while (!HasExited(setsidPid))
+        {
+            foreach (var pid in ProcScan.FindChildren(setsidPid))
+            {
+                if (TrackedProcess.TryOpen(pid, events) is not { } process)
+                {
+                    continue;
+                }
+
+                if (ProcScan.FindChildren(setsidPid).Contains(pid))
+                {
+                    Kill(setsidPid);
+                    return process;
+                }
+
+                process.Dispose();
+            }
+
+            Thread.Sleep(1); // setsid has not forked yet.
+        }
+
+        return null;
+    }
+
+    private static bool HasExited(int setsidPid)
+    {
+        int status;
+        return WaitPid(setsidPid, &status, NoHang) != 0;
+    }
+
+    private static void Kill(int setsidPid)
+    {
+        int status;
+        // The PID cannot have been reused, because this child has not been reaped yet.
+        _ = SendSignal(setsidPid, PidFd.SigKill);
+        _ = WaitPid(setsidPid, &status, 0);
+    }
+
+    private static int Spawn(string setsid, NativeStrings argv, NativeStrings envp, string outputFile)
+    {
+        const int WriteOnly = 0x1,
+            Create = 0x40,
+            Append = 0x400;
+        const int OwnerReadWrite = 0x180; // 0600
+        var attributes = stackalloc byte[AttributesBytes];
+        var actions = stackalloc byte[FileActionsBytes];
+        var signals = stackalloc byte[128];
+        ThrowIfFailed(AttributesInit(attributes), "posix_spawnattr_init");
+        ThrowIfFailed(ActionsInit(actions), "posix_spawn_file_actions_init");
+        try
+        {
+            _ = SignalsFill(signals);
+            ThrowIfFailed(AttributesSetDefaults(attributes, signals), "posix_spawnattr_setsigdefault");
+            _ = SignalsClear(signals);
+            ThrowIfFailed(AttributesSetMask(attributes, signals), "posix_spawnattr_setsigmask");
+            ThrowIfFailed(
+                AttributesSetFlags(attributes, SetSignalDefaults | SetSignalMask),
+                "posix_spawnattr_setflags"
+            );
+            ThrowIfFailed(ActionsOpen(actions, 0, "/dev/null", 0, 0), "posix_spawn_file_actions_addopen");
+            ThrowIfFailed(
+                ActionsOpen(actions, 1, outputFile, WriteOnly | Create | Append, OwnerReadWrite),
+                "posix_spawn_file_actions_addopen"
+            );
+            ThrowIfFailed(ActionsDuplicate(actions, 1, 2), "posix_spawn_file_actions_adddup2");
+            int pid;
+            ThrowIfFailed(
+                PosixSpawn(&pid, setsid, actions, attributes, argv.Pointer, envp.Pointer),
+                $"starting {setsid} with output to {outputFile}"
+            );
+            return pid;
+        }
+        finally
+        {
+            _ = ActionsDestroy(actions);
+            _ = AttributesDestroy(attributes);
+        }
+    }
+
+    private static void ThrowIfFailed(int error, string operation)
+    {
+        if (error != 0)
+        {
+            throw new IOException($"{operation} failed: {Marshal.GetPInvokeErrorMessage(error)}");
+        }
+    }
+
+    /// <summary>A null-terminated array of C strings.</summary>
+    private sealed class NativeStrings : IDisposable
+    {
+        private readonly nint[] _strings;
+
+        public NativeStrings(IReadOnlyList<string> strings)
+        {
+            _strings = new nint[strings.Count + 1];
+            Pointer = (nint*)NativeMemory.Alloc((nuint)_strings.Length, (nuint)sizeof(nint));
+            for (var i = 0; i < strings.Count; i++)
+            {
+                var bytes = Encoding.UTF8.GetBytes(strings[i] + '\0');
+                _strings[i] = (nint)NativeMemory.Alloc((nuint)bytes.Length);
+                Marshal.Copy(bytes, 0, _strings[i], bytes.Length);
+            }
+
+            for (var i = 0; i < _strings.Length; i++)
+            {
+                Pointer[i] = _strings[i];
+            }
+        }
+
+        public nint* Pointer { get; }
+
+        public void Dispose()
+        {
+            foreach (var text in _strings)
+            {
+                NativeMemory.Free((void*)text);
+            }
+
+            NativeMemory.Free(Pointer);
+        }
+    }
+
+    [LibraryImport("libc", EntryPoint = "posix_spawn", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int PosixSpawn(
+        int* pid,
+        string path,
+        byte* actions,
+        byte* attributes,
+        nint* argv,
+        nint* envp
+    );
+
+    [LibraryImport("libc", EntryPoint = "posix_spawnattr_init")]
+    private static partial int AttributesInit(byte* attributes);
+
+    [LibraryImport("libc", EntryPoint = "posix_spawnattr_destroy")]
+    private static partial int AttributesDestroy(byte* attributes);
+
+    [LibraryImport("libc", EntryPoint = "posix_spawnattr_setflags")]
+    private static partial int AttributesSetFlags(byte* attributes, short flags);
+
+    [LibraryImport("libc", EntryPoint = "posix_spawnattr_setsigdefault")]
+    private static partial int AttributesSetDefaults(byte* attributes, byte* signals);
+
+    [LibraryImport("libc", EntryPoint = "posix_spawnattr_setsigmask")]
+    private static partial int AttributesSetMask(byte* attributes, byte* signals);
+
+    [LibraryImport("libc", EntryPoint = "posix_spawn_file_actions_init")]
+    private static partial int ActionsInit(byte* actions);
+
+    [LibraryImport("libc", EntryPoint = "posix_spawn_file_actions_destroy")]
+    private static partial int ActionsDestroy(byte* actions);
+
+    [LibraryImport("libc", EntryPoint = "posix_spawn_file_actions_addopen", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int ActionsOpen(byte* actions, int descriptor, string path, int flags, int mode);
+
+    [LibraryImport("libc", EntryPoint = "posix_spawn_file_actions_adddup2")]
+    private static partial int ActionsDuplicate(byte* actions, int descriptor, int copy);
+
+    [LibraryImport("libc", EntryPoint = "sigfillset")]
+    private static partial int SignalsFill(byte* signals);
+
+    [LibraryImport("libc", EntryPoint = "sigemptyset")]
+    private static partial int SignalsClear(byte* signals);
+
+    [LibraryImport("libc", EntryPoint = "kill")]
+    private static partial int SendSignal(int pid, int signal);
+
+    [LibraryImport("libc", EntryPoint = "waitpid", SetLastError = true)]
+    private static partial int WaitPid(int pid, int* status, int options);
+}

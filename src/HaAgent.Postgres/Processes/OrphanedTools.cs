@@ -1,0 +1,108 @@
+using System.Text;
+using HaAgent.Core.Model;
+using HaAgent.Guard.Linux;
+using HaAgent.Guard.Processes;
+
+namespace HaAgent.Postgres.Processes;
+
+/// <summary>
+/// Kills tools that are still writing to the data directory. Two such tools running at the same time would corrupt it.
+/// </summary>
+/// <remarks>
+/// A killed agent leaves pg_basebackup, pg_rewind or a custom command running. Only one agent can hold the lock on the
+/// data directory, so no other agent can be using these tools, and they are killed before any other work starts.
+/// </remarks>
+internal static class OrphanedTools
+{
+    /// <summary>
+    /// An environment variable that marks custom commands that fill a data directory. Its value is the directory. Child
+    /// processes inherit it, so they can be found even after they are reparented.
+    /// </summary>
+    public const string MarkerVariable = "HAAGENT_FILLS";
+
+    private static readonly string[] ToolNames = ["pg_basebackup", "pg_rewind", "initdb"];
+    private static readonly TimeSpan KillTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
+
+    /// <summary>Kills the tools and waits for them to exit.</summary>
+    /// <returns>The name and PID of each killed process, for the log.</returns>
+    /// <exception cref="IOException">
+    /// A tool is stuck in the kernel and does not exit. The data directory must not be used until it does.
+    /// </exception>
+    public static async Task<IReadOnlyList<string>> KillAllAsync(string dataDirectory, TimeProvider clock)
+    {
+        var killed = new List<string>();
+        var deadline = Instant.Now(clock) + KillTimeout;
+        while (Find(dataDirectory) is { Count: > 0 } tools)
+        {
+            foreach (var (pid, name) in tools)
+            {
+                using var process = PidFd.TryOpen(pid);
+                if (process?.Send(PidFd.SigKill) == true && !killed.Contains($"{name} ({pid})"))
+                {
+                    killed.Add($"{name} ({pid})");
+                }
+            }
+
+            if (Instant.Now(clock) >= deadline)
+            {
+                throw new IOException(
+                    $"{tools[0].Name} (pid {tools[0].Pid}) is using {dataDirectory} and cannot be killed"
+                );
+            }
+
+            await Task.Delay(PollInterval, clock);
+        }
+
+        return killed;
+    }
+
+    /// <summary>Returns the total CPU time, in clock ticks, of the tools that are using the data directory.</summary>
+    public static long GetCpuTicks(string dataDirectory) =>
+        Find(dataDirectory).Sum(tool => ProcScan.GetCpuTicks(tool.Pid));
+
+    private static List<(int Pid, string Name)> Find(string dataDirectory)
+    {
+        var found = new List<(int, string)>();
+        foreach (var procDirectory in Directory.EnumerateDirectories("/proc"))
+        {
+            if (
+                int.TryParse(Path.GetFileName(procDirectory), out var pid)
+                && ReadNullSeparated(procDirectory, "cmdline") is [var executable, .. var arguments]
+                && (
+                    (
+                        ToolNames.Contains(Path.GetFileName(executable))
+                        && arguments.Any(argument => RefersToDirectory(argument, dataDirectory))
+                    ) || ReadNullSeparated(procDirectory, "environ").Contains($"{MarkerVariable}={dataDirectory}")
+                )
+                && DirectoryMatch.SeesSameDirectory(pid, dataDirectory)
+            )
+            {
+                found.Add((pid, Path.GetFileName(executable)));
+            }
+        }
+
+        return found;
+    }
+
+    private static bool RefersToDirectory(string argument, string dataDirectory) =>
+        argument == dataDirectory || argument.EndsWith('=' + dataDirectory, StringComparison.Ordinal);
+
+    private static string[] ReadNullSeparated(string procDirectory, string file)
+    {
+        try
+        {
+            return Encoding
+                .UTF8.GetString(File.ReadAllBytes(Path.Combine(procDirectory, file)))
+                .Split('\0', StringSplitOptions.RemoveEmptyEntries);
+        }
+        catch (IOException)
+        {
+            return []; // The process has exited.
+        }
+        catch (UnauthorizedAccessException)
+        {
+            return []; // The process belongs to another user, so the agent did not start it.
+        }
+    }
+}

@@ -1,0 +1,270 @@
+using System.Globalization;
+using System.Runtime.InteropServices;
+using System.Text;
+using HaAgent.Guard.Processes;
+
+namespace HaAgent.Postgres.Processes;
+
+/// <summary>A PostgreSQL process, as found in <c>/proc</c>.</summary>
+/// <param name="Title">
+/// The command line, with spaces between arguments. The postmaster's children replace it with a description of their
+/// role.
+/// </param>
+/// <param name="IsSingleUser">Whether the process was started with <c>--single</c>.</param>
+internal readonly record struct ProcEntry(int Pid, int ParentPid, string Title, bool IsSingleUser = false)
+{
+    /// <summary>
+    /// Whether the title has the form <c>postgres: ...</c> that the children of a postmaster use. The postmaster's own
+    /// title is its command line.
+    /// </summary>
+    public bool IsChild => Title.StartsWith("postgres: ", StringComparison.Ordinal);
+}
+
+/// <summary>Finds the processes of a data directory through <c>/proc</c> only.</summary>
+/// <remarks>
+/// The kernel resolves <c>/proc/PID/cwd</c> from memory, so these methods work while the disk hangs. All PostgreSQL
+/// processes use the data directory as their working directory. Archive commands do so too, but they are not named
+/// postgres and are not reported here. <see cref="ServerProcesses"/> kills those.
+/// </remarks>
+internal static partial class ProcScan
+{
+    private const string DeletedSuffix = " (deleted)";
+
+    /// <summary>
+    /// The PostgreSQL processes whose working directory is one of <paramref name="directories"/> (canonical paths).
+    /// </summary>
+    /// <param name="knownDirectory">See <see cref="DirectoryMatch.IsServerIn"/>.</param>
+    public static List<ProcEntry> FindServerProcesses(
+        IReadOnlyCollection<string> directories,
+        (long, long) knownDirectory = default
+    )
+    {
+        var found = new List<ProcEntry>();
+        var paths = ToUtf8(directories);
+        foreach (var pid in EnumeratePids())
+        {
+            if (DirectoryMatch.IsServerIn(pid, paths, knownDirectory))
+            {
+                // Match at an argument boundary: a path may contain " --single".
+                var commandLine = ReadProcFile(pid, "cmdline");
+                var isSingleUser = commandLine.AsSpan().IndexOf("\0--single"u8) >= 0;
+                found.Add(new ProcEntry(pid, GetParentPid(pid), ParseTitle(commandLine), isSingleUser));
+            }
+        }
+
+        return found;
+    }
+
+    /// <summary>
+    /// Whether the process is a PostgreSQL executable whose working directory is one of <paramref name="directories"/>.
+    /// </summary>
+    public static bool IsServerProcess(
+        int pid,
+        IReadOnlyCollection<string> directories,
+        (long, long) knownDirectory = default
+    ) => DirectoryMatch.IsServerIn(pid, ToUtf8(directories), knownDirectory);
+
+    /// <summary>The postmaster among <paramref name="processes"/>; null when there is none.</summary>
+    public static ProcEntry? FindPostmaster(List<ProcEntry> processes)
+    {
+        // A new child that has not set its title yet looks like its parent. The postmaster is therefore the process
+        // whose parent is not in the list.
+        foreach (var process in processes)
+        {
+            if (
+                !process.IsChild
+                && !process.IsSingleUser
+                && !processes.Exists(other => other.Pid == process.ParentPid)
+                && !IsFork(process.Pid)
+            )
+            {
+                return process;
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Returns the data directories of all servers on this host that are visible to this user.</summary>
+    public static List<string> FindDataDirectories() =>
+        [.. EnumeratePids().Where(IsPostgres).Select(GetWorkingDirectory).OfType<string>().Distinct()];
+
+    /// <summary>Returns the children of a process by scanning all processes.</summary>
+    public static List<int> FindChildren(int parent) => [.. EnumeratePids().Where(pid => GetParentPid(pid) == parent)];
+
+    /// <summary>Titles of the children of a process. Much cheaper than a scan of all processes.</summary>
+    public static List<string> GetChildTitles(int pid)
+    {
+        var titles = new List<string>();
+        var line = Encoding.ASCII.GetString(
+            ReadProcFile(pid, $"task/{pid.ToString(CultureInfo.InvariantCulture)}/children")
+        );
+        foreach (var field in line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+        {
+            if (
+                int.TryParse(field, NumberStyles.None, CultureInfo.InvariantCulture, out var child)
+                && GetTitle(child) is { Length: > 0 } title
+            )
+            {
+                titles.Add(title);
+            }
+        }
+
+        return titles;
+    }
+
+    /// <summary>
+    /// Returns the start time in seconds since the epoch, relative to the current wall clock, or null if the process
+    /// has exited.
+    /// </summary>
+    public static double? GetStartTime(int pid)
+    {
+        // Field 22 of /proc/PID/stat is the start time in clock ticks since boot.
+        const double TicksPerSecond = 100; // USER_HZ, fixed for user space on every Linux architecture in use
+        var fields = ReadStatFields(pid);
+        if (
+            fields.Length < 20
+            || !double.TryParse(fields[19], NumberStyles.None, CultureInfo.InvariantCulture, out var ticks)
+        )
+        {
+            return null;
+        }
+
+        foreach (var line in File.ReadLines("/proc/stat"))
+        {
+            if (
+                line.StartsWith("btime ", StringComparison.Ordinal)
+                && double.TryParse(line.AsSpan(6), NumberStyles.None, CultureInfo.InvariantCulture, out var boot)
+            )
+            {
+                return boot + (ticks / TicksPerSecond);
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Whether the process was forked without a following exec, as the children of a postmaster are.</summary>
+    public static bool IsFork(int pid)
+    {
+        const int ForkedWithoutExec = 0x40; // PF_FORKNOEXEC, in field 9
+        return ReadStatFields(pid) is { Length: > 6 } fields
+            && long.TryParse(fields[6], NumberStyles.None, CultureInfo.InvariantCulture, out var flags)
+            && (flags & ForkedWithoutExec) != 0;
+    }
+
+    /// <summary>Returns the number of bytes that the process has read, or 0 if that is unavailable.</summary>
+    public static long GetBytesRead(int pid)
+    {
+        const string Field = "rchar: "; // proc(5), the first line of /proc/PID/io
+        var text = Encoding.ASCII.GetString(ReadProcFile(pid, "io"));
+        return
+            text.StartsWith(Field, StringComparison.Ordinal)
+            && long.TryParse(
+                text.AsSpan(Field.Length, text.IndexOf('\n', StringComparison.Ordinal) - Field.Length),
+                NumberStyles.None,
+                CultureInfo.InvariantCulture,
+                out var bytes
+            )
+            ? bytes
+            : 0;
+    }
+
+    public static string GetTitle(int pid) => ParseTitle(ReadProcFile(pid, "cmdline"));
+
+    public static string? GetWorkingDirectory(int pid)
+    {
+        var link = ReadLink(pid, "cwd");
+        return link is not null && link.EndsWith(DeletedSuffix, StringComparison.Ordinal)
+            ? link[..^DeletedSuffix.Length]
+            : link;
+    }
+
+    /// <summary>
+    /// Checks the name of the executable, or the command name if <c>/proc/PID/exe</c> cannot be read.
+    /// </summary>
+    public static bool IsPostgres(int pid)
+    {
+        var executable = ReadLink(pid, "exe");
+        if (executable is null)
+        {
+            return Encoding.UTF8.GetString(ReadProcFile(pid, "comm")).TrimEnd('\n') is "postgres" or "postmaster";
+        }
+
+        // After a package upgrade replaces the executable of a running server, the link ends in " (deleted)".
+        var name = executable.EndsWith(DeletedSuffix, StringComparison.Ordinal)
+            ? executable[..^DeletedSuffix.Length]
+            : executable;
+        return name[(name.LastIndexOf('/') + 1)..] is "postgres" or "postmaster";
+    }
+
+    private static byte[][] ToUtf8(IEnumerable<string> paths) => [.. paths.Select(Encoding.UTF8.GetBytes)];
+
+    private static string ParseTitle(byte[] commandLine) =>
+        Encoding.UTF8.GetString(commandLine).Replace('\0', ' ').TrimEnd();
+
+    private static int GetParentPid(int pid) =>
+        ReadStatFields(pid) is { Length: > 1 } fields
+        && int.TryParse(fields[1], NumberStyles.None, CultureInfo.InvariantCulture, out var parent)
+            ? parent
+            : 0;
+
+    /// <summary>
+    /// Returns the CPU time in clock ticks, including exited children (fields 14 to 17 in proc(5)), or 0 if the process
+    /// has exited.
+    /// </summary>
+    public static long GetCpuTicks(int pid) =>
+        ReadStatFields(pid).Skip(11).Take(4).Sum(field => long.Parse(field, CultureInfo.InvariantCulture));
+
+    /// <summary>
+    /// Returns the fields of <c>/proc/PID/stat</c> from field 3 on. Field 2, the command name in parentheses, may
+    /// contain any character, so parsing starts after the last closing parenthesis.
+    /// </summary>
+    private static string[] ReadStatFields(int pid)
+    {
+        var text = Encoding.UTF8.GetString(ReadProcFile(pid, "stat"));
+        var close = text.LastIndexOf(')');
+        return close < 0 ? [] : text[(close + 1)..].Split(' ', StringSplitOptions.RemoveEmptyEntries);
+    }
+
+    private static IEnumerable<int> EnumeratePids()
+    {
+        foreach (var path in Directory.EnumerateDirectories("/proc"))
+        {
+            if (
+                int.TryParse(path.AsSpan("/proc/".Length), NumberStyles.None, CultureInfo.InvariantCulture, out var pid)
+            )
+            {
+                yield return pid;
+            }
+        }
+    }
+
+    /// <summary>Returns an empty array if the process has exited or belongs to another user.</summary>
+    private static byte[] ReadProcFile(int pid, string name)
+    {
+        try
+        {
+            return File.ReadAllBytes($"/proc/{pid.ToString(CultureInfo.InvariantCulture)}/{name}");
+        }
+        catch (IOException)
+        {
+            return [];
+        }
+        catch (UnauthorizedAccessException)
+        {
+            return [];
+        }
+    }
+
+    private static unsafe string? ReadLink(int pid, string name)
+    {
+        const int MaxPathBytes = 4096;
+        var buffer = stackalloc byte[MaxPathBytes];
+        var length = ReadLink($"/proc/{pid.ToString(CultureInfo.InvariantCulture)}/{name}", buffer, MaxPathBytes);
+        return length > 0 ? Encoding.UTF8.GetString(buffer, (int)length) : null;
+    }
+
+    [LibraryImport("libc", EntryPoint = "readlink", StringMarshalling = StringMarshalling.Utf8)]
+    private static unsafe partial nint ReadLink(string path, byte* buffer, nint size);
+}

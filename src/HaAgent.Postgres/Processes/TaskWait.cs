@@ -1,0 +1,29 @@
+namespace HaAgent.Postgres.Processes;
+
+/// <summary>Helpers for waits with a timeout.</summary>
+internal static class TaskWait
+{
+    private static readonly TimeSpan MaxTimeout = TimeSpan.FromDays(1);
+
+    /// <summary>Limits a duration to a range that timers accept.</summary>
+    public static TimeSpan ClampTimeout(TimeSpan duration) =>
+        TimeSpan.FromTicks(Math.Clamp(duration.Ticks, 0, MaxTimeout.Ticks));
+
+    /// <summary>
+    /// Waits until one of the tasks completes or the timeout expires. Exceptions of the tasks are ignored.
+    /// </summary>
+    /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
+    public static async Task AnyAsync(
+        TimeProvider clock,
+        TimeSpan timeout,
+        CancellationToken cancellationToken,
+        params Task[] tasks
+    )
+    {
+        using var delayCancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var delay = Task.Delay(ClampTimeout(timeout), clock, delayCancellation.Token);
+        await Task.WhenAny([.. tasks, delay]).ConfigureAwait(false);
+        await delayCancellation.CancelAsync().ConfigureAwait(false);
+        cancellationToken.ThrowIfCancellationRequested();
+    }
+}

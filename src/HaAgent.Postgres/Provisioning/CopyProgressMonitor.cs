@@ -1,0 +1,130 @@
+using System.Globalization;
+using System.IO.Enumeration;
+using HaAgent.Core.Model;
+using HaAgent.Postgres.Processes;
+using HaAgent.Postgres.Runtime;
+
+namespace HaAgent.Postgres.Provisioning;
+
+/// <summary>
+/// Reports progress in the log and in the server reading while a data directory is being filled, and aborts a copy that
+/// has stalled.
+/// </summary>
+/// <param name="pollInterval">How often progress is measured.</param>
+/// <param name="stallTimeout">
+/// The copy is aborted if neither the directory size nor the CPU time of its processes changes for this long.
+/// </param>
+internal sealed class CopyProgressMonitor(ServerContext context, TimeSpan pollInterval, TimeSpan stallTimeout)
+{
+    private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
+
+    private static readonly EnumerationOptions RecursiveWithoutLinks = new()
+    {
+        RecurseSubdirectories = true,
+        AttributesToSkip = FileAttributes.ReparsePoint,
+    };
+
+    /// <remarks>
+    /// The stall timeout is long because a base backup may wait for two spread checkpoints before it writes anything,
+    /// and each can take an hour.
+    /// </remarks>
+    public CopyProgressMonitor(ServerContext context)
+        : this(context, TimeSpan.FromSeconds(30), TimeSpan.FromHours(3)) { }
+
+    /// <summary>Runs <paramref name="copy"/> and monitors it.</summary>
+    /// <param name="hasExistingFiles">
+    /// Whether files of an older copy exist, so that the directory size does not indicate progress.
+    /// </param>
+    /// <returns>An error message, or null on success.</returns>
+    public async Task<string?> RunAsync(
+        Func<CancellationToken, Task<string?>> copy,
+        bool hasExistingFiles,
+        CancellationToken cancellationToken
+    )
+    {
+        using var timer = new PeriodicTimer(pollInterval, context.Clock);
+        using var abort = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var watchTask = WatchAsync(timer, hasExistingFiles, abort);
+        try
+        {
+            return await copy(abort.Token);
+        }
+        catch (OperationCanceledException)
+            when (abort.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
+        {
+            return string.Create(
+                CultureInfo.InvariantCulture,
+                $"the command was killed, because it made no progress for {stallTimeout.TotalMinutes:0} minutes"
+            );
+        }
+        finally
+        {
+            timer.Dispose();
+            await watchTask;
+            context.Readings.Update(before => before with { CopiedBytes = null });
+        }
+    }
+
+    private async Task WatchAsync(PeriodicTimer timer, bool hasExistingFiles, CancellationTokenSource abort)
+    {
+        var (loggedAt, progressedAt) = (context.Now, context.Now);
+        (ByteCount? Bytes, long Ticks) lastSample = default;
+        while (await timer.WaitForNextTickAsync(CancellationToken.None))
+        {
+            var sample = (MeasureSize(), OrphanedTools.GetCpuTicks(context.DataDirectory));
+            (lastSample, progressedAt) = (sample, sample == lastSample ? progressedAt : context.Now);
+            var (copied, idle) = (hasExistingFiles ? null : lastSample.Bytes, context.Now - progressedAt);
+            if (idle >= stallTimeout)
+            {
+                await abort.CancelAsync();
+                return;
+            }
+
+            context.Readings.Update(before => before with { CopiedBytes = copied ?? before.CopiedBytes });
+            if (context.Now - loggedAt >= LogInterval)
+            {
+                loggedAt = context.Now;
+                LogProgress(copied, idle);
+            }
+        }
+    }
+
+    private void LogProgress(ByteCount? copied, TimeSpan idle)
+    {
+        if (idle >= 2 * LogInterval)
+        {
+            PgLog.ReplicaCreationStalled(
+                context.Log,
+                context.DataDirectory,
+                (int)idle.TotalMinutes,
+                (int)stallTimeout.TotalMinutes
+            );
+        }
+        else if (copied is { } size)
+        {
+            PgLog.ReplicaCreationProgress(context.Log, size.Value / 1_000_000, context.DataDirectory);
+        }
+    }
+
+    /// <returns>The size without tablespaces, or null if the directory is missing or changed during the scan.</returns>
+    private ByteCount? MeasureSize()
+    {
+        try
+        {
+            return new ByteCount(
+                new FileSystemEnumerable<long>(
+                    context.DataDirectory,
+                    (ref FileSystemEntry file) => file.Length,
+                    RecursiveWithoutLinks
+                )
+                {
+                    ShouldIncludePredicate = (ref FileSystemEntry entry) => !entry.IsDirectory,
+                }.Sum()
+            );
+        }
+        catch (IOException)
+        {
+            return null;
+        }
+    }
+}

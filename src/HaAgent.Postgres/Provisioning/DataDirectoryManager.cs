@@ -1,0 +1,318 @@
+using HaAgent.Core.Server;
+using HaAgent.Postgres.Control;
+using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Runtime;
+
+namespace HaAgent.Postgres.Provisioning;
+
+/// <summary>
+/// Prepares the data directory for creation, and removes it or moves it aside. No other class does either.
+/// </summary>
+internal sealed class DataDirectoryManager(ServerContext context)
+{
+    private readonly DataDirectoryReader _reader = new(context.Options, context.CreationMarker, context.RewindMarker);
+
+    /// <summary>
+    /// Removes the leftovers of an earlier attempt and writes the creation marker. Any other content prevents the
+    /// creation.
+    /// </summary>
+    /// <param name="tablespaces">Further directories that the method will write to.</param>
+    /// <returns>An error message, or null if the directory is now marked and is empty or missing.</returns>
+    public string? PrepareForCreation(string method, params IEnumerable<string> tablespaces)
+    {
+        var directory = context.DataDirectory;
+        if (context.Postmaster.Process is not ServerProcess.None)
+        {
+            return $"a server is running in {directory}";
+        }
+
+        if (context.CreationMarker.Exists)
+        {
+            CleanUpFailedCreation();
+        }
+
+        if (ValidateEmptyAndStopped() is { } problem)
+        {
+            return problem;
+        }
+
+        UnixFileSystem.CreatePrivateDirectories(Path.GetDirectoryName(directory)!);
+        context.RewindMarker.Remove(); // The marker referred to the old contents.
+        context.CreationMarker.Write(
+            method,
+            tablespaces.Where(path => !Directory.Exists(path) || !Directory.EnumerateFileSystemEntries(path).Any())
+        );
+        if (Directory.Exists(directory))
+        {
+            // The tools reject hidden files too, so remove them. Only lost+found is kept.
+            ClearContents(directory);
+            RestrictPermissions();
+        }
+
+        return null;
+    }
+
+    /// <summary>
+    /// Writes the creation marker but keeps existing files, for a method that can reuse them. See
+    /// <see cref="KeepForUpdate"/>.
+    /// </summary>
+    /// <returns>An error message, or null if no server is running and the directory is now marked.</returns>
+    public string? PrepareForUpdate(string method)
+    {
+        if (ValidateEmptyAndStopped() is { } problem)
+        {
+            return problem;
+        }
+
+        UnixFileSystem.CreatePrivateDirectories(Path.GetDirectoryName(context.DataDirectory)!);
+        context.RewindMarker.Remove(); // The marker referred to the old contents.
+        context.CreationMarker.Write(method);
+        return null;
+    }
+
+    /// <summary>
+    /// Keeps the files for the next method or attempt, but deletes the control file. No server can then start from
+    /// them, and the directory counts as empty.
+    /// </summary>
+    public void KeepForUpdate()
+    {
+        var control = Path.Combine(context.DataDirectory, PgControlFile.RelativePath);
+        if (File.Exists(control))
+        {
+            File.Delete(control);
+            UnixFileSystem.SynchronizeDirectory(Path.GetDirectoryName(control)!);
+        }
+    }
+
+    private string? ValidateEmptyAndStopped()
+    {
+        if (context.Postmaster.Process is not ServerProcess.None)
+        {
+            return $"a server is running in {context.DataDirectory}";
+        }
+
+        return _reader.Read() is DataDirectory.Empty ? null : $"{context.DataDirectory} is not empty";
+    }
+
+    /// <summary>
+    /// Sets mode 0700 if the current mode is one that PostgreSQL rejects. initdb corrects the mode of an existing
+    /// directory, but pg_basebackup does not.
+    /// </summary>
+    public void RestrictPermissions()
+    {
+        var directory = context.DataDirectory;
+        const UnixFileMode Owner = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+        const UnixFileMode Allowed = Owner | UnixFileMode.GroupRead | UnixFileMode.GroupExecute;
+        if ((File.GetUnixFileMode(directory) & ~Allowed) != UnixFileMode.None)
+        {
+            File.SetUnixFileMode(directory, Owner);
+        }
+    }
+
+    /// <summary>
+    /// Removes the result of a failed creation, or moves it aside if its server has ever accepted connections.
+    /// </summary>
+    public void CleanUpFailedCreation()
+    {
+        if (context.CreationMarker.HasAcceptedConnections)
+        {
+            MoveDirectoryAside();
+        }
+        else
+        {
+            Remove("its creation failed");
+        }
+
+        ClearRecordedTablespaces();
+        context.CreationMarker.Remove();
+    }
+
+    public Task<StepResult> DiscardAsync(DiscardReason reason) =>
+        StepRunner.RunAsync(context, "discarding the data directory", () => Task.FromResult(Discard(reason)));
+
+    private string? Discard(DiscardReason reason)
+    {
+        if (context.Postmaster.Process is not ServerProcess.None)
+        {
+            return $"a server is running in {context.DataDirectory}";
+        }
+
+        if (reason != DiscardReason.CreationFailed)
+        {
+            // Keep the old data if it could not be replaced.
+            if (
+                (context.Layout.ValidateForCreation(context.Configuration) ?? ValidateTablespaceDirectories()) is
+                { } problem
+            )
+            {
+                return $"the replica could not be recreated: {problem}";
+            }
+
+            // Write the marker first, or the next agent could mistake a partly removed directory for a valid one.
+            context.RewindMarker.Write();
+            if (context.Configuration.ReplicaMethods[0] is { KeepsData: true } method)
+            {
+                context.CreationMarker.Write(method.Name);
+                KeepForUpdate();
+                context.RewindMarker.Remove();
+                PgLog.FilesKept(context.Log, context.DataDirectory, method.Name);
+                return null;
+            }
+        }
+
+        RemoveOrMoveAside(reason);
+        context.RewindMarker.Remove();
+        ClearRecordedTablespaces();
+        context.CreationMarker.Remove();
+        return null;
+    }
+
+    private void RemoveOrMoveAside(DiscardReason reason)
+    {
+        switch (reason)
+        {
+            case DiscardReason.CreationFailed
+                when context.CreationMarker.Exists && !context.CreationMarker.HasAcceptedConnections:
+                Remove("its creation failed");
+                break;
+            case DiscardReason.CreationFailed:
+                MoveDirectoryAside();
+                break;
+            case DiscardReason.Requested:
+                Remove("an operator requested reinitialization");
+                break;
+
+            // The operator has allowed the remaining cases through the remove_data_directory_on_* settings.
+            case DiscardReason.RewindFailed:
+                Remove("the rewind failed");
+                break;
+            default:
+                Remove("its timeline has diverged from the leader's");
+                break;
+        }
+    }
+
+    /// <summary>
+    /// Checks for files of other major versions in the tablespace directories. They would not be removed, and
+    /// pg_basebackup rejects a non-empty directory.
+    /// </summary>
+    private string? ValidateTablespaceDirectories()
+    {
+        if (
+            context.Configuration.BaseBackupArguments.Any(argument =>
+                argument.StartsWith("--tablespace-mapping", StringComparison.Ordinal)
+            )
+        )
+        {
+            return null; // The mapping may direct the base backup to another directory.
+        }
+
+        return
+            LinkedDirectory
+                .FindAll(context.DataDirectory)
+                .SelectMany(linked => linked.GetForeignEntries())
+                .FirstOrDefault()
+                is { } foreignEntry
+            ? $"{foreignEntry} does not belong to this server, and pg_basebackup needs an empty directory for a tablespace. Remove it if it is unused, or set "
+                + "another directory with tablespace-mapping in postgresql.basebackup"
+            : null;
+    }
+
+    /// <summary>
+    /// Removes all contents, including those of linked <c>pg_wal</c> and tablespace directories. If that fails, the
+    /// remainder is moved aside.
+    /// </summary>
+    private void Remove(string reason)
+    {
+        var directory = context.DataDirectory;
+        if (!Directory.Exists(directory) || !Directory.EnumerateFileSystemEntries(directory).Any())
+        {
+            return;
+        }
+
+        // Find the links first, because that requires PG_VERSION, which is about to be removed.
+        var linkedDirectories = GetExclusiveLinkedDirectories();
+        try
+        {
+            foreach (var linked in linkedDirectories)
+            {
+                Delete(linked.GetOwnEntries());
+            }
+
+            ClearContents(directory);
+            PgLog.Removed(context.Log, directory, reason);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            PgLog.StepFailed(context.Log, $"removing {directory}", e.Message);
+            new DataDirectoryMover(context.Log).MoveAside(directory, linkedDirectories);
+        }
+    }
+
+    private void MoveDirectoryAside()
+    {
+        if (Directory.Exists(context.DataDirectory))
+        {
+            new DataDirectoryMover(context.Log).MoveAside(context.DataDirectory, GetExclusiveLinkedDirectories());
+        }
+    }
+
+    /// <summary>
+    /// Returns the linked <c>pg_wal</c> and tablespace directories that no other running server uses.
+    /// </summary>
+    private List<LinkedDirectory> GetExclusiveLinkedDirectories()
+    {
+        var linkedDirectories = LinkedDirectory.FindAll(context.DataDirectory);
+        linkedDirectories.RemoveAll(IsSharedWithOtherServer);
+        return linkedDirectories;
+    }
+
+    /// <summary>
+    /// Clears the tablespace directories recorded in the creation marker. A failed base backup leaves files there
+    /// without links to them.
+    /// </summary>
+    private void ClearRecordedTablespaces()
+    {
+        foreach (var path in context.CreationMarker.Tablespaces.Where(Directory.Exists))
+        {
+            var recorded = new LinkedDirectory(path, UnixFileSystem.GetRealPath(path) ?? path, "PG_");
+            if (recorded.GetOwnEntries().Any() && !IsSharedWithOtherServer(recorded))
+            {
+                Delete(recorded.GetOwnEntries());
+                PgLog.Removed(context.Log, path, "a base backup failed");
+            }
+        }
+    }
+
+    private bool IsSharedWithOtherServer(LinkedDirectory linked)
+    {
+        var other = linked.FindOtherServer(context.DataDirectory);
+        if (other is not null)
+        {
+            PgLog.SharedDirectorySkipped(context.Log, linked.Target, linked.Link, other);
+        }
+
+        return other is not null;
+    }
+
+    /// <summary>
+    /// Keeps the directory itself, because it may be a mount point and the operator chose its owner and mode.
+    /// </summary>
+    private static void ClearContents(string directory) =>
+        Delete(new DirectoryInfo(directory).EnumerateFileSystemInfos().Where(entry => entry.Name != "lost+found"));
+
+    private static void Delete(IEnumerable<FileSystemInfo> entries)
+    {
+        foreach (var entry in entries)
+        {
+            if (entry is DirectoryInfo { LinkTarget: null } subdirectory)
+            {
+                subdirectory.Delete(recursive: true);
+            }
+            else
+            {
+                entry.Delete();
+            }
+        }
+    }
+}

@@ -1,0 +1,122 @@
+using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Runtime;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Postgres.Provisioning;
+
+/// <summary>
+/// Renames a data directory, and the contents of its linked directories, to sibling directories with the suffix
+/// <c>.failed</c>. If one move fails, all are undone.
+/// </summary>
+internal sealed class DataDirectoryMover(ILogger log)
+{
+    private readonly Stack<Action> _undo = new();
+
+    /// <summary>Moves the data.</summary>
+    /// <param name="linkedDirectories">
+    /// The linked directories. They keep their owner and mode, and only their contents are moved.
+    /// </param>
+    /// <exception cref="IOException">A move failed, and all earlier moves were undone.</exception>
+    public void MoveAside(string dataDirectory, List<LinkedDirectory> linkedDirectories)
+    {
+        var target = GetTargetPath(dataDirectory);
+        try
+        {
+            foreach (var linked in linkedDirectories)
+            {
+                MoveEntries(linked);
+            }
+
+            DeleteIfExists(target);
+            // Move the data directory last: a linked directory is more likely to fail, because it may be a mount point.
+            Move(dataDirectory, target);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            while (_undo.TryPop(out var undo))
+            {
+                undo();
+            }
+
+            throw new IOException(
+                $"{e.Message}. Everything was left where it is: move or remove {dataDirectory} manually, including the targets of its links",
+                e
+            );
+        }
+
+        foreach (var linked in linkedDirectories)
+        {
+            // The next cluster may use the same directory, so the old data must no longer link to it.
+            var link = Path.Combine(target, Path.GetRelativePath(dataDirectory, linked.Link));
+            // An interrupted removal may already have deleted the link.
+            if (new FileInfo(link).LinkTarget is not null)
+            {
+                File.Delete(link);
+                Directory.CreateSymbolicLink(link, GetTargetPath(linked.Target));
+            }
+
+            PgLog.MovedAside(log, linked.Target, GetTargetPath(linked.Target));
+        }
+
+        PgLog.MovedAside(log, dataDirectory, target);
+    }
+
+    private static string GetTargetPath(string directory) => directory + ".failed";
+
+    private static void DeleteIfExists(string target)
+    {
+        if (Directory.Exists(target))
+        {
+            Directory.Delete(target, recursive: true);
+        }
+    }
+
+    private void MoveEntries(LinkedDirectory linked)
+    {
+        var (target, entries) = (GetTargetPath(linked.Target), linked.GetOwnEntries().ToList());
+        if (entries.Count == 0)
+        {
+            return;
+        }
+
+        try
+        {
+            // If an agent was killed during a move, the target already contains part of this data and must be kept. A
+            // name conflict shows that the target is from an older move instead.
+            if (entries.Exists(entry => Path.Exists(Path.Combine(target, entry.Name))))
+            {
+                DeleteIfExists(target);
+            }
+
+            if (!Directory.Exists(target))
+            {
+                UnixFileSystem.CreatePrivateDirectories(target);
+                _undo.Push(() => Directory.Delete(target));
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new IOException($"{linked.Target} could not be moved aside to {target} ({e.Message})", e);
+        }
+
+        foreach (var entry in entries)
+        {
+            Move(entry.FullName, Path.Combine(target, entry.Name));
+        }
+    }
+
+    /// <summary>Renames without copying, and therefore fails across file systems.</summary>
+    private void Move(string from, string to)
+    {
+        try
+        {
+            Directory.Move(from, to);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new IOException($"{from} could not be moved aside to {to} ({e.Message})", e);
+        }
+
+        _undo.Push(() => Directory.Move(to, from));
+    }
+}

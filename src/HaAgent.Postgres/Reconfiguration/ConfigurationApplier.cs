@@ -1,0 +1,220 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Server;
+using HaAgent.Guard.Linux;
+using HaAgent.Postgres.ConfigFiles;
+using HaAgent.Postgres.Libpq;
+using HaAgent.Postgres.Parameters;
+using HaAgent.Postgres.Runtime;
+using HaAgent.Postgres.Sql;
+using Npgsql;
+
+namespace HaAgent.Postgres.Reconfiguration;
+
+/// <summary>
+/// Applies a server's configuration: writes the files, reloads, and reports what needs a restart.
+/// </summary>
+internal sealed class ConfigurationApplier(ServerContext context, ParameterCatalogCache catalogs, FilePlanner planner)
+{
+    private static readonly TimeSpan SqlTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ReloadTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
+
+    /// <summary>
+    /// Applies the configuration. Once a file has changed, the server is reloaded even if a later step fails or the
+    /// call is canceled.
+    /// </summary>
+    public async Task<ApplyResult> RunAsync(ApplyPlan plan, CancellationToken cancellationToken)
+    {
+        WalSource? source;
+        try
+        {
+            source = plan.IsPrimary ? null : WalSource.FromUpstream(plan.Follow);
+        }
+        catch (FormatException e)
+        {
+            return Failed(reloaded: false, e.Message);
+        }
+
+        if (plan.Force)
+        {
+            planner.ClearValidationCache();
+        }
+
+        return await WriteAndReloadAsync(plan, source, cancellationToken);
+    }
+
+    private async Task<ApplyResult> WriteAndReloadAsync(
+        ApplyPlan plan,
+        WalSource? source,
+        CancellationToken cancellationToken
+    )
+    {
+        var (isReloadPending, reloaded) = (false, false);
+        SqlSession? session = null;
+        try
+        {
+            var canConnect = context.Postmaster.Process is ServerProcess.Running && !plan.IsStarting;
+            (session, var catalog, var connectionError) = canConnect
+                ? await TryConnectAsync(cancellationToken)
+                : (null, null, "");
+            var files = await PlanFilesAsync(plan, catalog, source, cancellationToken);
+            isReloadPending = Write(files) || plan.Force;
+            if (!HasPostmaster())
+            {
+                isReloadPending = false;
+                return Succeeded(reloaded: false, pending: []);
+            }
+
+            LogIfNothingToReload(isReloadPending);
+            if (session is null)
+            {
+                reloaded = isReloadPending && Reload();
+                isReloadPending = false;
+                return connectionError.Length == 0
+                    ? Succeeded(reloaded, pending: [])
+                    : Failed(reloaded, connectionError);
+            }
+
+            var report = new ReloadReporter(session, context);
+            if (isReloadPending)
+            {
+                await report.CaptureSettingsAsync();
+                reloaded = await ReloadAsync(session, cancellationToken);
+                isReloadPending = false;
+                await report.LogChangesAsync();
+            }
+
+            await report.BackUpAcceptedFilesAsync();
+            return Succeeded(reloaded, await report.FindPendingRestartAsync(files.Parameters));
+        }
+        catch (Exception e)
+            when (e is NpgsqlException or IOException or UnauthorizedAccessException or TimeoutException)
+        {
+            return Failed(reloaded, e is NpgsqlException sqlError ? SqlErrors.Describe(sqlError) : e.Message);
+        }
+        finally
+        {
+            if (isReloadPending)
+            {
+                // The next call will find the files unchanged, so the server must be reloaded now.
+                Reload();
+            }
+
+            if (session is not null)
+            {
+                await session.DisposeAsync();
+            }
+        }
+    }
+
+    private async Task<FilePlan> PlanFilesAsync(
+        ApplyPlan plan,
+        ParameterCatalog? catalog,
+        WalSource? source,
+        CancellationToken cancellationToken
+    )
+    {
+        var binary = await context.Binary.GetInfoAsync(cancellationToken);
+        catalog ??= await catalogs.GetForInstalledBinaryAsync(cancellationToken);
+        return await planner.BuildPlanAsync(binary, catalog, plan.IsPrimary, source, cancellationToken);
+    }
+
+    private void LogIfNothingToReload(bool isReloadPending)
+    {
+        if (context.IsFirstComparison() && !isReloadPending)
+        {
+            PgLog.NothingToReload(context.Log);
+        }
+    }
+
+    /// <summary>
+    /// Opens a session and reads the parameter catalog. A failure is returned instead of thrown, because the files must
+    /// be written in either case.
+    /// </summary>
+    private async Task<(SqlSession? Session, ParameterCatalog? Catalog, string ConnectionError)> TryConnectAsync(
+        CancellationToken cancellationToken
+    )
+    {
+        SqlSession? session = null;
+        string connectionError;
+        try
+        {
+            session = await context.ConnectAsync(SqlTimeout, cancellationToken);
+            return (session, await catalogs.GetForRunningServerAsync(session), "");
+        }
+        catch (NpgsqlException e)
+        {
+            connectionError = SqlErrors.Describe(e);
+        }
+        catch (TimeoutException e)
+        {
+            connectionError = e.Message;
+        }
+
+        if (session is not null)
+        {
+            await session.DisposeAsync();
+        }
+
+        return (null, null, connectionError);
+    }
+
+    /// <summary>Waits for a spawn in progress: that postmaster may have read old files and needs a SIGHUP.</summary>
+    private bool HasPostmaster()
+    {
+        lock (context.SpawnGate)
+        {
+            return context.Postmaster.Process is ServerProcess.Running;
+        }
+    }
+
+    private bool Write(FilePlan files)
+    {
+        var changed = context.Files.Write(files, context.Warn);
+        if (!files.IsPrimary)
+        {
+            context.Files.WriteSignalFiles(asPrimary: false);
+        }
+
+        return changed;
+    }
+
+    /// <summary>
+    /// Sends SIGHUP and waits until the session's backend has reread the files, so that <c>pg_settings</c> is up to
+    /// date.
+    /// </summary>
+    private async Task<bool> ReloadAsync(SqlSession session, CancellationToken cancellationToken)
+    {
+        var before = await GetConfigLoadTimeAsync(session);
+        if (!Reload())
+        {
+            return false;
+        }
+
+        var deadline = context.Now + ReloadTimeout;
+        while (context.Now < deadline && await GetConfigLoadTimeAsync(session) <= before)
+        {
+            await Task.Delay(PollInterval, context.Clock, cancellationToken);
+        }
+
+        return true;
+    }
+
+    private bool Reload()
+    {
+        PgLog.Reloading(context.Log);
+        return context.Postmaster.Signal(PidFd.SigHup);
+    }
+
+    private static async Task<double> GetConfigLoadTimeAsync(SqlSession session) =>
+        (await session.QueryAsync(PostgresQueries.ConfigurationLoadedAt)) is [[double loadTime]] ? loadTime : 0;
+
+    private static ApplyResult Succeeded(bool reloaded, ImmutableArray<PendingParameter> pending) =>
+        new(Succeeded: true, reloaded, pending, Detail: "");
+
+    private ApplyResult Failed(bool reloaded, string detail)
+    {
+        PgLog.StepFailed(context.Log, "applying the configuration", detail);
+        return new ApplyResult(Succeeded: false, reloaded, PendingRestart: [], detail);
+    }
+}

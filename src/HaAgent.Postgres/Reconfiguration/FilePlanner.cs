@@ -1,0 +1,93 @@
+using System.Collections.Immutable;
+using HaAgent.Postgres.ConfigFiles;
+using HaAgent.Postgres.Control;
+using HaAgent.Postgres.Libpq;
+using HaAgent.Postgres.Parameters;
+using HaAgent.Postgres.Runtime;
+using HaAgent.Postgres.Settings;
+using HaAgent.Postgres.Versions;
+
+namespace HaAgent.Postgres.Reconfiguration;
+
+/// <summary>
+/// Computes the content of a server's configuration files: the configured settings, without those that the server would
+/// reject.
+/// </summary>
+internal sealed class FilePlanner(ServerContext context)
+{
+    private readonly ParameterDryRun _dryRun = new(context.Runner, () => context.Configuration, context.Warn);
+
+    /// <summary>
+    /// Makes the next plan validate rejected settings again. Called when the operator requests a reload.
+    /// </summary>
+    public void ClearValidationCache() => _dryRun.ClearCache();
+
+    /// <summary>Builds the plan for the current configuration.</summary>
+    /// <param name="catalog">The catalog of the server that will read the files.</param>
+    /// <param name="isPrimary">The server's current or intended role.</param>
+    /// <param name="source">The WAL source of a standby, or null if there is none.</param>
+    public async Task<FilePlan> BuildPlanAsync(
+        ServerBinary.BinaryInfo? binary,
+        ParameterCatalog catalog,
+        bool isPrimary,
+        WalSource? source,
+        CancellationToken cancellationToken
+    )
+    {
+        var configuration = context.Configuration;
+        var parameters = catalog.SanitizeAll(
+            configuration.GetParameters(isPrimary, isStandbyLeader: source?.Remote is not null),
+            context.Warn
+        );
+        var recovery = isPrimary ? configuration.RecoveryConf.Clear() : GetRecoverySettings(configuration, source);
+        var rejected = binary is null
+            ? ImmutableHashSet<string>.Empty
+            : await _dryRun.FindRejectedAsync(
+                binary,
+                MergeWithRecoverySettings(parameters, recovery, binary.Version),
+                cancellationToken
+            );
+
+        // Read each time, because a standby learns new limits while it replays its primary's WAL.
+        var primaryLimits = isPrimary
+            ? new Dictionary<string, long>()
+            : await context.ControlData.ReadPrimaryLimitsAsync(cancellationToken);
+        return new FilePlan(
+            configuration,
+            ServerParameters.Build(parameters, recovery, rejected, primaryLimits, context.Warn),
+            binary?.Version ?? context.Binary.LastVersion,
+            isPrimary,
+            source
+        );
+    }
+
+    private static ImmutableSortedDictionary<string, string> GetRecoverySettings(
+        PostgresEffectiveConfiguration configuration,
+        WalSource? source
+    ) =>
+        source?.Remote is not null && configuration.StandbyApplyDelay is { } delay
+            ? configuration.RecoveryConf.SetItem("recovery_min_apply_delay", delay)
+            : configuration.RecoveryConf;
+
+    private static Dictionary<string, string> MergeWithRecoverySettings(
+        SortedDictionary<string, string> parameters,
+        ImmutableSortedDictionary<string, string> recovery,
+        PostgresVersion version
+    )
+    {
+        var all = new Dictionary<string, string>(parameters, StringComparer.OrdinalIgnoreCase);
+        foreach (
+            var (name, value) in RecoveryParameters.BuildForStandby(
+                recovery,
+                primaryConnInfo: null,
+                slotName: null,
+                version
+            )
+        )
+        {
+            all.TryAdd(name, value);
+        }
+
+        return all;
+    }
+}

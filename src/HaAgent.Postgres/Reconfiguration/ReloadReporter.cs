@@ -1,0 +1,210 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Postgres.Parameters;
+using HaAgent.Postgres.Runtime;
+using HaAgent.Postgres.Sql;
+
+namespace HaAgent.Postgres.Reconfiguration;
+
+/// <summary>
+/// Queries the running server for the result of a configuration change: which parameters changed, which need a restart,
+/// and which were rejected.
+/// </summary>
+internal sealed class ReloadReporter(SqlSession session, ServerContext context)
+{
+    /// <summary>
+    /// Values of parameters whose names contain one of these are not logged. Commands, connection strings and extension
+    /// parameters may contain secrets.
+    /// </summary>
+    private static readonly string[] SecretNameParts = ["_command", "_conninfo", "."];
+
+    private Dictionary<string, string> _settingsBeforeReload = [];
+
+    /// <summary>Records the settings in effect before a reload.</summary>
+    public async Task CaptureSettingsAsync() => _settingsBeforeReload = await ReadSettingsAsync();
+
+    /// <summary>Logs the parameters that the reload changed.</summary>
+    public async Task LogChangesAsync()
+    {
+        var current = await ReadSettingsAsync();
+        foreach (var (name, value) in current.OrderBy(pair => pair.Key, StringComparer.Ordinal))
+        {
+            if (_settingsBeforeReload.TryGetValue(name, out var old) && old != value)
+            {
+                var (from, to) = Array.Exists(SecretNameParts, part => name.Contains(part, StringComparison.Ordinal))
+                    ? ("...", "...")
+                    : (old, value);
+                PgLog.ParameterChanged(context.Log, name, from, to);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Backs up the configuration files if the server accepts the current <c>pg_hba.conf</c>. A later start may need to
+    /// restore them.
+    /// </summary>
+    public async Task BackUpAcceptedFilesAsync()
+    {
+        // Read the files before querying the server: during a start, another job may write rules that the server
+        // rejects.
+        var files = context.Backups.ReadCurrentFiles(context.Configuration);
+        if (await IsHbaValidAsync())
+        {
+            context.Backups.Save(files);
+        }
+    }
+
+    /// <summary>Returns the parameters that need a restart, and logs the errors in all configuration files.</summary>
+    public async Task<ImmutableArray<PendingParameter>> FindPendingRestartAsync(ServerParameters parameters)
+    {
+        // The order matters: the session sets pending_restart only after it has read the files.
+        var files = await session.QueryAsync(PostgresQueries.FileSettings);
+        var pendingRows = await session.QueryAsync(PostgresQueries.PendingRestart);
+        var pending = ImmutableArray.CreateBuilder<PendingParameter>();
+        var changedExternally = new List<string>();
+        foreach (var row in pendingRows)
+        {
+            var name = (string)row[0]!;
+            if (name == "hot_standby" || RecoveryParameters.Contains(name))
+            {
+                continue;
+            }
+
+            var definition = new ParameterRow(
+                name,
+                (string)row[3]!,
+                (string?)row[2],
+                Minimum: null,
+                Maximum: null,
+                Values: [],
+                Context: "postmaster"
+            );
+            var old = ParameterValue.FormatForDisplay((string)row[1]!, definition.Unit);
+            var entry = files.LastOrDefault(file => name.Equals((string?)file[0], StringComparison.OrdinalIgnoreCase));
+            var newValue = ControlledParameters.IsOnCommandLine(name)
+                ? parameters.Values[name] // The command line overrides all files.
+                : (string?)entry?[1] ?? (string?)row[4] ?? "?";
+            if (ParameterValue.FormatForDisplay(newValue, definition) is var text && text != old)
+            {
+                pending.Add(new PendingParameter(name, old, text));
+                if (
+                    IsChangedExternally(
+                        name,
+                        isCurrentValueFromAgent: row[5] is true,
+                        isNewValueFromAgent: entry?[5] is true,
+                        parameters
+                    )
+                )
+                {
+                    changedExternally.Add(name);
+                }
+            }
+        }
+
+        foreach (var (name, configuredValue) in parameters.DeferredValues)
+        {
+            if (pending.All(entry => entry.Name != name))
+            {
+                pending.Add(new PendingParameter(name, parameters.Values[name], configuredValue));
+            }
+        }
+
+        LogPendingRestart(pending, changedExternally);
+        WarnAboutFileErrors(files, [.. pendingRows.Select(row => ((string)row[0]!).ToLowerInvariant())]);
+        return pending.ToImmutable();
+    }
+
+    private void LogPendingRestart(IEnumerable<PendingParameter> pending, List<string> changedExternally)
+    {
+        foreach (var (name, old, newValue) in pending)
+        {
+            if (context.IsFirstReport($"{name} {old} {newValue}"))
+            {
+                PgLog.ParameterPendingRestart(
+                    context.Log,
+                    name,
+                    SecretMask.MaskParameter(name, old),
+                    SecretMask.MaskParameter(name, newValue)
+                );
+            }
+        }
+
+        if (
+            changedExternally.Count > 0
+            && string.Join(", ", changedExternally) is var names
+            && context.IsFirstReport($"{names} changed by others")
+        )
+        {
+            PgLog.ChangedExternally(context.Log, names);
+        }
+    }
+
+    /// <summary>Whether the pending change was made outside the agent, in another file or with ALTER SYSTEM.</summary>
+    /// <param name="isCurrentValueFromAgent">Whether the value in effect comes from the generated file.</param>
+    /// <param name="isNewValueFromAgent">Whether the pending value comes from the generated file.</param>
+    private static bool IsChangedExternally(
+        string name,
+        bool isCurrentValueFromAgent,
+        bool isNewValueFromAgent,
+        ServerParameters parameters
+    )
+    {
+        // A parameter removed from the configuration falls back to another file or to its default. That is not an
+        // external change.
+        var isRemovedFromConfiguration = isCurrentValueFromAgent && !parameters.Values.ContainsKey(name);
+        return !isNewValueFromAgent && !isRemovedFromConfiguration && !ControlledParameters.IsOnCommandLine(name);
+    }
+
+    /// <summary>Whether the server accepts the rules in <c>pg_hba.conf</c>. If not, the reason is logged.</summary>
+    private async Task<bool> IsHbaValidAsync()
+    {
+        var lines = await session.QueryAsync(PostgresQueries.HbaLines);
+        var invalidLines = lines.FindAll(row => row[2] is true);
+        foreach (var row in invalidLines)
+        {
+            context.Warn(
+                $"pg_hba.conf line {row[0]}: {row[1]}. PostgreSQL rejects the whole file and keeps the previous rules: "
+                    + "correct postgresql.pg_hba"
+            );
+        }
+
+        if (lines.Count == 0)
+        {
+            context.Warn(
+                "pg_hba.conf contains no rules. PostgreSQL rejects such a file and keeps the previous rules: "
+                    + "correct postgresql.pg_hba"
+            );
+        }
+
+        return lines.Count > 0 && invalidLines.Count == 0;
+    }
+
+    private void WarnAboutFileErrors(List<object?[]> files, HashSet<string> pendingNames)
+    {
+        foreach (var row in files)
+        {
+            // An entry without a file refers to a removed setting that needs a restart, such as a recovery setting
+            // after a promotion.
+            if (
+                row is [var name, _, string error, string file, var line, _]
+                && !(name is string known && pendingNames.Contains(known))
+            )
+            {
+                context.Warn(
+                    $"{file} line {line}: PostgreSQL rejects {name ?? "this line"} ({error}). The next start may fail: "
+                        + "correct it (ALTER SYSTEM RESET, for postgresql.auto.conf) and reload"
+                );
+            }
+        }
+    }
+
+    private async Task<Dictionary<string, string>> ReadSettingsAsync()
+    {
+        var rows = await session.QueryAsync(PostgresQueries.Settings);
+        return rows.ToDictionary(
+            row => (string)row[0]!,
+            row => ParameterValue.FormatForDisplay((string?)row[1] ?? "", (string?)row[2])
+        );
+    }
+}

@@ -1,0 +1,122 @@
+using HaAgent.Core.Replication;
+using HaAgent.Core.Server;
+using HaAgent.Guard.Linux;
+using HaAgent.Postgres.ConfigFiles;
+using HaAgent.Postgres.Control;
+using HaAgent.Postgres.Runtime;
+using HaAgent.Postgres.Sql;
+
+namespace HaAgent.Postgres.Reconfiguration;
+
+/// <summary>Changes <c>synchronous_standby_names</c> and waits until the new value is in effect.</summary>
+/// <remarks>
+/// Commits may be waiting for the change, so this class edits one line of the file and skips the full check that
+/// <see cref="ConfigurationApplier"/> performs. It polls through the probe's open connection, because waiting clients
+/// may occupy all other connection slots.
+/// </remarks>
+internal sealed class SyncStandbyNamesUpdater(ServerContext context, ServerMonitor observer)
+{
+    private static readonly TimeSpan ApplyTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(5);
+
+    public async Task<StepResult> RunAsync(string names, CancellationToken cancellationToken)
+    {
+        string? overridden = null;
+        var result = await StepRunner.RunAsync(
+            context,
+            "changing " + SyncStandbyNamesSetting.Parameter,
+            isRoutine: true,
+            async () =>
+            {
+                if (!context.SyncStandbyNames.TrySetAndWrite(names, context.Files.GetConfPath(context.Configuration)))
+                {
+                    return "the agent has not generated the server's configuration file yet";
+                }
+
+                overridden = CheckAlterSystemOverride(names);
+                return overridden is null ? await ReloadAsync(names, cancellationToken) : null;
+            }
+        );
+        return overridden is null ? result : StepResult.Failed(overridden, result.Duration);
+    }
+
+    /// <summary>
+    /// Handles a value set by ALTER SYSTEM. The value is removed on a server that is not yet a primary. On a primary it
+    /// is kept, because the operator may have set it in an emergency.
+    /// </summary>
+    /// <returns>A description of the conflict, or null if the generated file determines the value.</returns>
+    private string? CheckAlterSystemOverride(string names)
+    {
+        if (PgControlFile.Read(context.DataDirectory).State != ControlState.InProduction)
+        {
+            context.SyncStandbyNames.ResetAlterSystem(names, context.Warn);
+            return null;
+        }
+
+        if (context.SyncStandbyNames.ReadAlterSystemValue() is not { } other || other == names)
+        {
+            return null;
+        }
+
+        var problem =
+            $"{SyncStandbyNamesSetting.Parameter} = '{other}' was set by ALTER SYSTEM and overrides what synchronous_mode needs. To remove it: "
+            + $"ALTER SYSTEM RESET {SyncStandbyNamesSetting.Parameter}";
+        context.Warn(problem);
+        return problem;
+    }
+
+    private async Task<string?> ReloadAsync(string names, CancellationToken cancellationToken)
+    {
+        var previousNames = (context.Readings.Latest.Sql as SqlReading.Answered)?.SynchronousStandbyNames;
+        if (!context.Postmaster.Signal(PidFd.SigHup))
+        {
+            return "PostgreSQL is not running";
+        }
+
+        var deadline = context.Now + ApplyTimeout;
+        while (true)
+        {
+            var reading = await observer.ProbeAsync(deadline, cancellationToken);
+            if (reading.Sql is SqlReading.Answered answered && answered.SynchronousStandbyNames == names)
+            {
+                if (previousNames == names)
+                {
+                    return null;
+                }
+
+                if (previousNames is not null)
+                {
+                    PgLog.ParameterChanged(context.Log, SyncStandbyNamesSetting.Parameter, previousNames, names);
+                }
+
+                if (!answered.InRecovery && names.Length > 0)
+                {
+                    await TriggerStandbyRepliesAsync(cancellationToken);
+                }
+
+                return null;
+            }
+
+            if (context.Now >= deadline)
+            {
+                return $"'{names}' is not in effect {ApplyTimeout.TotalSeconds:0} s after PostgreSQL was reloaded";
+            }
+
+            await Task.Delay(PollInterval, context.Clock, cancellationToken);
+        }
+    }
+
+    /// <summary>
+    /// Writes a small amount of WAL so that the new synchronous standbys reply, which releases waiting commits. A
+    /// standby that is caught up would otherwise not reply until its <c>wal_receiver_status_interval</c> (10 s by
+    /// default) expires.
+    /// </summary>
+    private async Task TriggerStandbyRepliesAsync(CancellationToken cancellationToken)
+    {
+        await using var session = await context.ConnectAsync(ApplyTimeout, cancellationToken);
+        await session.ExecuteAsync(PostgresQueries.DisableSynchronousCommit);
+        await session.ExecuteAsync(PostgresQueries.WriteCommitRecord);
+        await Task.Delay(StandbyProgress.ReloadPropagationDelay, context.Clock, cancellationToken);
+        await session.ExecuteAsync(PostgresQueries.WriteCommitRecord);
+    }
+}

@@ -1,0 +1,104 @@
+using HaAgent.Postgres.Libpq;
+using HaAgent.Postgres.Processes;
+using HaAgent.Postgres.Provisioning;
+using HaAgent.Postgres.Runtime;
+
+namespace HaAgent.Postgres.Replicas;
+
+/// <summary>Creates a replica with <c>pg_basebackup</c>.</summary>
+internal sealed class PgBaseBackup(ServerContext context, DataDirectoryManager directoryManager)
+{
+    private const int MaxAttempts = 2;
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
+
+    /// <summary>
+    /// Effectively unlimited, because the size of the cluster is unknown. Canceling the job kills the tool.
+    /// </summary>
+    private static readonly TimeSpan Timeout = TimeSpan.FromDays(7);
+
+    /// <returns>An error message, or null on success.</returns>
+    public async Task<string?> CopyAsync(UpstreamAddress source, CancellationToken cancellationToken)
+    {
+        var problem = "";
+        for (var i = 0; i < MaxAttempts; i++)
+        {
+            if (i > 0)
+            {
+                await Task.Delay(RetryDelay, context.Clock, cancellationToken);
+            }
+
+            var tablespaces = await new TablespaceLocator(context).GetTargetDirectoriesAsync(source, cancellationToken);
+            if (directoryManager.PrepareForCreation("basebackup", tablespaces) is { } preparationProblem)
+            {
+                return preparationProblem;
+            }
+
+            problem = await RunToolAsync(source, cancellationToken);
+            if (problem is null)
+            {
+                return null;
+            }
+
+            PgLog.StepFailed(
+                context.Log,
+                $"base backup of {source.Host}:{source.Port} (attempt {i + 1} of {MaxAttempts})",
+                problem
+            );
+        }
+
+        return problem;
+    }
+
+    private async Task<string?> RunToolAsync(UpstreamAddress source, CancellationToken cancellationToken)
+    {
+        var options = context.Options;
+        PassFile.Write(options.PassFile, source, options.Replication);
+        var (connection, environment) = ConnInfo.PrepareForTool(
+            ConnInfo.Build(source, options.Replication, context.Configuration.Database, context.Binary.LastVersion),
+            options.PassFile
+        );
+        var command = new Command(
+            context.Configuration.GetToolPath("pg_basebackup"),
+            [
+                $"--pgdata={options.DataDirectory}",
+                "--wal-method=stream",
+                $"--dbname={connection}",
+                "--no-password",
+                .. context.Configuration.BaseBackupArguments,
+            ]
+        )
+        {
+            Environment = environment,
+        };
+        ProcessResult result;
+        try
+        {
+            result = await context.Runner.RunAsync(command, Timeout, cancellationToken);
+        }
+        catch (OperationCanceledException)
+        {
+            await CleanUpAsync();
+            throw;
+        }
+
+        if (!result.Succeeded)
+        {
+            await CleanUpAsync();
+            return $"pg_basebackup: {result.ErrorSummary}";
+        }
+
+        CopiedDataDirectory.PrepareForStart(context);
+        context.CreationMarker.Remove();
+        return null;
+    }
+
+    /// <remarks>
+    /// pg_basebackup streams WAL in a second process. That process survives if the first is killed, and would write
+    /// into the next base backup.
+    /// </remarks>
+    private async Task CleanUpAsync()
+    {
+        await OrphanedTools.KillAllAsync(context.DataDirectory, context.Clock);
+        directoryManager.CleanUpFailedCreation();
+    }
+}

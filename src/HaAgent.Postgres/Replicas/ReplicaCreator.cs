@@ -1,0 +1,177 @@
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+using HaAgent.Postgres.Libpq;
+using HaAgent.Postgres.Processes;
+using HaAgent.Postgres.Provisioning;
+using HaAgent.Postgres.Runtime;
+
+namespace HaAgent.Postgres.Replicas;
+
+/// <summary>
+/// Creates a replica by trying the methods of <c>postgresql.create_replica_methods</c> in order until one succeeds.
+/// </summary>
+internal sealed class ReplicaCreator(ServerContext context, DataDirectoryManager directoryManager)
+{
+    private readonly PgBaseBackup _baseBackup = new(context, directoryManager);
+    private readonly DataDirectoryCommand _command = new(context, directoryManager);
+    private readonly CopyProgressMonitor _progress = new(context);
+
+    public Task<StepResult> CloneAsync(ReplicaCreationPlan plan, CancellationToken cancellationToken) =>
+        StepRunner.RunAsync(
+            context,
+            plan.Source is { } source ? $"replica creation from {source.Name}" : "replica creation from a backup",
+            () => TryMethodsAsync(plan, cancellationToken)
+        );
+
+    private async Task<string?> TryMethodsAsync(ReplicaCreationPlan plan, CancellationToken cancellationToken)
+    {
+        UpstreamAddress? address = null;
+        if (plan.Source is { } source && !UpstreamAddress.TryParse(source.ConnUrl, out address))
+        {
+            return $"cannot copy {source.Name}: its conn_url is '{source.ConnUrl}'";
+        }
+
+        if (context.Layout.ValidateForCreation(context.Configuration) is { } layoutProblem)
+        {
+            return layoutProblem;
+        }
+
+        var methods = SelectMethods(plan);
+        var problems = new List<string>();
+        foreach (var method in methods)
+        {
+            var hasExistingFiles = method.KeepsData && Directory.Exists(Path.Combine(context.DataDirectory, "base"));
+            var problem = await StepRunner.TryAsync(() =>
+                _progress.RunAsync(
+                    token => RunMethodAsync(method, address, plan.SystemIdentifier, token),
+                    hasExistingFiles,
+                    cancellationToken
+                )
+            );
+            if (problem is null)
+            {
+                PgLog.ReplicaCreated(context.Log, method.Name);
+                return null;
+            }
+
+            problems.Add(problem);
+            if (problems.Count < methods.Count)
+            {
+                PgLog.MethodFailed(context.Log, method.Name, problem, methods[problems.Count].Name);
+            }
+        }
+
+        if (context.CreationMarker.Exists && context.Postmaster.Process is ServerProcess.None)
+        {
+            // Remove the files that were kept for a next method.
+            directoryManager.CleanUpFailedCreation();
+        }
+
+        return problems.Count == 0
+            ? "no method of postgresql.create_replica_methods works without a leader (no_leader)"
+            : string.Join("; ", problems);
+    }
+
+    private List<ReplicaMethod> SelectMethods(ReplicaCreationPlan plan) =>
+        plan.ForceBaseBackup
+            ? [ReplicaMethod.BaseBackup]
+            :
+            [
+                .. context.Configuration.ReplicaMethods.Where(method =>
+                    plan.Source is not null || method.NeedsNoSource
+                ),
+            ];
+
+    private async Task<string?> RunMethodAsync(
+        ReplicaMethod method,
+        UpstreamAddress? source,
+        string systemIdentifier,
+        CancellationToken cancellationToken
+    )
+    {
+        // This throws if a process of an earlier attempt is stuck in the kernel, so that no second writer is started.
+        await OrphanedTools.KillAllAsync(context.DataDirectory, context.Clock);
+        return method.Program is { } program
+            ? await RunCustomMethodAsync(method, program, source, systemIdentifier, cancellationToken)
+            : await _baseBackup.CopyAsync(source!, cancellationToken); // only selected if there is a source
+    }
+
+    private async Task<string?> RunCustomMethodAsync(
+        ReplicaMethod method,
+        MethodCommand program,
+        UpstreamAddress? source,
+        string systemIdentifier,
+        CancellationToken cancellationToken
+    )
+    {
+        if (
+            (
+                method.KeepsData
+                    ? directoryManager.PrepareForUpdate(method.Name)
+                    : directoryManager.PrepareForCreation(method.Name)
+            ) is
+            { } preparationProblem
+        )
+        {
+            return preparationProblem;
+        }
+
+        var (connection, environment) = (
+            "",
+            new Dictionary<string, string> { ["PGPASSFILE"] = context.Options.PassFile }
+        );
+        if (source is not null)
+        {
+            PassFile.Write(context.Options.PassFile, source, context.Options.Replication);
+            (connection, environment) = ConnInfo.PrepareForTool(
+                ConnInfo.Build(
+                    source,
+                    context.Options.Replication,
+                    context.Configuration.Database,
+                    context.Binary.LastVersion
+                ),
+                context.Options.PassFile
+            );
+        }
+
+        string? problem;
+        try
+        {
+            problem = await _command.RunAsync(
+                "postgresql." + method.Name,
+                program.Command[0],
+                method.BuildArguments(context.Options.Scope, context.DataDirectory, connection),
+                environment,
+                systemIdentifier,
+                cancellationToken
+            );
+        }
+        catch (OperationCanceledException)
+        {
+            CleanUp(keepFiles: method.KeepsData);
+            throw;
+        }
+
+        if (problem is not null)
+        {
+            CleanUp(keepFiles: method is { KeepsData: true, HasNoParams: false });
+            return problem;
+        }
+
+        CopiedDataDirectory.PrepareForStart(context);
+        context.CreationMarker.Remove();
+        return null;
+    }
+
+    private void CleanUp(bool keepFiles)
+    {
+        if (keepFiles)
+        {
+            directoryManager.KeepForUpdate();
+        }
+        else
+        {
+            directoryManager.CleanUpFailedCreation();
+        }
+    }
+}

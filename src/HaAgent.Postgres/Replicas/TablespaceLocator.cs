@@ -1,0 +1,81 @@
+using System.Text.RegularExpressions;
+using HaAgent.Postgres.Libpq;
+using HaAgent.Postgres.Runtime;
+using HaAgent.Postgres.Sql;
+using Npgsql;
+
+namespace HaAgent.Postgres.Replicas;
+
+/// <summary>Determines the directories into which <c>pg_basebackup</c> will write the source's tablespaces.</summary>
+/// <remarks>
+/// <c>pg_basebackup</c> rejects a non-empty directory, yet leaves its partial output there after a failure, possibly
+/// without the links in <c>pg_tblspc</c>. The source is therefore queried before the base backup.
+/// </remarks>
+internal sealed partial class TablespaceLocator(ServerContext context)
+{
+    private const string MappingOption = "--tablespace-mapping=";
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+
+    /// <returns>An empty list if the source cannot be queried. The base backup can proceed anyway.</returns>
+    public async Task<List<string>> GetTargetDirectoriesAsync(
+        UpstreamAddress source,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            await using var session = await SqlSession.OpenAsync(
+                context.Connections.CreateRewindSource(source),
+                context.Clock,
+                Timeout,
+                cancellationToken
+            );
+            var rows = await session.QueryAsync(PostgresQueries.Tablespaces);
+            return
+            [
+                .. rows.Select(row => (string)row[1]!)
+                    .Where(Path.IsPathRooted)
+                    .Select(location => ApplyMapping(context.Configuration.BaseBackupArguments, location)),
+            ];
+        }
+        catch (Exception e) when (e is not OperationCanceledException)
+        {
+            // The base backup connects as another user, so it may still succeed.
+            var detail = e is NpgsqlException sqlError ? SqlErrors.Describe(sqlError) : e.Message;
+            context.Warn(
+                $"Could not list the tablespaces of {source.Host} as the user of postgresql.authentication.rewind ({detail}). "
+                    + "If it has any and the base backup is interrupted, empty their directories on this host manually"
+            );
+            return [];
+        }
+    }
+
+    /// <summary>
+    /// Applies the <c>--tablespace-mapping=OLD=NEW</c> options to a location. A backslash escapes an equals sign within
+    /// a path.
+    /// </summary>
+    internal static string ApplyMapping(IEnumerable<string> arguments, string location)
+    {
+        foreach (
+            var argument in arguments.Where(argument => argument.StartsWith(MappingOption, StringComparison.Ordinal))
+        )
+        {
+            if (
+                SeparatorPattern().Split(argument[MappingOption.Length..]) is [var from, var to]
+                && NormalizePath(from) == location
+            )
+            {
+                return NormalizePath(to);
+            }
+        }
+
+        return location;
+    }
+
+    private static string NormalizePath(string path) =>
+        Path.TrimEndingDirectorySeparator(path.Replace(@"\=", "=", StringComparison.Ordinal));
+
+    [GeneratedRegex(@"(?<!\\)=")]
+    private static partial Regex SeparatorPattern();
+}

@@ -1,0 +1,160 @@
+using System.Globalization;
+using System.Text;
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+using HaAgent.Postgres.Control;
+using HaAgent.Postgres.Libpq;
+using HaAgent.Postgres.Runtime;
+using HaAgent.Postgres.Sql;
+using HaAgent.Postgres.Wal;
+using Npgsql;
+
+namespace HaAgent.Postgres.Rewind;
+
+/// <summary>
+/// Collects the local WAL position and the leader's timeline history. The core decides from these facts whether the
+/// server has diverged.
+/// </summary>
+internal sealed class DivergenceInspector(ServerContext context)
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+
+    public async Task<DivergenceFacts> CompareAsync(Upstream leader, CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (!UpstreamAddress.TryParse(leader.ConnUrl, out var address))
+            {
+                return new DivergenceFacts { Error = $"the conn_url of {leader.Name} is '{leader.ConnUrl}'" };
+            }
+
+            // Query the leader even if the local position is unknown. Its facts are sufficient to replace the local
+            // data.
+            var facts = await ReadLocalPositionAsync(cancellationToken);
+            return await AddLeaderFactsAsync(facts, leader, address, cancellationToken);
+        }
+        catch (NpgsqlException e)
+        {
+            return new DivergenceFacts { Error = SqlErrors.Describe(e) };
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or TimeoutException)
+        {
+            return new DivergenceFacts { Error = e.Message };
+        }
+    }
+
+    private async Task<DivergenceFacts> ReadLocalPositionAsync(CancellationToken cancellationToken)
+    {
+        if (
+            context.Postmaster.Process is ServerProcess.Running
+            && await QueryRunningServerAsync(cancellationToken) is { } running
+        )
+        {
+            return running;
+        }
+
+        if (await context.ControlData.ReadFactsAsync(cancellationToken) is not { } control)
+        {
+            return new DivergenceFacts { Error = "the local control file cannot be read" };
+        }
+
+        var minimum = control.MinimumRecoveryEnd;
+        return control.State switch
+        {
+            ControlState.ShutDownInRecovery
+            or ControlState.InArchiveRecovery when minimum.Lsn.IsKnown && minimum.Timeline.IsKnown =>
+                new DivergenceFacts { Local = minimum, LocalInRecovery = true },
+            ControlState.ShutDownInRecovery or ControlState.InArchiveRecovery or ControlState.ShutDown =>
+                new DivergenceFacts { Local = control.Checkpoint, LocalEndOfCheckpoint = control.EndOfCheckpoint },
+            _ => new DivergenceFacts
+            {
+                Local = new WalPosition(Timeline.Max(minimum.Timeline, control.Checkpoint.Timeline), Lsn.Unknown),
+                Error = $"the local server was not shut down cleanly ({control.State}): the end of its WAL is unknown",
+            },
+        };
+    }
+
+    /// <summary>
+    /// Returns null if the server does not accept connections. The caller then uses the control file.
+    /// </summary>
+    private async Task<DivergenceFacts?> QueryRunningServerAsync(CancellationToken cancellationToken)
+    {
+        if (context.Readings.Latest.Sql is not SqlReading.Answered)
+        {
+            return null;
+        }
+
+        await using var session = await context.ConnectAsync(Timeout, cancellationToken);
+        var row = (await session.QueryAsync(PostgresQueries.LocalPosition))[0];
+        var inRecovery = (bool)row[0]!;
+        var timeline = await new ReplayTimelineQuery(context.Connections, context.Clock).QueryAsync(
+            PostmasterPidFile.TryRead(context.DataDirectory),
+            Timeout,
+            cancellationToken
+        );
+        return timeline.IsKnown && Lsn.TryParse((string?)row[1], out var position)
+            ? new DivergenceFacts { Local = new(timeline, position), LocalInRecovery = inRecovery }
+            : new DivergenceFacts { Error = "the local server did not report its WAL position" };
+    }
+
+    private async Task<DivergenceFacts> AddLeaderFactsAsync(
+        DivergenceFacts local,
+        Upstream leader,
+        UpstreamAddress address,
+        CancellationToken cancellationToken
+    )
+    {
+        await using var session = await SqlSession.OpenAsync(
+            context.Connections.CreateRewindSource(address),
+            context.Clock,
+            Timeout,
+            cancellationToken
+        );
+        var row = (await session.QueryAsync(PostgresQueries.LeaderFacts))[0];
+        if (row[1] is not false)
+        {
+            return local with { LeaderInRecovery = true, Error = $"{leader.Name} is still in recovery" };
+        }
+
+        var identifier = (string)row[0]!;
+        if (
+            context.Readings.Latest.Directory
+                is DataDirectory.Initialized { SystemIdentifier: { Length: > 0 } localIdentifier }
+            && localIdentifier != identifier
+        )
+        {
+            return local with
+            {
+                LeaderSystemIdentifier = identifier,
+                Error =
+                    $"{leader.Name} belongs to another cluster: its system identifier is {identifier}, and here it is {localIdentifier}",
+            };
+        }
+
+        var timeline = new Timeline(
+            uint.Parse((string)row[2]!, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture)
+        );
+        var facts = local with { LeaderSystemIdentifier = identifier, LeaderTimeline = timeline };
+        if (timeline.Value <= 1)
+        {
+            return facts;
+        }
+
+        var history = await session.QueryAsync(
+            PostgresQueries.ReadHistoryFile,
+            "pg_wal/" + TimelineHistory.GetFileName(timeline)
+        );
+        facts = facts with { LeaderHistory = TimelineHistory.Parse(Encoding.UTF8.GetString((byte[])history[0][0]!)) };
+        return facts with
+        {
+            IsSameTimeline = await TimelineComparer.IsSameTimelineAsync(
+                context.DataDirectory,
+                session,
+                local.Local.Timeline,
+                timeline,
+                facts.LeaderHistory,
+                local.Local.Lsn
+            ),
+        };
+    }
+}

@@ -1,0 +1,365 @@
+using HaAgent.Core.Server;
+using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Libpq;
+using HaAgent.Postgres.Parameters;
+using HaAgent.Postgres.Processes;
+using HaAgent.Postgres.Runtime;
+using HaAgent.Postgres.Slots;
+using HaAgent.Postgres.Sql;
+using HaAgent.Postgres.Versions;
+using Npgsql;
+
+namespace HaAgent.Postgres.Rewind;
+
+/// <summary>Synchronizes a diverged data directory with the leader by running <c>pg_rewind</c>.</summary>
+/// <param name="saveDivergedWal">See <see cref="IPostgresServer.SaveDivergedWalAsync"/>.</param>
+internal sealed class PgRewind(
+    ServerContext context,
+    Func<DivergenceFacts, CancellationToken, Task<StepResult>> saveDivergedWal
+)
+{
+    /// <summary>
+    /// Generous, because the tool reads all WAL since the fork point and copies the changed blocks. Canceling the job
+    /// kills it.
+    /// </summary>
+    private static readonly TimeSpan Timeout = TimeSpan.FromDays(1);
+    private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>The exit code of a PostgreSQL program that has reported its error.</summary>
+    private const int ReportedErrorExitCode = 1;
+
+    /// <summary>
+    /// Output shorter than this many characters has certainly not been truncated by the process runner.
+    /// </summary>
+    private const int UntruncatedOutputLength = 64 * 1024;
+
+    /// <summary>Texts that indicate an error message. The last one is printed after an unknown option.</summary>
+    private static readonly string[] ErrorMarkers = ["error:", "fatal:", "--help\" for more information"];
+
+    private readonly WalArchiveCommands _archive = new(context);
+    private readonly SingleUserRecovery _recovery = new(context);
+
+    /// <summary>Performs the steps that do not need the leader. Calling it again has no further effect.</summary>
+    /// <returns>The reason why a rewind is not possible now, or null if it is.</returns>
+    public async Task<RewindResult?> PrepareAsync(CancellationToken cancellationToken) =>
+        await CatchIoErrorsAsync(() => PrepareDataDirectoryAsync(cancellationToken));
+
+    public async Task<RewindResult> RunAsync(Upstream leader, CancellationToken cancellationToken) =>
+        (await CatchIoErrorsAsync(async () => await RewindAsync(leader, cancellationToken)))!;
+
+    private async Task<RewindResult?> CatchIoErrorsAsync(Func<Task<RewindResult?>> step)
+    {
+        try
+        {
+            return await step();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // Without the marker, pg_rewind has not changed anything, so an error such as a full disk has not damaged
+            // the data directory.
+            return Report(context.RewindMarker.Exists ? RewindOutcome.Failed : RewindOutcome.NotStarted, e.Message);
+        }
+    }
+
+    private async Task<RewindResult?> PrepareDataDirectoryAsync(CancellationToken cancellationToken)
+    {
+        if (context.Postmaster.Process is not ServerProcess.None)
+        {
+            // The server's last processes may still be exiting, so the rewind is retried.
+            return Report(RewindOutcome.NotStarted, "the server is running");
+        }
+
+        if (context.Layout.ValidateForStart(context.Configuration) is { } layoutProblem)
+        {
+            // pg_rewind may start a server itself, which this problem would prevent. The data is intact and must not be
+            // removed, so the rewind is retried.
+            return Report(RewindOutcome.NotStarted, layoutProblem);
+        }
+
+        if (await CheckPrerequisitesAsync(cancellationToken) is { } failure)
+        {
+            return Report(RewindOutcome.NotPossible, failure);
+        }
+
+        if (context.RewindMarker.Exists)
+        {
+            return Report(
+                RewindOutcome.Failed,
+                "an earlier rewind was interrupted: the data directory mixes two histories and must be reinitialized"
+            );
+        }
+
+        await _archive.ArchiveReadyAsync(cancellationToken);
+        var control = await context.ControlData.ReadFactsAsync(cancellationToken);
+        if (!HasReliableTimeline(control) && await _recovery.RunAsync(cancellationToken) is { } problem)
+        {
+            return Report(
+                HasNoSpaceLeft() ? RewindOutcome.NotStarted : RewindOutcome.Failed,
+                $"crash recovery before the rewind: {problem}"
+            );
+        }
+
+        return null;
+    }
+
+    private async Task<RewindResult> RewindAsync(Upstream leader, CancellationToken cancellationToken)
+    {
+        if (!UpstreamAddress.TryParse(leader.ConnUrl, out var address))
+        {
+            return Report(RewindOutcome.NotStarted, $"the conn_url of {leader.Name} is '{leader.ConnUrl}'");
+        }
+
+        var localFiles = context.Backups.ReadFilesBeforeRewind(context.Configuration);
+        if (await PrepareDataDirectoryAsync(cancellationToken) is { } failure)
+        {
+            return failure;
+        }
+
+        PassFile.Write(context.Options.PassFile, address, context.Options.Rewind, context.Options.Replication);
+        var preparation = new RewindPreparation(context);
+        ProcessResult result;
+        try
+        {
+            var isRemote = leader.Remote is not null;
+            if (await preparation.CheckAndPrepareAsync(address, isRemote, cancellationToken) is { } leaderFailure)
+            {
+                return Report(leaderFailure.Outcome, leaderFailure.Detail);
+            }
+
+            // The diverged WAL is still complete, because crash recovery was run without recycling segments.
+            var facts = await new DivergenceInspector(context).CompareAsync(leader, cancellationToken);
+            if (await saveDivergedWal(facts, cancellationToken) is { Succeeded: false } saveResult)
+            {
+                return Report(RewindOutcome.NotStarted, saveResult.Detail);
+            }
+
+            result = await RunToolAsync(address, cancellationToken);
+        }
+        finally
+        {
+            preparation.RestoreFileModes();
+        }
+
+        context.Backups.RestoreAfterRewind(localFiles);
+        return await EvaluateResultAsync(result, address, cancellationToken);
+    }
+
+    private async Task<RewindResult> EvaluateResultAsync(
+        ProcessResult result,
+        UpstreamAddress address,
+        CancellationToken cancellationToken
+    )
+    {
+        if (result.Succeeded)
+        {
+            // Remove the marker first, so that a later failure does not invalidate the data directory.
+            context.RewindMarker.Remove();
+            if (context.Configuration.HasLogicalSlots)
+            {
+                new SlotFiles(context.DataDirectory).RemoveLogical();
+            }
+
+            var wasUnnecessary = (result.Output + result.Error).Contains(
+                "no rewind required",
+                StringComparison.Ordinal
+            );
+            return Report(wasUnnecessary ? RewindOutcome.NotNeeded : RewindOutcome.Done, "");
+        }
+
+        if (!HasChangedNothing(result))
+        {
+            return Report(
+                RewindOutcome.Failed,
+                $"interrupted after it had begun to change files: the member must be reinitialized (pg_rewind: {result.ErrorSummary})"
+            );
+        }
+
+        context.RewindMarker.Remove();
+
+        var isLeaderHealthy = await IsLeaderHealthyAsync(address, cancellationToken);
+        var isControlFileReadable = await context.ControlData.ReadFactsAsync(cancellationToken) is not null;
+        return Report(
+            isLeaderHealthy || !isControlFileReadable ? RewindOutcome.Failed : RewindOutcome.NotStarted,
+            $"pg_rewind: {result.ErrorSummary}"
+        );
+    }
+
+    private void WriteMarker()
+    {
+        try
+        {
+            context.RewindMarker.Write();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The marker may exist despite the error, and would invalidate the intact data directory.
+            context.RewindMarker.Remove();
+            throw;
+        }
+    }
+
+    /// <summary>
+    /// Whether a full disk may have caused crash recovery to fail. Recovery needs space for new WAL segments, and can
+    /// be retried.
+    /// </summary>
+    private bool HasNoSpaceLeft()
+    {
+        const long TwoWalSegmentsBytes = 32 << 20;
+        string[] directories = [context.DataDirectory, Path.Combine(context.DataDirectory, "pg_wal")];
+        return directories.Any(directory => new DriveInfo(directory).AvailableFreeSpace < TwoWalSegmentsBytes);
+    }
+
+    /// <summary>
+    /// Whether pg_rewind failed before it began to copy. It must have exited with its own error message, and its
+    /// complete output must lack the <c>--progress</c> line that announces the copying.
+    /// </summary>
+    private static bool HasChangedNothing(ProcessResult result)
+    {
+        var output = result.Error + result.Output;
+        return result.ExitCode == ReportedErrorExitCode
+            && output.Length < UntruncatedOutputLength
+            && ErrorMarkers.Any(marker => output.Contains(marker, StringComparison.Ordinal))
+            && !output.Contains("need to copy", StringComparison.Ordinal);
+    }
+
+    /// <summary>Whether the control file shows pg_rewind the server's final LSN and timeline.</summary>
+    /// <remarks>
+    /// Before version 16, pg_rewind reads only the timeline of the last checkpoint. If the server switched timelines
+    /// and stopped before its next checkpoint, that timeline is outdated, and pg_rewind would find nothing to do.
+    /// </remarks>
+    private static bool HasReliableTimeline(ControlFacts? control) =>
+        control?.State switch
+        {
+            ControlState.ShutDown => true,
+            ControlState.ShutDownInRecovery => control.MinimumRecoveryEnd.Timeline <= control.Checkpoint.Timeline,
+            _ => false,
+        };
+
+    /// <summary>Returns why a rewind cannot work at all, or null.</summary>
+    private async Task<string?> CheckPrerequisitesAsync(CancellationToken cancellationToken)
+    {
+        var tool = context.Configuration.GetToolPath("pg_rewind");
+        if (!UnixFileSystem.IsExecutable(tool))
+        {
+            return $"{tool} does not exist: check postgresql.bin_dir";
+        }
+
+        var control = await context.ControlData.ReadFactsAsync(cancellationToken);
+        if (control is null)
+        {
+            return "the local control file cannot be read";
+        }
+
+        return control.HasChecksumsOrHints
+            ? null
+            : "neither wal_log_hints nor data checksums were on when this server last ran";
+    }
+
+    /// <summary>
+    /// Runs pg_rewind, and repeats it as long as it fails on a missing WAL segment that can be restored from the
+    /// archive.
+    /// </summary>
+    private async Task<ProcessResult> RunToolAsync(UpstreamAddress leader, CancellationToken cancellationToken)
+    {
+        var fetched = new HashSet<string>(StringComparer.Ordinal);
+        var keys = ConnInfo.Build(
+            leader,
+            context.Options.Rewind,
+            context.Configuration.Database,
+            context.Binary.LastVersion
+        );
+        keys["target_session_attrs"] = "read-write";
+        var (connection, environment) = ConnInfo.PrepareForTool(keys, context.Options.PassFile);
+        environment["PGOPTIONS"] = "-c statement_timeout=0";
+        foreach (var (name, value) in context.BuildServerEnvironment())
+        {
+            environment[name] = value;
+        }
+
+        // This reads files and may fail, so do it before the marker is written.
+        var arguments = BuildArguments(connection, out var usesRestoreCommand);
+        WriteMarker();
+        while (true)
+        {
+            var command = new Command(context.Configuration.GetToolPath("pg_rewind"), arguments)
+            {
+                Environment = environment,
+            };
+            var result = await context.Runner.RunAsync(command, Timeout, cancellationToken);
+            var isFinal = result.Succeeded || usesRestoreCommand;
+            var missing = isFinal ? null : WalArchiveCommands.ParseMissingSegment(result.Error + result.Output);
+            if (missing is null || !fetched.Add(missing) || !await _archive.RestoreAsync(missing, cancellationToken))
+            {
+                return result;
+            }
+        }
+    }
+
+    private List<string> BuildArguments(string connection, out bool usesRestoreCommand)
+    {
+        var configuration = context.Configuration;
+        var version = context.Binary.LastVersion;
+        List<string> arguments =
+        [
+            "--progress",
+            $"--target-pgdata={context.DataDirectory}",
+            $"--source-server={connection}",
+            .. configuration.RewindArguments,
+        ];
+        var hasSeparateConfigDirectory = context.Options.ConfigDirectory != context.DataDirectory;
+
+        // With --restore-target-wal, pg_rewind fails unless the server's files set restore_command. Those of a former
+        // primary do not.
+        usesRestoreCommand =
+            (!hasSeparateConfigDirectory || version.Has(PostgresCapability.RewindConfigFile))
+            && ConfReader.Read(context.Files.GetConfPath(configuration)).FindEffective("restore_command")
+                is { Value.Length: > 0 };
+        if (usesRestoreCommand)
+        {
+            arguments.Add("--restore-target-wal");
+        }
+
+        if (hasSeparateConfigDirectory && version.Has(PostgresCapability.RewindConfigFile))
+        {
+            arguments.Add("--config-file=" + context.Files.GetConfPath(configuration));
+        }
+
+        return arguments;
+    }
+
+    private async Task<bool> IsLeaderHealthyAsync(UpstreamAddress leader, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await using var session = await SqlSession.OpenAsync(
+                context.Connections.CreateRewindSource(leader),
+                context.Clock,
+                LeaderTimeout,
+                cancellationToken
+            );
+            return (await session.QueryAsync(PostgresQueries.IsInRecovery)) is [[false]];
+        }
+        catch (Exception e) when (e is NpgsqlException or TimeoutException)
+        {
+            return false;
+        }
+    }
+
+    private RewindResult Report(RewindOutcome outcome, string detail)
+    {
+        if (outcome is RewindOutcome.Done or RewindOutcome.NotNeeded)
+        {
+            PgLog.StepDone(context.Log, $"rewind ({outcome})", 0);
+        }
+        else if (outcome is RewindOutcome.NotStarted)
+        {
+            PgLog.StepFailed(context.Log, "rewind", $"{detail}. It will be retried");
+        }
+        else
+        {
+            PgLog.StepFailed(context.Log, $"rewind ({outcome})", detail);
+        }
+
+        return new RewindResult(outcome, detail);
+    }
+}

@@ -1,0 +1,205 @@
+using HaAgent.Core.Server;
+using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Libpq;
+using HaAgent.Postgres.Runtime;
+using HaAgent.Postgres.Sql;
+using Npgsql;
+
+namespace HaAgent.Postgres.Rewind;
+
+/// <summary>Checks for problems that would stop <c>pg_rewind</c> after it has begun to change files.</summary>
+/// <remarks>
+/// After such a failure the member must be reinitialized. <c>pg_rewind</c> reads every file of the leader and
+/// overwrites the local file of the same name. It also links to the leader's tablespace paths without checking their
+/// contents.
+/// </remarks>
+internal sealed class RewindPreparation(ServerContext context)
+{
+    /// <summary>The check opens every file. 200,000 files took 7 s, and a cold cache takes longer.</summary>
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
+
+    /// <summary>
+    /// The routine that raises "permission denied for function". An unreadable file has the same SQLSTATE, and the
+    /// message may be translated.
+    /// </summary>
+    private const string FunctionAclRoutine = "aclcheck_error";
+
+    private readonly Dictionary<string, UnixFileMode> _originalModes = [];
+
+    /// <summary>
+    /// Checks the leader's files, creates missing tablespace directories, and makes local files writable.
+    /// </summary>
+    /// <param name="isRemote">
+    /// Whether the source is outside this cluster, and so does not publish whether it has checkpointed since its
+    /// promotion.
+    /// </param>
+    /// <returns>The failure, or null if no problem was found.</returns>
+    public async Task<RewindResult?> CheckAndPrepareAsync(
+        UpstreamAddress leader,
+        bool isRemote,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            await using var session = await SqlSession.OpenAsync(
+                context.Connections.CreateRewindSource(leader),
+                context.Clock,
+                Timeout,
+                cancellationToken
+            );
+            // The session has its own deadline.
+            await session.ExecuteAsync("SET statement_timeout = 0");
+            if (isRemote && await EnsureCheckpointAsync(session) is { } problem)
+            {
+                return new RewindResult(RewindOutcome.NotStarted, problem);
+            }
+
+            var tablespaces = await session.QueryAsync(PostgresQueries.TablespacesToRewind);
+            var files = await session.QueryAsync(PostgresQueries.FilesToRewind);
+            return tablespaces
+                .Select(row => PrepareTablespace((string)row[0]!, (string)row[1]!, ((string?)row[2] ?? "").Split('/')))
+                .Concat(files.Select(row => MakeWritable((string)row[0]!)))
+                .FirstOrDefault(found => found is not null);
+        }
+        catch (PostgresException e)
+            when (e is { SqlState: PostgresErrorCodes.InsufficientPrivilege, Routine: FunctionAclRoutine })
+        {
+            return null; // pg_rewind needs the same functions, and reports the error before it changes anything.
+        }
+        catch (PostgresException e) when (IsFileAccessError(e.SqlState))
+        {
+            return new RewindResult(
+                RewindOutcome.NotPossible,
+                $"the leader cannot read all files of its data directory, and pg_rewind has to copy them: {SqlErrors.Describe(e)}"
+            );
+        }
+        catch (Exception e) when (e is NpgsqlException or TimeoutException)
+        {
+            return new RewindResult(
+                RewindOutcome.NotStarted,
+                $"the leader's files could not be listed: {(e is PostgresException sqlError ? SqlErrors.Describe(sqlError) : e.Message)}"
+            );
+        }
+    }
+
+    /// <summary>Restores the modes of the files that were made writable.</summary>
+    public void RestoreFileModes()
+    {
+        foreach (var (path, mode) in _originalModes.Where(changed => File.Exists(changed.Key)))
+        {
+            File.SetUnixFileMode(path, mode);
+        }
+
+        _originalModes.Clear();
+    }
+
+    /// <summary>
+    /// Requests a checkpoint if the source has none on its new timeline. Before version 16, <c>pg_rewind</c> would
+    /// otherwise find nothing to do. This requires a superuser.
+    /// </summary>
+    /// <returns>An error message, or null if the checkpoint exists.</returns>
+    private static async Task<string?> EnsureCheckpointAsync(SqlSession source)
+    {
+        if (await source.QueryAsync(PostgresQueries.LacksFirstCheckpoint) is not [[true]])
+        {
+            return null;
+        }
+
+        if (await source.QueryAsync(PostgresQueries.IsSuperuser) is not [[true]])
+        {
+            return "the remote primary has made no checkpoint since its promotion. "
+                + "Wait for it, or run CHECKPOINT there";
+        }
+
+        try
+        {
+            await source.ExecuteAsync("CHECKPOINT");
+            return null;
+        }
+        catch (PostgresException e)
+        {
+            // The SQLSTATE can be the same as for an unreadable file, but this failure may be temporary and must not
+            // cause the data directory to be discarded.
+            return $"the checkpoint of the remote primary has failed. Its log says why ({SqlErrors.Describe(e)})";
+        }
+    }
+
+    /// <summary>
+    /// Whether PostgreSQL could not open or read a file. Some causes, such as a socket, are reported as internal
+    /// errors.
+    /// </summary>
+    /// <remarks>
+    /// Any other error may be temporary, such as too many clients, a server that is starting, or a password change in
+    /// progress. It must not cause the data directory to be discarded.
+    /// </remarks>
+    private static bool IsFileAccessError(string code) =>
+        code
+            is PostgresErrorCodes.InsufficientPrivilege
+                or PostgresErrorCodes.WrongObjectType
+                or PostgresErrorCodes.InternalError
+        || code.StartsWith("58", StringComparison.Ordinal);
+
+    /// <summary>Creates the directory of a tablespace that this server lacks, as pg_basebackup would.</summary>
+    /// <param name="entries">
+    /// The names in the leader's directory. pg_rewind copies all of them and fails if one already exists locally. Other
+    /// local entries are kept.
+    /// </param>
+    private RewindResult? PrepareTablespace(string oid, string location, string[] entries)
+    {
+        if (
+            !Path.IsPathRooted(location)
+            || new DirectoryInfo(Path.Combine(context.DataDirectory, "pg_tblspc", oid)).LinkTarget is not null
+        )
+        {
+            return null; // The tablespace is inside the data directory, or already exists locally.
+        }
+
+        try
+        {
+            UnixFileSystem.CreatePrivateDirectories(location);
+            return
+                entries
+                    .Select(name => Path.Combine(location, name))
+                    .FirstOrDefault(path => path != location && Path.Exists(path))
+                    is { } found
+                ? new RewindResult(
+                    RewindOutcome.NotPossible,
+                    $"the leader has a tablespace in {location}, and pg_rewind would collide with the local {found}"
+                )
+                : null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // Nothing has changed yet and the operator can create the directory, so the rewind is retried.
+            return new RewindResult(
+                RewindOutcome.NotStarted,
+                $"the leader has a tablespace in {location}. Create that directory on this host, owned by the PostgreSQL user ({e.Message})"
+            );
+        }
+    }
+
+    /// <summary>
+    /// Makes a file writable for pg_rewind. A TLS key, for example, is often read-only even for its owner.
+    /// </summary>
+    private RewindResult? MakeWritable(string name)
+    {
+        var path = Path.Combine(context.DataDirectory, name);
+        if (!File.Exists(path) || UnixFileSystem.IsFileWritable(path))
+        {
+            return null;
+        }
+
+        if (UnixFileSystem.Stat(path) is not var (owner, mode) || owner != UnixFileSystem.CurrentUser)
+        {
+            return new RewindResult(
+                RewindOutcome.NotPossible,
+                $"pg_rewind would have to overwrite {path}, which belongs to another user. Keep it outside of the data directory"
+            );
+        }
+
+        _originalModes[path] = mode;
+        File.SetUnixFileMode(path, mode | UnixFileMode.UserWrite);
+        return null;
+    }
+}

@@ -1,0 +1,93 @@
+using HaAgent.Postgres.ConfigFiles;
+using HaAgent.Postgres.Control;
+using HaAgent.Postgres.Processes;
+using HaAgent.Postgres.Runtime;
+
+namespace HaAgent.Postgres.Rewind;
+
+/// <summary>
+/// Runs crash recovery in a single-user backend, so that pg_rewind finds a cleanly shut down data directory.
+/// </summary>
+/// <remarks>
+/// Single-user mode does not support standby mode, so the signal files are removed. The next start recreates them.
+/// <c>archive_command</c> is replaced by a command that always fails, so that no WAL needed by the rewind is recycled.
+/// Existing archive status files would defeat that, so they are removed too.
+/// </remarks>
+internal sealed class SingleUserRecovery(ServerContext context)
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromHours(12);
+
+    /// <returns>An error message, or null if the data directory was recovered.</returns>
+    public async Task<string?> RunAsync(CancellationToken cancellationToken)
+    {
+        var archiveStatus = Path.Combine(context.DataDirectory, "pg_wal", "archive_status");
+        foreach (var file in Directory.Exists(archiveStatus) ? Directory.EnumerateFiles(archiveStatus) : [])
+        {
+            File.Delete(file);
+        }
+
+        File.Delete(Path.Combine(context.DataDirectory, DataDirectoryReader.StandbySignal));
+        File.Delete(Path.Combine(context.DataDirectory, "recovery.signal"));
+        List<string> arguments = ["--single", "-D", context.DataDirectory];
+        foreach (var (name, value) in ReadOptionsOfLastStart())
+        {
+            arguments.AddRange(["-c", $"{name}={value}"]);
+        }
+
+        // The following options override those of the last start, which may refer to the original of a manually copied
+        // directory. Also, Debian's pg_ctlcluster passes the configuration file with -c, which is not parsed above.
+        var configurationFile = context.Files.GetConfPath(context.Configuration);
+        if (File.Exists(configurationFile))
+        {
+            arguments.AddRange(["-c", "config_file=" + configurationFile]);
+            StatsTempDirectory.Prepare(
+                configurationFile,
+                context.DataDirectory,
+                context.Binary.LastVersion,
+                context.Warn
+            );
+        }
+
+        arguments.AddRange([
+            "-c",
+            "data_directory=" + context.DataDirectory,
+            "-c",
+            "archive_mode=on",
+            "-c",
+            "archive_command=false",
+            "template1",
+        ]);
+        var command = new Command(context.Configuration.GetToolPath("postgres"), arguments)
+        {
+            Environment = context.BuildServerEnvironment(),
+        };
+        var result = await context.Runner.RunAsync(command, Timeout, cancellationToken);
+        return result.Succeeded ? null : result.ErrorSummary;
+    }
+
+    /// <summary>Returns the <c>--name=value</c> arguments in the content of <c>postmaster.opts</c>.</summary>
+    /// <remarks>PostgreSQL writes the program unquoted, then each argument in double quotes without escaping.</remarks>
+    internal static IEnumerable<(string Name, string Value)> ParseOptions(string content)
+    {
+        var start = content.IndexOf(" \"-", StringComparison.Ordinal);
+        var end = content.LastIndexOf('"');
+        if (start < 0 || end < start + 2)
+        {
+            yield break;
+        }
+
+        foreach (var argument in content[(start + 2)..end].Split("\" \""))
+        {
+            if (argument.Split('=', 2) is [['-', '-', .. var name], var value])
+            {
+                yield return (name.Replace('-', '_'), value);
+            }
+        }
+    }
+
+    private IEnumerable<(string Name, string Value)> ReadOptionsOfLastStart()
+    {
+        var path = Path.Combine(context.DataDirectory, "postmaster.opts");
+        return File.Exists(path) ? ParseOptions(File.ReadAllText(path)) : [];
+    }
+}

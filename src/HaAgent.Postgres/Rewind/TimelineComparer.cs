@@ -1,0 +1,170 @@
+using System.Buffers.Binary;
+using System.Collections.Immutable;
+using System.Globalization;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Postgres.Sql;
+using HaAgent.Postgres.Wal;
+
+namespace HaAgent.Postgres.Rewind;
+
+/// <summary>
+/// Compares WAL to determine whether the local timeline is the same as the timeline with that ID in the leader's
+/// history.
+/// </summary>
+/// <remarks>
+/// The first record of a timeline contains the time of the promotion and is therefore unique. In addition, the WAL must
+/// be equal just before the local end, or just before the leader left the timeline. A standby is never ahead of its
+/// primary, because PostgreSQL sends only flushed WAL.
+/// </remarks>
+internal static class TimelineComparer
+{
+    /// <summary>The WAL page size. It is a build option, but all distributions use the default.</summary>
+    private const int PageSize = 8192;
+
+    /// <summary>The header size of a segment's first page. Other pages have a shorter header.</summary>
+    private const int LongPageHeaderSize = 40;
+
+    /// <summary>The offset of <c>xlp_pageaddr</c> in a page.</summary>
+    private const int PageAddressOffset = 8;
+
+    /// <summary>The minimum size of a timeline's first record. These bytes include the time of the promotion.</summary>
+    private const int FirstRecordMinSize = 48;
+
+    /// <summary>The size of a record header, which ends with the record's checksum.</summary>
+    private const int RecordHeaderSize = 24;
+
+    /// <summary>Fewer bytes could be equal by chance.</summary>
+    private const int MinComparisonBytes = 256;
+
+    /// <summary>Every WAL segment size is a multiple of this.</summary>
+    private const ulong MinSegmentSize = 1 << 20;
+
+    /// <summary>Compares the WAL at the start of the timeline and at its last common position.</summary>
+    /// <param name="timeline">The timeline of the local server.</param>
+    /// <param name="leaderTimeline">
+    /// The leader's current timeline, whose history is <paramref name="leaderHistory"/>.
+    /// </param>
+    /// <param name="localEnd">
+    /// The LSN up to which the local WAL is complete. If it is unknown, only the start is compared.
+    /// </param>
+    /// <returns>
+    /// Null if the leader's history does not show where the timeline began, or if the required WAL is gone.
+    /// </returns>
+    /// <exception cref="IOException">The local WAL could not be read.</exception>
+    /// <exception cref="Npgsql.NpgsqlException">The leader could not be queried.</exception>
+    public static async Task<bool?> IsSameTimelineAsync(
+        string dataDirectory,
+        SqlSession leader,
+        Timeline timeline,
+        Timeline leaderTimeline,
+        ImmutableArray<HistoryLine> leaderHistory,
+        Lsn localEnd
+    )
+    {
+        // Each history line gives the LSN at which its timeline ended and the next one began.
+        var next = leaderHistory.TakeWhile(line => line.ParentTimeline != timeline).Count();
+        if (next == 0 || (next == leaderHistory.Length && timeline != leaderTimeline))
+        {
+            return null;
+        }
+
+        var timelineStart = leaderHistory[next - 1].SwitchPoint;
+        if (
+            TimelineHistory.ReadFile(dataDirectory, timeline) is { Lines: [.., var localLine] }
+            && (
+                localLine.ParentTimeline != leaderHistory[next - 1].ParentTimeline
+                || localLine.SwitchPoint != timelineStart
+            )
+        )
+        {
+            return false;
+        }
+
+        // Compare only the first record, because a second one may not exist yet.
+        var firstRecordLength =
+            timelineStart.Value % PageSize == 0 ? LongPageHeaderSize + RecordHeaderSize : FirstRecordMinSize;
+        var isStartEqual = await IsWalEqualAsync(dataDirectory, leader, timeline, timelineStart, firstRecordLength);
+        var end = next < leaderHistory.Length ? Lsn.Min(localEnd, leaderHistory[next].SwitchPoint) : localEnd;
+        if (isStartEqual == false || !end.IsKnown || end <= timelineStart)
+        {
+            return isStartEqual;
+        }
+
+        // Compare the end even if the start is equal: a copy of the server may have accepted writes since.
+        var length = (int)Math.Min(PageSize, ((end.Value - 1) % MinSegmentSize) + 1);
+        return length >= MinComparisonBytes
+            ? await IsWalEqualAsync(dataDirectory, leader, timeline, new Lsn(end.Value - (ulong)length), length)
+            : null;
+    }
+
+    /// <summary>
+    /// Compares a range of WAL. Returns false also if the leader has not written that far, and null if either server
+    /// has removed part of the range.
+    /// </summary>
+    private static async Task<bool?> IsWalEqualAsync(
+        string dataDirectory,
+        SqlSession leader,
+        Timeline timeline,
+        Lsn from,
+        int length
+    )
+    {
+        var row = (
+            await leader.QueryAsync(
+                PostgresQueries.ReadWal,
+                new Lsn(from.Value + 1).ToString(),
+                length.ToString(CultureInfo.InvariantCulture),
+                new Lsn(from.Value + (ulong)length).ToString(),
+                timeline.Value.ToString("X8", CultureInfo.InvariantCulture)
+            )
+        )[0];
+        if (row is not [string file, int offset, byte[] leaderBytes, true] || leaderBytes.Length < length)
+        {
+            return row is [.., false] ? false : null;
+        }
+
+        var path = Path.Combine(dataDirectory, "pg_wal", file);
+        if (!File.Exists(path))
+        {
+            return null;
+        }
+
+        var localBytes = new byte[length];
+        using var handle = File.OpenHandle(path);
+        if (RandomAccess.Read(handle, localBytes, offset) != length)
+        {
+            return null;
+        }
+
+        if (!IsPadding(localBytes, from) || !IsPadding(leaderBytes, from))
+        {
+            return localBytes.AsSpan().SequenceEqual(leaderBytes);
+        }
+
+        // Padding proves nothing, so go back to the page with the switch record, which is always sent in full.
+        for (
+            var distance = PageSize;
+            distance <= offset && RandomAccess.Read(handle, localBytes, offset - distance) == length;
+            distance += PageSize
+        )
+        {
+            var earlier = new Lsn(from.Value - (ulong)distance);
+            if (!IsPadding(localBytes, earlier))
+            {
+                return await IsWalEqualAsync(dataDirectory, leader, timeline, earlier, length);
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>
+    /// Whether the page is unused space after a segment switch. That space counts as replayed even if it was never
+    /// received, and may contain old WAL. A used page has its own LSN in its header.
+    /// </summary>
+    private static bool IsPadding(byte[] page, Lsn lsn) =>
+        page.Length == PageSize
+        && lsn.Value % PageSize == 0
+        && BinaryPrimitives.ReadUInt64LittleEndian(page.AsSpan(PageAddressOffset)) != lsn.Value;
+}

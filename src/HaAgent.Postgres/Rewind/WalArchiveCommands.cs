@@ -1,0 +1,96 @@
+using System.Text;
+using System.Text.RegularExpressions;
+using HaAgent.Postgres.Processes;
+using HaAgent.Postgres.Runtime;
+
+namespace HaAgent.Postgres.Rewind;
+
+/// <summary>Runs <c>archive_command</c> and <c>restore_command</c> for a rewind, while the server is stopped.</summary>
+/// <remarks>As in PostgreSQL, the commands are run by a shell after their placeholders have been replaced.</remarks>
+internal sealed partial class WalArchiveCommands(ServerContext context)
+{
+    /// <summary>The value for <c>%r</c>, chosen so that a command that cleans up the archive removes nothing.</summary>
+    private const string OldestSegmentName = "000000010000000000000001";
+    private static readonly TimeSpan CommandTimeout = TimeSpan.FromMinutes(10);
+
+    /// <summary>
+    /// Archives the segments that are ready. A rewind removes WAL of the old timeline, which may exist nowhere else.
+    /// </summary>
+    public async Task ArchiveReadyAsync(CancellationToken cancellationToken)
+    {
+        var parameters = context.Configuration.GetParameters(isPrimary: true);
+        var archiveStatus = Path.Combine(context.DataDirectory, "pg_wal", "archive_status");
+        var isArchiving = parameters.GetValueOrDefault("archive_mode") is "on" or "always";
+        var template = parameters.GetValueOrDefault("archive_command", "");
+        if (!isArchiving || template.Length == 0 || !Directory.Exists(archiveStatus))
+        {
+            return;
+        }
+
+        foreach (var ready in Directory.EnumerateFiles(archiveStatus, "*.ready").Order(StringComparer.Ordinal))
+        {
+            var name = Path.GetFileNameWithoutExtension(ready);
+            var result = await RunShellAsync(ExpandPlaceholders(template, name, "pg_wal/" + name), cancellationToken);
+            if (!result.Succeeded)
+            {
+                PgLog.StepFailed(context.Log, $"archiving {name} before the rewind", result.ErrorSummary);
+                return;
+            }
+
+            File.Move(ready, Path.Combine(archiveStatus, name + ".done"), overwrite: true);
+        }
+    }
+
+    public async Task<bool> RestoreAsync(string file, CancellationToken cancellationToken)
+    {
+        if (!context.Configuration.RecoveryConf.TryGetValue("restore_command", out var template))
+        {
+            return false;
+        }
+
+        var result = await RunShellAsync(ExpandPlaceholders(template, file, "pg_wal/" + file), cancellationToken);
+        return result.Succeeded && File.Exists(Path.Combine(context.DataDirectory, "pg_wal", file));
+    }
+
+    /// <summary>
+    /// Returns the WAL segment that pg_rewind could not find, or null if it failed for another reason.
+    /// </summary>
+    internal static string? ParseMissingSegment(string errorOutput) =>
+        MissingSegmentPattern().Match(errorOutput) is { Success: true } match ? match.Groups["file"].Value : null;
+
+    internal static string ExpandPlaceholders(string template, string file, string path)
+    {
+        var text = new StringBuilder();
+        for (var i = 0; i < template.Length; i++)
+        {
+            if (template[i] != '%' || i + 1 == template.Length)
+            {
+                text.Append(template[i]);
+                continue;
+            }
+
+            i++;
+            _ = template[i] switch
+            {
+                'f' => text.Append(file),
+                'p' => text.Append(path),
+                'r' => text.Append(OldestSegmentName),
+                '%' => text.Append('%'),
+                var other => text.Append('%').Append(other),
+            };
+        }
+
+        return text.ToString();
+    }
+
+    /// <summary>Runs a command in the data directory, to which <c>%p</c> is relative.</summary>
+    private Task<ProcessResult> RunShellAsync(string command, CancellationToken cancellationToken) =>
+        context.Runner.RunAsync(
+            new Command("/bin/sh", ["-c", command]) { WorkingDirectory = context.DataDirectory, UseCLocale = false },
+            CommandTimeout,
+            cancellationToken
+        );
+
+    [GeneratedRegex("could not open file \".*?/pg_wal/(?<file>[0-9A-F]{24})\"")]
+    private static partial Regex MissingSegmentPattern();
+}

@@ -1,0 +1,196 @@
+using System.Text.Json.Nodes;
+using HaAgent.Core.Model;
+using HaAgent.Postgres.ConfigFiles;
+using HaAgent.Postgres.Control;
+using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Processes;
+using HaAgent.Postgres.Settings;
+using HaAgent.Postgres.Sql;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Postgres.Runtime;
+
+/// <summary>The services and state that all classes for one local server share.</summary>
+internal sealed class ServerContext : IDisposable
+{
+    private const string OomScorePath = "/proc/self/oom_score_adj";
+
+    private readonly HashSet<string> _reported = [];
+    private volatile PostgresEffectiveConfiguration _configuration;
+
+    public ServerContext(
+        PostgresOptions options,
+        JsonObject dynamicConfig,
+        TimeProvider clock,
+        ILogger log,
+        ILogger postmasterLog
+    )
+    {
+        _ = options.FallbackSocketDirectory; // Resolve this path now. Later, a hung disk would block the event loop.
+        Clock = clock;
+        Log = log;
+        PostmasterLog = postmasterLog;
+        _configuration = PostgresEffectiveConfiguration.Build(options, dynamicConfig);
+        Events = new KernelEvents();
+        Disk = new DiskThread(clock);
+        Runner = new ProcessRunner(clock);
+        CreationMarker = new CreationMarker(options);
+        RewindMarker = new RewindMarker(options);
+        Postmaster = new Postmaster(options.DataDirectory, Events, clock);
+        Connections = new PostgresConnections(() => Configuration);
+        Binary = new ServerBinary(Runner, () => Configuration);
+        ControlData = new PgControlData(Runner, () => Configuration, options.DataDirectory);
+        Backups = new ConfigFileBackups(options);
+        SyncStandbyNames = new SyncStandbyNamesSetting(options, () => Configuration.IsSynchronous);
+        Files = new ServerFiles(options, Backups, SyncStandbyNames);
+        Layout = new ConfigLayoutValidator(options);
+        LogConfigurationWarnings();
+        if (DebianAutostart.GetWarning(options) is { } warning)
+        {
+            Warn(warning);
+        }
+    }
+
+    /// <summary>The local options; names, addresses and paths among them never change.</summary>
+    public PostgresOptions Options => _configuration.Local;
+
+    public TimeProvider Clock { get; }
+
+    public ILogger Log { get; }
+
+    /// <summary>The logger for starts and stops of the postmaster, whose level can be set separately.</summary>
+    public ILogger PostmasterLog { get; }
+
+    public KernelEvents Events { get; }
+
+    public DiskThread Disk { get; }
+
+    public ProcessRunner Runner { get; }
+
+    public CreationMarker CreationMarker { get; }
+    public RewindMarker RewindMarker { get; }
+
+    public Postmaster Postmaster { get; }
+
+    /// <summary>
+    /// Held from the spawn of a postmaster until <see cref="Postmaster"/> knows it. In that interval the postmaster may
+    /// already have read its configuration, although no process is reported.
+    /// </summary>
+    public Lock SpawnGate { get; } = new();
+
+    public PostgresConnections Connections { get; }
+
+    public ServerBinary Binary { get; }
+
+    public PgControlData ControlData { get; }
+
+    public SyncStandbyNamesSetting SyncStandbyNames { get; }
+
+    public ServerFiles Files { get; }
+
+    public ConfigFileBackups Backups { get; }
+
+    public ConfigLayoutValidator Layout { get; }
+
+    public ReadingCache Readings { get; } = new();
+
+    public PostgresEffectiveConfiguration Configuration => _configuration;
+
+    public string DataDirectory => Options.DataDirectory;
+
+    public Instant Now => Instant.Now(Clock);
+
+    public void Configure(PostgresOptions options, JsonObject dynamicConfig)
+    {
+        _configuration = PostgresEffectiveConfiguration.Build(Options.WithReloaded(options), dynamicConfig);
+        lock (_reported)
+        {
+            _reported.Clear();
+        }
+
+        LogConfigurationWarnings();
+    }
+
+    /// <summary>
+    /// Returns the variables that a <c>postgres</c> process needs in addition to the <see cref="CleanEnvironment"/>.
+    /// </summary>
+    /// <remarks>
+    /// The PID in a stale lock file may be in use by an unrelated process, or by the dead postmaster until init reaps
+    /// it. PostgreSQL would treat that process as a running server, unless <c>PG_GRANDPARENT_PID</c> declares it to be
+    /// an ancestor.
+    /// </remarks>
+    public Dictionary<string, string> BuildServerEnvironment()
+    {
+        var variables = new Dictionary<string, string>();
+        var pid = PostmasterPidFile.TryRead(DataDirectory)?.Pid ?? Postmaster.LastPid;
+        if (pid != 0 && Postmaster.IsPidUsedByOtherProcess(pid))
+        {
+            variables["PG_GRANDPARENT_PID"] = pid.ToString(System.Globalization.CultureInfo.InvariantCulture);
+        }
+
+        // The systemd unit protects the agent, and thus the postmaster, from the OOM killer. Backends must return to
+        // the normal score. See "Linux Memory Overcommit" in the PostgreSQL manual.
+        if (File.ReadAllText(OomScorePath).StartsWith('-'))
+        {
+            variables["PG_OOM_ADJUST_FILE"] = OomScorePath;
+            variables["PG_OOM_ADJUST_VALUE"] = "0";
+        }
+
+        return variables;
+    }
+
+    /// <summary>Opens a superuser session on the local server.</summary>
+    /// <param name="database">The database, or null for the configured one.</param>
+    public Task<SqlSession> ConnectAsync(
+        TimeSpan timeout,
+        CancellationToken cancellationToken,
+        string? database = null
+    ) =>
+        SqlSession.OpenAsync(
+            Connections.CreateLocalSource(
+                PostmasterPidFile.TryRead(DataDirectory),
+                "HaAgent",
+                statementTimeoutMs: 0,
+                database
+            ),
+            Clock,
+            timeout,
+            cancellationToken
+        );
+
+    public void Dispose()
+    {
+        Postmaster.Dispose();
+        Disk.Dispose();
+        Events.Dispose();
+    }
+
+    /// <summary>Logs a warning once per configuration, however often the files are written.</summary>
+    public void Warn(string text)
+    {
+        if (IsFirstReport(text))
+        {
+            PgLog.ConfigurationWarning(Log, text);
+        }
+    }
+
+    /// <summary>Returns true only for the first comparison of the files with the current configuration.</summary>
+    public bool IsFirstComparison() => IsFirstReport("the files were compared");
+
+    /// <summary>Returns true only for the first call with this text since the configuration last changed.</summary>
+    public bool IsFirstReport(string text)
+    {
+        lock (_reported)
+        {
+            return _reported.Add(text);
+        }
+    }
+
+    private void LogConfigurationWarnings()
+    {
+        foreach (var warning in _configuration.Warnings)
+        {
+            Warn(warning);
+        }
+    }
+}

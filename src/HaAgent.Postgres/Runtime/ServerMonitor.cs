@@ -1,0 +1,343 @@
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+using HaAgent.Postgres.Control;
+using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Processes;
+using HaAgent.Postgres.Settings;
+using HaAgent.Postgres.Sql;
+using HaAgent.Postgres.Wal;
+
+namespace HaAgent.Postgres.Runtime;
+
+/// <summary>
+/// Polls the data directory, the postmaster process and the probe query, and publishes the results to the
+/// <see cref="ReadingCache"/>.
+/// </summary>
+internal sealed class ServerMonitor : IAsyncDisposable
+{
+    private static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan HeartbeatTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan OnDemandProbeTimeout = TimeSpan.FromSeconds(1);
+
+    private readonly ServerContext _context;
+    private readonly DataDirectoryReader _reader;
+    private readonly PostgresProbe _heartbeatProbe;
+    private readonly PostgresProbe _onDemandProbe;
+    private readonly ProbeRateLimiter _rateLimiter = new();
+    private readonly Lock _gate = new();
+    private volatile PostmasterPidFile? _pidFile;
+    private Task _pollTask = Task.CompletedTask;
+    private bool _isRepollRequested;
+    private Task<SqlReading> _currentMeasurement = Task.FromResult<SqlReading>(
+        new SqlReading.Unknown("not probed yet")
+    );
+    private Task<SqlReading>? _nextMeasurement;
+    private volatile bool _disposed;
+
+    public ServerMonitor(ServerContext context)
+    {
+        _context = context;
+        _reader = new DataDirectoryReader(context.Options, context.CreationMarker, context.RewindMarker);
+        var loginFailures = new LoginFailureReporter(
+            detail => PgLog.LoginRefused(context.Log, GetUserName(context.Configuration.Local.Superuser), detail),
+            context.Clock
+        );
+        var replicationFailures = new LoginFailureReporter(
+            detail =>
+                PgLog.ReplicationRefused(context.Log, GetUserName(context.Configuration.Local.Replication), detail),
+            context.Clock
+        );
+
+        // Both probes share one tracker, so that they report the same timeline.
+        var timelines = new ReplicaTimelineTracker(
+            new ReplayTimelineQuery(context.Connections, context.Clock),
+            replicationFailures,
+            context.Clock
+        );
+        _heartbeatProbe = new PostgresProbe(context.Connections, loginFailures, timelines, context.Clock);
+        _onDemandProbe = new PostgresProbe(context.Connections, loginFailures, timelines, context.Clock);
+        context.Postmaster.Changed += OnProcessChanged;
+
+        // The history is unknown, so the first reading assumes that the server has only just stopped.
+        context.Readings.Update(before => before with { Process = context.Postmaster.Process });
+    }
+
+    private static string GetUserName(UserCredentials user) => user.Username ?? Environment.UserName;
+
+    /// <summary>Starts a poll unless one is already running.</summary>
+    public void RequestPoll() => StartPoll(repeat: false);
+
+    /// <summary>
+    /// Requests a poll after a change. If a poll is running, it may have missed the change, so another one follows.
+    /// </summary>
+    public void RequestFreshPoll() => StartPoll(repeat: true);
+
+    /// <summary>Waits for a poll that starts after this call.</summary>
+    public async Task PollAsync()
+    {
+        Task running;
+        lock (_gate)
+        {
+            running = _pollTask;
+        }
+
+        await running.ConfigureAwait(false);
+        await StartPoll(repeat: false).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns the latest reading, with an SQL result that was measured after this call began.</summary>
+    public async Task<PostgresReading> ProbeAsync(Instant deadline, CancellationToken cancellationToken)
+    {
+        Task<SqlReading> reading;
+        lock (_gate)
+        {
+            reading = _nextMeasurement ??= MeasureAfterAsync(_currentMeasurement);
+        }
+
+        SqlReading measured;
+        try
+        {
+            var remaining = deadline - _context.Now;
+            measured =
+                remaining <= TimeSpan.Zero
+                    ? new SqlReading.Unknown("the deadline passed before the probe could start")
+                    : await reading
+                        .WaitAsync(TaskWait.ClampTimeout(remaining), _context.Clock, cancellationToken)
+                        .ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            measured = new SqlReading.Unknown("the probe timed out");
+        }
+
+        return _context.Readings.Latest with
+        {
+            Sql = measured,
+        };
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _disposed = true;
+        _context.Postmaster.Changed -= OnProcessChanged;
+        Task pollTask;
+        lock (_gate)
+        {
+            pollTask = _pollTask;
+        }
+
+        try
+        {
+            await pollTask.WaitAsync(TimeSpan.FromSeconds(1), _context.Clock).ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            // Do not wait for a hung server or disk.
+        }
+
+        await _heartbeatProbe.DisposeAsync().ConfigureAwait(false);
+        await _onDemandProbe.DisposeAsync().ConfigureAwait(false);
+    }
+
+    private void OnProcessChanged()
+    {
+        ServerProcess process = new ServerProcess.None();
+        _context.Readings.Update(before =>
+        {
+            // Read the state under the cache's lock, so that a concurrent update cannot publish an older state last.
+            process = _context.Postmaster.Process;
+            if (process == before.Process)
+            {
+                return before;
+            }
+
+            var reason = process is ServerProcess.Running ? "not probed yet" : "PostgreSQL is not running";
+            return before with
+            {
+                Process = process,
+                Directory = WithoutWalEnd(before.Directory),
+                Sql = new SqlReading.Unknown(reason),
+            };
+        });
+        if (process is ServerProcess.Running running)
+        {
+            PgLog.Running(_context.PostmasterLog, running.Pid);
+        }
+        else if (process is ServerProcess.None)
+        {
+            PgLog.Exited(_context.PostmasterLog);
+        }
+
+        StartPoll(repeat: true);
+    }
+
+    /// <summary>Starts a poll, or returns the running one.</summary>
+    /// <param name="repeat">Whether a running poll must be followed by another one.</param>
+    private Task StartPoll(bool repeat)
+    {
+        lock (_gate)
+        {
+            if (_disposed)
+            {
+                return Task.CompletedTask;
+            }
+
+            if (_pollTask.IsCompleted)
+            {
+                _pollTask = Task.Run(RunPollsAsync);
+            }
+            else
+            {
+                _isRepollRequested |= repeat;
+            }
+
+            return _pollTask;
+        }
+    }
+
+    private async Task RunPollsAsync()
+    {
+        bool repeat;
+        do
+        {
+            try
+            {
+                await PollOnceAsync();
+            }
+            catch (Exception e) when (e is not OutOfMemoryException)
+            {
+                // An unexpected error must be reported and must not stop later polls.
+                PgLog.PollFailed(_context.Log, e);
+                _context.Readings.UpdateSql(new SqlReading.Unknown(e.Message), version: 0);
+            }
+
+            lock (_gate)
+            {
+                repeat = _isRepollRequested;
+                _isRepollRequested = false;
+                if (!repeat)
+                {
+                    // A request that arrives before this task completes must start a new one, or it would be lost.
+                    _pollTask = Task.CompletedTask;
+                }
+            }
+        } while (repeat && !_disposed);
+    }
+
+    private async Task PollOnceAsync()
+    {
+        var diskPoll = PollDiskAsync();
+        if (_context.Postmaster.Process is not ServerProcess.Running known || _pidFile?.Pid != known.Pid)
+        {
+            // The disk poll may find a server, and reads the address on which it listens.
+            await diskPoll;
+        }
+
+        if (_context.Postmaster.Process is ServerProcess.Running running)
+        {
+            var (sql, version) = await _heartbeatProbe.ProbeAsync(_pidFile, running, _context.Now + HeartbeatTimeout);
+            _context.Readings.UpdateSql(sql, version);
+        }
+        else if (await _context.Binary.GetInfoAsync(CancellationToken.None) is { } binary)
+        {
+            _context.Readings.Update(before =>
+                before.IsRunning ? before : before with { ServerVersion = binary.Version.Number }
+            );
+        }
+
+        await diskPoll;
+    }
+
+    private async Task PollDiskAsync()
+    {
+        try
+        {
+            var process = _context.Postmaster.Process;
+
+            // The pid file is read last, so that it shows a server that was started while the WAL was being read.
+            var (canonical, directory, pidFile) = await _context.Disk.RunAsync(
+                () =>
+                    (
+                        UnixFileSystem.GetRealPath(_context.DataDirectory),
+                        ReadDirectory(process),
+                        PostmasterPidFile.TryRead(_context.DataDirectory)
+                    ),
+                DiskTimeout
+            );
+            if (canonical is not null)
+            {
+                _context.Postmaster.AddDirectoryAlias(canonical);
+            }
+
+            _pidFile = pidFile;
+            _context.Postmaster.Adopt(pidFile);
+            _context.Readings.Update(before =>
+                before with
+                {
+                    Directory = IsUnchanged(process, before) ? directory : WithoutWalEnd(directory),
+                }
+            );
+        }
+        catch (TimeoutException)
+        {
+            PublishUnreadable(
+                $"the disk of {_context.DataDirectory} has not responded for {DiskTimeout.TotalSeconds:0} s"
+            );
+        }
+        catch (IOException e)
+        {
+            PublishUnreadable(e.Message);
+        }
+        catch (UnauthorizedAccessException e)
+        {
+            PublishUnreadable(e.Message);
+        }
+    }
+
+    private DataDirectory ReadDirectory(ServerProcess process)
+    {
+        var directory = _reader.Read();
+        return process is ServerProcess.None && directory is DataDirectory.Initialized stopped
+            ? stopped with
+            {
+                WalEnd = WalEndReader.Read(_context.DataDirectory, stopped.SystemIdentifier),
+            }
+            : directory;
+    }
+
+    /// <summary>Whether no server has started or exited since <paramref name="process"/> was current.</summary>
+    private bool IsUnchanged(ServerProcess process, PostgresReading published) =>
+        ReferenceEquals(process, _context.Postmaster.Process) && process == published.Process;
+
+    private static DataDirectory WithoutWalEnd(DataDirectory directory) =>
+        directory is DataDirectory.Initialized initialized ? initialized with { WalEnd = null } : directory;
+
+    private void PublishUnreadable(string detail) =>
+        _context.Readings.Update(before => before with { Directory = new DataDirectory.Unreadable(detail) });
+
+    private async Task<SqlReading> MeasureAfterAsync(Task<SqlReading> previous)
+    {
+        // Leave the caller's lock and the event loop, and continue on the thread pool.
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+
+        // A failure of the previous measurement is reported to its own caller.
+        await ((Task)previous).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.Delay(_rateLimiter.GetDelay(_context.Now), _context.Clock);
+        lock (_gate)
+        {
+            // This measurement starts now, so later callers need a new one.
+            _currentMeasurement = _nextMeasurement!;
+            _nextMeasurement = null;
+        }
+
+        if (_context.Postmaster.Process is not ServerProcess.Running running)
+        {
+            return new SqlReading.Unknown("PostgreSQL is not running");
+        }
+
+        _rateLimiter.RecordProbe(_context.Now);
+        var (sql, version) = await _onDemandProbe.ProbeAsync(_pidFile, running, _context.Now + OnDemandProbeTimeout);
+        _context.Readings.UpdateSql(sql, version);
+        return sql;
+    }
+}

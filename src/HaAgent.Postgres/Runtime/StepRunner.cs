@@ -1,0 +1,59 @@
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+using HaAgent.Postgres.Sql;
+using Npgsql;
+
+namespace HaAgent.Postgres.Runtime;
+
+/// <summary>Runs a step of a job, logs its outcome, and converts expected exceptions to a failed result.</summary>
+internal static class StepRunner
+{
+    /// <param name="body">Returns an error message, or null on success.</param>
+    public static Task<StepResult> RunAsync(ServerContext context, string step, Func<Task<string?>> body) =>
+        RunAsync(context, step, isRoutine: false, body);
+
+    /// <param name="isRoutine">Whether the step runs so often that only failures are logged.</param>
+    /// <param name="body">Returns an error message, or null on success.</param>
+    public static async Task<StepResult> RunAsync(
+        ServerContext context,
+        string step,
+        bool isRoutine,
+        Func<Task<string?>> body
+    )
+    {
+        var startedAt = context.Now;
+        var problem = await TryAsync(body);
+        var duration = Instant.Now(context.Clock) - startedAt;
+        if (problem is null)
+        {
+            if (!isRoutine)
+            {
+                PgLog.StepDone(context.Log, step, duration.TotalSeconds);
+            }
+
+            return StepResult.Ok(duration);
+        }
+
+        PgLog.StepFailed(context.Log, step, problem);
+        return StepResult.Failed(problem, duration);
+    }
+
+    /// <summary>Runs <paramref name="body"/> without logging.</summary>
+    /// <returns>Its error message or that of an expected exception, or null on success.</returns>
+    public static async Task<string?> TryAsync(Func<Task<string?>> body)
+    {
+        try
+        {
+            return await body();
+        }
+        catch (NpgsqlException e)
+        {
+            return SqlErrors.Describe(e);
+        }
+        catch (Exception e)
+            when (e is IOException or UnauthorizedAccessException or TimeoutException or FormatException)
+        {
+            return e.Message;
+        }
+    }
+}

@@ -1,0 +1,108 @@
+using System.Text.Json.Nodes;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Postgres.Settings;
+
+/// <summary>The section <c>haagent.diverged_wal</c> of the local configuration.</summary>
+/// <param name="Directory"><c>dir</c>, an absolute path. Null selects the default location.</param>
+/// <param name="MaxSize"><c>max_size</c> in bytes, for all saves of this member together. Zero disables saving.</param>
+/// <param name="MaxAge"><c>max_age</c>, after which a save is deleted.</param>
+/// <param name="IsRequired"><c>required</c>: a failed save postpones the rewind or removal.</param>
+internal sealed record DivergedWalOptions(string? Directory, long MaxSize, TimeSpan MaxAge, bool IsRequired)
+{
+    public const string Section = "haagent.diverged_wal";
+
+    private const long DefaultSegmentSize = 16 << 20;
+
+    private static readonly string[] Keys = ["dir", "max_size", "max_age", "required"];
+
+    public static DivergedWalOptions Default { get; } = new(null, 1L << 30, TimeSpan.FromDays(14), IsRequired: false);
+
+    /// <exception cref="ConfigurationException">A setting is unknown or invalid.</exception>
+    public static DivergedWalOptions Read(JsonObject localConfiguration, string dataDirectory)
+    {
+        var node = (localConfiguration["haagent"] as JsonObject)?["diverged_wal"];
+        if (node is null)
+        {
+            return Default;
+        }
+
+        if (node is not JsonObject section)
+        {
+            throw new ConfigurationException(
+                Section,
+                TextualForm.Format(node),
+                "must be a section with dir, max_size, max_age or required."
+            );
+        }
+
+        if (section.Select(setting => setting.Key).Except(Keys).FirstOrDefault() is { } unknown)
+        {
+            throw Invalid(section, unknown, "is not a setting. Use dir, max_size, max_age or required.");
+        }
+
+        var options = new DivergedWalOptions(
+            ReadDirectory(section, dataDirectory),
+            ReadMaxSize(section),
+            ReadMaxAge(section),
+            ReadRequired(section)
+        );
+        return options is { IsRequired: true, MaxSize: 0 }
+            ? throw Invalid(section, "required", "contradicts max_size: 0, which disables saving. Remove one of them.")
+            : options;
+    }
+
+    /// <summary>Whether <paramref name="path"/> is <paramref name="directory"/> or below it, by their text.</summary>
+    public static bool IsWithin(string path, string directory) =>
+        (path + "/").StartsWith(directory + "/", StringComparison.Ordinal);
+
+    private static string? ReadDirectory(JsonObject section, string dataDirectory)
+    {
+        if (section["dir"] is null)
+        {
+            return null;
+        }
+
+        if (ValueParsers.GetText(section["dir"]) is not ['/', ..] text || text.Any(char.IsControl))
+        {
+            throw Invalid(section, "dir", "must be an absolute path.");
+        }
+
+        var path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(text));
+        return IsWithin(path, dataDirectory)
+            ? throw Invalid(section, "dir", "is inside postgresql.data_dir, where a rewind deletes it. Move it out.")
+            : path;
+    }
+
+    private static long ReadMaxSize(JsonObject section)
+    {
+        if (section["max_size"] is null)
+        {
+            return Default.MaxSize;
+        }
+
+        return ValueParsers.ParseInteger(section["max_size"], "B") is (0 or >= DefaultSegmentSize) and var bytes
+            ? bytes
+            : throw Invalid(section, "max_size", "must be at least 16MB (units: MB, GB, TB), or 0 to save nothing.");
+    }
+
+    private static TimeSpan ReadMaxAge(JsonObject section)
+    {
+        if (section["max_age"] is null)
+        {
+            return Default.MaxAge;
+        }
+
+        return ValueParsers.ParseInteger(section["max_age"], "s") is >= 60 and <= int.MaxValue and var seconds
+            ? TimeSpan.FromSeconds(seconds)
+            : throw Invalid(section, "max_age", "must be from 1min to 24855d (units: s, min, h, d), for example 14d.");
+    }
+
+    private static bool ReadRequired(JsonObject section) =>
+        section["required"] is not null
+        && (ValueParsers.ParseBool(section["required"]) ?? throw Invalid(section, "required", "must be on or off."));
+
+    private static ConfigurationException Invalid(JsonObject section, string key, string remedy) =>
+        new($"{Section}.{key}", TextualForm.Format(section[key]), remedy);
+}

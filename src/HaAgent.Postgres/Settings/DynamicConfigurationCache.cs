@@ -1,0 +1,49 @@
+using System.Text.Json.Nodes;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Postgres.FileSystem;
+
+namespace HaAgent.Postgres.Settings;
+
+/// <summary>
+/// Caches the last accepted dynamic configuration in the data directory, for starts while the DCS is unavailable.
+/// </summary>
+/// <remarks>
+/// The file name is the same as Patroni's, so that a node can switch between the two agents. All methods perform
+/// blocking I/O.
+/// </remarks>
+public static class DynamicConfigurationCache
+{
+    private const string FileName = "patroni.dynamic.json";
+
+    /// <summary>Reads the cached configuration.</summary>
+    /// <returns>Null if the file is missing, unreadable, or not a JSON object.</returns>
+    public static JsonObject? Read(string dataDirectory)
+    {
+        try
+        {
+            var text = File.ReadAllText(Path.Combine(dataDirectory, FileName));
+            return DynamicDocument.Parse(text);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Replaces the file atomically if its content differs.</summary>
+    /// <returns>Null on success, otherwise an error message. The next configuration change retries the write.</returns>
+    public static string? Write(string dataDirectory, JsonObject dynamicConfig)
+    {
+        var path = Path.Combine(dataDirectory, FileName);
+        try
+        {
+            AtomicFile.WriteIfDifferent(path, JsonText.Compact(dynamicConfig), AtomicFile.GetMode(path, dataDirectory));
+            return null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return $"Could not write {path}: {e.Message}";
+        }
+    }
+}

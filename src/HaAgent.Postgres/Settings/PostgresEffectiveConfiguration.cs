@@ -1,0 +1,402 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Text.Json.Nodes;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Settings;
+using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Parameters;
+
+namespace HaAgent.Postgres.Settings;
+
+/// <summary>
+/// The immutable result of merging the PostgreSQL settings: the local configuration overrides the dynamic
+/// configuration, which overrides the defaults.
+/// </summary>
+/// <remarks>
+/// Invalid dynamic settings never cause an exception. They are reported in <see cref="Warnings"/>. See
+/// docs/postgresql-parameters.md.
+/// </remarks>
+public sealed class PostgresEffectiveConfiguration
+{
+    private static readonly string[] ReservedBaseBackupOptions =
+    [
+        "pgdata",
+        "format",
+        "wal-method",
+        "xlog-method",
+        "gzip",
+        "version",
+        "dbname",
+        "host",
+        "port",
+        "username",
+        "password",
+    ];
+
+    private static readonly string[] ReservedRewindOptions =
+    [
+        "target-pgdata",
+        "source-pgdata",
+        "source-server",
+        "write-recovery-conf",
+        "dry-run",
+        "restore-target-wal",
+        "config-file",
+        "no-ensure-shutdown",
+        "version",
+        "help",
+    ];
+
+    private readonly JsonObject _merged;
+    private readonly ImmutableSortedDictionary<string, string> _parameters;
+
+    private PostgresEffectiveConfiguration(
+        PostgresOptions local,
+        JsonObject merged,
+        bool isSynchronous,
+        bool hasLogicalSlots,
+        JsonObject? standbyCluster
+    )
+    {
+        HasLogicalSlots = hasLogicalSlots;
+        IsSynchronous = isSynchronous;
+        var warnings = new List<string>();
+        Local = local;
+        _merged = merged;
+        var parameters = ReadParameters(merged["parameters"], warnings);
+        var standby = ReadMap(standbyCluster);
+        RecoveryConf = MoveRecoveryParameters(parameters, ReadMap(merged["recovery_conf"]))
+            .SetItems(
+                standby.Where(pair =>
+                    pair is { Key: "restore_command" or "archive_cleanup_command", Value.Length: > 0 }
+                )
+            );
+        StandbyApplyDelay = standby.GetValueOrDefault("recovery_min_apply_delay") is { Length: > 0 } delay
+            ? delay
+            : null;
+        Controlled = parameters
+            .Where(pair => ControlledParameters.IsControlled(pair.Key))
+            .ToImmutableSortedDictionary(StringComparer.OrdinalIgnoreCase);
+        _parameters = parameters.ToImmutableSortedDictionary(StringComparer.OrdinalIgnoreCase);
+        WarnAboutSocketDirectories(warnings);
+        foreach (var role in (string[])["primary", "replica", "standby_leader"])
+        {
+            warnings.AddRange(
+                ReadMap(merged["parameters_" + role])
+                    .Keys.Where(ControlledParameters.IsControlled)
+                    .Select(name => $"Role-based config attempted to override protected parameter '{name}', ignoring")
+            );
+        }
+
+        BaseBackupArguments =
+        [
+            .. OptionList.Read(
+                merged["basebackup"],
+                ValidateBaseBackupOption,
+                WarnAboutOption("postgresql.basebackup")
+            ),
+        ];
+        RewindArguments =
+        [
+            .. OptionList.Read(
+                merged["rewind"],
+                (name, _) => ReservedRewindOptions.Contains(name) ? "is set by the agent itself" : null,
+                WarnAboutOption("postgresql.rewind")
+            ),
+        ];
+        ReplicaMethods = ReplicaMethod.Read(
+            merged,
+            error => warnings.Add($"{error.Message} This method is skipped"),
+            standbyCluster
+        );
+        Warnings = [.. warnings];
+
+        Action<string, string> WarnAboutOption(string setting) =>
+            (option, reason) => warnings.Add($"{setting}: ignoring {option}: it {reason}");
+    }
+
+    /// <summary>The local part: addresses, paths and credentials.</summary>
+    internal PostgresOptions Local { get; }
+
+    /// <summary>One message for each ignored setting. They are logged once per configuration change.</summary>
+    public ImmutableArray<string> Warnings { get; }
+
+    /// <summary>The parameters that must be equal on all members, sorted by name.</summary>
+    public ImmutableSortedDictionary<string, string> Controlled { get; }
+
+    /// <summary>
+    /// <c>postgresql.recovery_conf</c>, or the recovery settings found among the parameters. The archive commands of
+    /// <c>standby_cluster</c> take precedence.
+    /// </summary>
+    public ImmutableSortedDictionary<string, string> RecoveryConf { get; }
+
+    /// <summary>
+    /// <c>standby_cluster.recovery_min_apply_delay</c>, or null if it is not set. It applies only to the standby
+    /// leader.
+    /// </summary>
+    internal string? StandbyApplyDelay { get; }
+
+    /// <summary>
+    /// Whether <c>synchronous_mode</c> is on, in which case the agent controls <c>synchronous_standby_names</c>.
+    /// </summary>
+    internal bool IsSynchronous { get; }
+
+    /// <summary>
+    /// Whether permanent logical slots are configured, in which case replicas need <c>hot_standby_feedback</c>.
+    /// </summary>
+    internal bool HasLogicalSlots { get; }
+
+    /// <summary>The replica creation methods, in the order in which they are tried. Never empty.</summary>
+    public ImmutableArray<ReplicaMethod> ReplicaMethods { get; }
+
+    public ImmutableArray<string> BaseBackupArguments { get; }
+
+    public ImmutableArray<string> RewindArguments { get; }
+
+    public string BinDirectory => ReadText("bin_dir") ?? "";
+
+    public string Database => ReadText("database") ?? "postgres";
+
+    public string ConfigBaseName => ReadText("config_base_name") ?? "postgresql";
+
+    /// <summary>The file to include instead of the base file, or null.</summary>
+    public string? CustomConf => ReadText("custom_conf");
+
+    public string? KrbServiceName => ReadText("krbsrvname");
+
+    public bool UseUnixSocket => ReadFlag("use_unix_socket");
+
+    public bool UseUnixSocketForReplication => ReadFlag("use_unix_socket_repl");
+
+    /// <summary>Whether members use replication slots. Only the dynamic configuration can set this.</summary>
+    public bool UseSlots => ValueParsers.ParseBool(_merged["use_slots"]) ?? true;
+
+    public bool UsePgRewind => ReadFlag("use_pg_rewind");
+
+    public TimeSpan PgCtlTimeout =>
+        ValueParsers.ParseInteger(_merged["pg_ctl_timeout"], "s") is { } seconds and > 0 and < 1_000_000
+            ? TimeSpan.FromSeconds(seconds)
+            : TimeSpan.FromSeconds(60);
+
+    /// <summary>The <c>conn_url</c> that is published in the member key.</summary>
+    public string ConnUrl => BuildUrl(Local.ConnectAddress);
+
+    /// <summary>The <c>proxy_url</c> that is published in the member key, or null if no proxy is configured.</summary>
+    public string? ProxyUrl => Local.ProxyAddress is { } proxy ? BuildUrl(proxy) : null;
+
+    public static PostgresEffectiveConfiguration Build(PostgresOptions local, JsonObject dynamicConfig)
+    {
+        ArgumentNullException.ThrowIfNull(local);
+        ArgumentNullException.ThrowIfNull(dynamicConfig);
+        return new PostgresEffectiveConfiguration(
+            local,
+            EffectivePostgresql.Merge(dynamicConfig, local.Section),
+            SyncSettings.Read(dynamicConfig).IsOn,
+            PermanentSlot.HasLogicalSlots(dynamicConfig),
+            StandbyCluster.FindSection(dynamicConfig)
+        );
+    }
+
+    /// <summary>Returns all parameters of <c>postgresql.conf</c> for a role, except the recovery settings.</summary>
+    /// <param name="isStandbyLeader">
+    /// Whether the server is a standby that follows the primary of another cluster.
+    /// </param>
+    public ImmutableSortedDictionary<string, string> GetParameters(bool isPrimary, bool isStandbyLeader = false)
+    {
+        var result = _parameters;
+        foreach (var (name, value) in ReadMap(_merged["parameters_" + GetRoleSuffix(isPrimary, isStandbyLeader)]))
+        {
+            if (
+                !ControlledParameters.IsControlled(name)
+                && !RecoveryParameters.Contains(name)
+                && ControlledParameters.GetReplacementSetting(name) is null
+            )
+            {
+                result = result.SetItem(name, value);
+            }
+        }
+
+        if (HasLogicalSlots && UseSlots)
+        {
+            result = result.SetItem("hot_standby_feedback", "on");
+        }
+
+        return
+            result.TryGetValue(SocketDirectories.Parameter, out var sockets)
+            && SocketDirectories.MoveOutOfDataDirectory(sockets, Local) is { } outside
+            ? result.SetItem(SocketDirectories.Parameter, outside)
+            : result;
+    }
+
+    /// <summary>Returns all lines of <c>pg_hba.conf</c>, or null if the agent does not manage the file.</summary>
+    public List<string>? GetHbaLines(bool isPrimary, bool isStandbyLeader = false) =>
+        ReadLines("pg_hba", GetRoleSuffix(isPrimary, isStandbyLeader));
+
+    public List<string>? GetIdentLines(bool isPrimary, bool isStandbyLeader = false) =>
+        ReadLines("pg_ident", GetRoleSuffix(isPrimary, isStandbyLeader));
+
+    /// <summary>
+    /// Returns the path of a PostgreSQL executable: in <c>bin_dir</c> if that is set, otherwise on <c>$PATH</c>.
+    /// Returns the bare name if it is not found on <c>$PATH</c>.
+    /// </summary>
+    public string GetToolPath(string name)
+    {
+        var file = ValueParsers.GetText((_merged["bin_name"] as JsonObject)?[name]) is { Length: > 0 } renamed
+            ? renamed
+            : name;
+        if (BinDirectory.Length > 0)
+        {
+            return Path.Combine(BinDirectory, file);
+        }
+
+        foreach (
+            var directory in (Environment.GetEnvironmentVariable("PATH") ?? "").Split(
+                ':',
+                StringSplitOptions.RemoveEmptyEntries
+            )
+        )
+        {
+            var path = Path.Combine(directory, file);
+            if (UnixFileSystem.IsExecutable(path))
+            {
+                return path;
+            }
+        }
+
+        return file;
+    }
+
+    private void WarnAboutSocketDirectories(List<string> warnings)
+    {
+        if (
+            _parameters.TryGetValue(SocketDirectories.Parameter, out var sockets)
+            && SocketDirectories.MoveOutOfDataDirectory(sockets, Local) is { } outside
+        )
+        {
+            var directories = SocketDirectories
+                .Split(outside)
+                .Select(item => Path.GetFullPath(item, Local.DataDirectory));
+            warnings.Add(
+                $"postgresql.parameters.{SocketDirectories.Parameter} = '{sockets}' is in the data directory, and pg_rewind cannot copy "
+                    + $"from a server that has its socket there. The socket is in {string.Join(", ", directories)} instead"
+            );
+        }
+    }
+
+    private string BuildUrl((string Host, int Port) address)
+    {
+        var host = address.Host.Contains(':', StringComparison.Ordinal) ? $"[{address.Host}]" : address.Host;
+        return string.Create(
+            CultureInfo.InvariantCulture,
+            $"postgres://{host}:{address.Port}/{Uri.EscapeDataString(Database)}"
+        );
+    }
+
+    /// <summary>
+    /// Applies the configured parameters to the defaults, then adds the parameters that only the agent may set.
+    /// </summary>
+    private SortedDictionary<string, string> ReadParameters(JsonNode? configured, List<string> warnings)
+    {
+        var parameters = new SortedDictionary<string, string>(StringComparer.OrdinalIgnoreCase);
+        foreach (var (name, value) in ControlledParameters.Defaults)
+        {
+            parameters[name] = value;
+        }
+
+        var given = ReadMap(configured);
+        foreach (var (name, value) in given)
+        {
+            if (ControlledParameters.GetReplacementSetting(name) is { } setting)
+            {
+                warnings.Add($"postgresql.parameters.{name} = '{value}' has no effect: {setting} sets that path");
+            }
+            else if (name.Equals("wal_keep_segments", StringComparison.OrdinalIgnoreCase))
+            {
+                if (
+                    !given.ContainsKey("wal_keep_size")
+                    && ControlledParameters.ConvertWalKeepSegments(value) is { } size
+                )
+                {
+                    parameters["wal_keep_size"] = size;
+                }
+            }
+            else
+            {
+                parameters[name] = ControlledParameters.IsControlled(name)
+                    ? ControlledParameters.Validate(name, value, warnings.Add)
+                    : value;
+            }
+        }
+
+        parameters["listen_addresses"] = Local.ListenAddresses;
+        parameters["port"] = Local.Port.ToString(CultureInfo.InvariantCulture);
+        parameters["cluster_name"] = Local.Scope;
+        return parameters;
+    }
+
+    /// <summary>
+    /// Removes the recovery settings from <paramref name="parameters"/>. If there are any, they replace
+    /// <c>recovery_conf</c> entirely.
+    /// </summary>
+    private static ImmutableSortedDictionary<string, string> MoveRecoveryParameters(
+        SortedDictionary<string, string> parameters,
+        IReadOnlyDictionary<string, string> recoveryConf
+    )
+    {
+        var moved = parameters.Where(pair => RecoveryParameters.Contains(pair.Key)).ToList();
+        foreach (var (name, _) in moved)
+        {
+            parameters.Remove(name);
+        }
+
+        return (
+            moved.Count > 0 ? (IEnumerable<KeyValuePair<string, string>>)moved : recoveryConf
+        ).ToImmutableSortedDictionary(StringComparer.OrdinalIgnoreCase);
+    }
+
+    /// <summary>
+    /// Converts a JSON object to parameter values in <c>postgresql.conf</c> format, keyed by case-insensitive name.
+    /// </summary>
+    internal static SortedDictionary<string, string> ReadMap(JsonNode? node)
+    {
+        var map = new SortedDictionary<string, string>(StringComparer.OrdinalIgnoreCase);
+        foreach (var (name, value) in node as JsonObject ?? [])
+        {
+            if (value is JsonArray or JsonValue)
+            {
+                map[name] = ParameterValue.ToConfigText(value);
+            }
+        }
+
+        return map;
+    }
+
+    private static string? ValidateBaseBackupOption(string name, string? value)
+    {
+        if (ReservedBaseBackupOptions.Contains(name))
+        {
+            return "is set by the agent itself";
+        }
+
+        return name == "compress" && value?.StartsWith("server", StringComparison.Ordinal) != true
+            ? "supports only server-side compression (server-gzip, server-lz4, server-zstd)"
+            : null;
+    }
+
+    private static string GetRoleSuffix(bool isPrimary, bool isStandbyLeader)
+    {
+        if (isPrimary)
+        {
+            return "primary";
+        }
+
+        return isStandbyLeader ? "standby_leader" : "replica";
+    }
+
+    private List<string>? ReadLines(string key, string role) =>
+        ConfigLines.Read(_merged[$"{key}_{role}"]) ?? ConfigLines.Read(_merged[key]);
+
+    private string? ReadText(string key) => ValueParsers.GetText(_merged[key]) is { Length: > 0 } text ? text : null;
+
+    private bool ReadFlag(string key) => ValueParsers.ParseBool(_merged[key]) ?? false;
+}

@@ -1,0 +1,55 @@
+using HaAgent.Postgres.FileSystem;
+
+namespace HaAgent.Postgres.Settings;
+
+/// <summary>
+/// A small state file that describes a data directory. It is stored next to the directory, whose contents belong to
+/// PostgreSQL and its tools.
+/// </summary>
+/// <remarks>
+/// If the parent directory is not writable, the file is stored in the run directory. Because a reboot empties that
+/// directory, the content is then also stored in an extended attribute of the data directory.
+/// </remarks>
+/// <param name="name">The suffix of the file name, for example <c>creating</c>.</param>
+internal sealed class SidecarFile(PostgresOptions options, string name)
+{
+    public string Location => GetPath(options, name);
+
+    public static string GetPath(PostgresOptions options, string name) =>
+        IsNextToDataDirectory(options)
+            ? $"{options.DataDirectory}.haagent-{name}"
+            : Path.Combine(
+                options.RunDirectory!,
+                $"{options.DataDirectory.Replace('/', '-').TrimStart('-')}.haagent-{name}"
+            );
+
+    public bool Exists => File.Exists(Location) || DirectoryAttribute.Read(options.DataDirectory, name) is not null;
+
+    /// <summary>Returns the content, or null if the file does not exist.</summary>
+    public string? Read() =>
+        File.Exists(Location) ? File.ReadAllText(Location) : DirectoryAttribute.Read(options.DataDirectory, name);
+
+    /// <exception cref="IOException">The file cannot be written.</exception>
+    public void Write(string content)
+    {
+        AtomicFile.Write(Location, content);
+        if (!IsNextToDataDirectory(options))
+        {
+            DirectoryAttribute.Write(options.DataDirectory, name, content);
+        }
+    }
+
+    public void Remove()
+    {
+        if (File.Exists(Location))
+        {
+            File.Delete(Location);
+            UnixFileSystem.SynchronizeDirectory(Path.GetDirectoryName(Location)!);
+        }
+
+        DirectoryAttribute.Remove(options.DataDirectory, name);
+    }
+
+    private static bool IsNextToDataDirectory(PostgresOptions options) =>
+        options.IsParentDirectoryWritable || options.RunDirectory is null;
+}

@@ -1,0 +1,252 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+using HaAgent.Postgres.Libpq;
+using HaAgent.Postgres.Runtime;
+using HaAgent.Postgres.Sql;
+
+namespace HaAgent.Postgres.Slots;
+
+/// <summary>
+/// Queries the leader's logical replication slots and copies them to this replica. Connects as the rewind user, whose
+/// privileges are sufficient for both.
+/// </summary>
+internal sealed class LogicalSlotCopier(ServerContext context)
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan FetchTimeout = TimeSpan.FromSeconds(60);
+
+    public async Task<LeaderSlots> QueryLeaderSlotsAsync(
+        Upstream leader,
+        string memberSlot,
+        ImmutableArray<PermanentSlot> slots,
+        CancellationToken cancellationToken
+    )
+    {
+        LeaderSlots? result = null;
+        var problem = await StepRunner.TryAsync(async () =>
+        {
+            result = await ReadLeaderSlotsAsync(leader, memberSlot, slots, cancellationToken);
+            return null;
+        });
+        return result ?? LeaderSlots.Unknown(problem ?? "");
+    }
+
+    /// <summary>Copies the leader's slot files into <c>pg_replslot</c>. The local server must be stopped.</summary>
+    public Task<StepResult> CopyAsync(
+        Upstream leader,
+        ImmutableArray<PermanentSlot> slots,
+        CancellationToken cancellationToken
+    ) =>
+        StepRunner.RunAsync(
+            context,
+            $"copying logical replication slots from {leader.Name} ({string.Join(", ", slots.Select(slot => slot.Name))})",
+            () => CopySlotFilesAsync(leader, slots, cancellationToken)
+        );
+
+    /// <inheritdoc cref="IPostgresServer.FetchSlotWalAsync"/>
+    public async Task<SlotWalFetch> FetchWalAsync(Upstream leader, string slot, CancellationToken cancellationToken)
+    {
+        SlotWalFetcher? wal = null;
+        var problem = await StepRunner.TryAsync(async () =>
+        {
+            if (await ReadRangeAsync(slot, cancellationToken) is not var (restart, replayed))
+            {
+                return null;
+            }
+
+            await using var session = await ConnectAsync(leader, FetchTimeout, cancellationToken);
+            wal = new SlotWalFetcher(context, session, restart, replayed);
+            return await wal.FetchAsync(slot, FetchTimeout / 2);
+        });
+        return new SlotWalFetch(wal?.State ?? SlotWalState.Unknown, problem ?? "");
+    }
+
+    private async Task<LeaderSlots> ReadLeaderSlotsAsync(
+        Upstream leader,
+        string memberSlot,
+        ImmutableArray<PermanentSlot> slots,
+        CancellationToken cancellationToken
+    )
+    {
+        var names = slots.Select(slot => slot.Name).Append(memberSlot);
+        var rows = await QueryAsync(leader, PostgresQueries.LeaderSlotsByName, names, cancellationToken);
+        var found = ImmutableArray.CreateBuilder<LeaderSlot>();
+        var plannedCopies = 0;
+        foreach (var slot in slots)
+        {
+            if (rows.Find(row => MatchesSlot(row, slot)) is { } row && ParseXid(row[3]) is { } catalogXmin)
+            {
+                var problem = await ValidateCopyAsync(leader, slot, (string?)row[4], plannedCopies, cancellationToken);
+                plannedCopies += problem is null ? 1 : 0;
+                found.Add(new LeaderSlot(slot.Name, catalogXmin, problem ?? ""));
+            }
+        }
+
+        if (plannedCopies > 0)
+        {
+            // Reading the slot files needs a separate privilege. Test it before the server is stopped for the copy.
+            await QueryAsync(
+                leader,
+                PostgresQueries.LeaderSlotFilesByName,
+                found.Select(slot => slot.Name),
+                cancellationToken
+            );
+        }
+
+        var memberSlotRow = rows.Find(row => row[0] is string name && name == memberSlot);
+        return new LeaderSlots("", found.ToImmutable(), ParseXid(memberSlotRow?[3]));
+    }
+
+    private async Task<string?> CopySlotFilesAsync(
+        Upstream leader,
+        ImmutableArray<PermanentSlot> slots,
+        CancellationToken cancellationToken
+    )
+    {
+        if (context.Postmaster.Process is not ServerProcess.None)
+        {
+            return "a server is running";
+        }
+
+        var files = new SlotFiles(context.DataDirectory);
+        var rows = await QueryAsync(
+            leader,
+            PostgresQueries.LeaderSlotFilesByName,
+            slots.Select(slot => slot.Name),
+            cancellationToken
+        );
+        foreach (var row in rows)
+        {
+            if (slots.FirstOrDefault(slot => MatchesSlot(row, slot)) is { } slot)
+            {
+                files.Write(slot.Name, (byte[])row[3]!);
+            }
+        }
+
+        return null;
+    }
+
+    /// <returns>Null if the slot is gone or invalidated, or if replay has not reached it yet.</returns>
+    private async Task<(Lsn Restart, Lsn Replayed)?> ReadRangeAsync(string slot, CancellationToken cancellationToken)
+    {
+        await using var session = await context.ConnectAsync(Timeout, cancellationToken);
+        var rows = await session.QueryAsync(PostgresQueries.SlotRestartAndReplay, slot);
+        if (
+            rows is not [[string from, string to]]
+            || !Lsn.TryParse(from, out var restart)
+            || !Lsn.TryParse(to, out var replayed)
+        )
+        {
+            return null;
+        }
+
+        return restart <= replayed ? (restart, replayed) : null;
+    }
+
+    /// <summary>
+    /// Checks for conditions under which a copied slot would prevent PostgreSQL from starting, or could not be decoded
+    /// from.
+    /// </summary>
+    /// <param name="plannedCopies">The number of other slots that will be copied along with this one.</param>
+    /// <returns>Null if the slot can be copied, an empty string if it already exists, otherwise the reason.</returns>
+    private async Task<string?> ValidateCopyAsync(
+        Upstream leader,
+        PermanentSlot slot,
+        string? restart,
+        int plannedCopies,
+        CancellationToken cancellationToken
+    )
+    {
+        if (context.Configuration.GetParameters(isPrimary: false).GetValueOrDefault("wal_level") != "logical")
+        {
+            return "wal_level is not logical in the configuration";
+        }
+
+        return await StepRunner.TryAsync(() =>
+            ValidateOnLocalServerAsync(leader, slot, restart, plannedCopies, cancellationToken)
+        );
+    }
+
+    private async Task<string?> ValidateOnLocalServerAsync(
+        Upstream leader,
+        PermanentSlot slot,
+        string? restart,
+        int plannedCopies,
+        CancellationToken cancellationToken
+    )
+    {
+        await using var session = await context.ConnectAsync(Timeout, cancellationToken);
+        var rows = await session.QueryAsync(PostgresQueries.SlotCapacity, slot.Name);
+        if (rows is not [[false, int freeSlots, string replay]])
+        {
+            return "";
+        }
+
+        if (freeSlots <= plannedCopies)
+        {
+            return "max_replication_slots is used up";
+        }
+
+        if (!Lsn.TryParse(restart, out var from) || !Lsn.TryParse(replay, out var replayed))
+        {
+            return "the slot of the primary has lost its WAL";
+        }
+
+        if (await ValidateWalAvailableAsync(leader, from, replayed, cancellationToken) is { } problem)
+        {
+            return problem;
+        }
+
+        // Fails if the output plugin is not installed on this host.
+        await session.ExecuteAsync(PostgresQueries.LoadLibrary(slot.Plugin!));
+        return null;
+    }
+
+    /// <summary>Copying a slot requires a restart, so check first that its WAL could be fetched afterwards.</summary>
+    private async Task<string?> ValidateWalAvailableAsync(
+        Upstream leader,
+        Lsn restart,
+        Lsn replayed,
+        CancellationToken cancellationToken
+    )
+    {
+        await using var session = await ConnectAsync(leader, Timeout, cancellationToken);
+        var wal = new SlotWalFetcher(context, session, restart, replayed);
+        return (await wal.FindGapAsync()).Problem;
+    }
+
+    private Task<SqlSession> ConnectAsync(Upstream leader, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        if (!UpstreamAddress.TryParse(leader.ConnUrl, out var address))
+        {
+            throw new FormatException($"the conn_url of {leader.Name} is '{leader.ConnUrl}'");
+        }
+
+        return SqlSession.OpenAsync(
+            context.Connections.CreateRewindSource(address),
+            context.Clock,
+            timeout,
+            cancellationToken
+        );
+    }
+
+    private async Task<List<object?[]>> QueryAsync(
+        Upstream leader,
+        string query,
+        IEnumerable<string> names,
+        CancellationToken cancellationToken
+    )
+    {
+        await using var session = await ConnectAsync(leader, Timeout, cancellationToken);
+        return await session.QueryAsync(query, string.Join(',', names));
+    }
+
+    private static bool MatchesSlot(object?[] row, PermanentSlot slot) =>
+        (slot.Name, slot.Database, slot.Plugin) == ((string?)row[0], (string?)row[1], (string?)row[2]);
+
+    private static uint? ParseXid(object? text) =>
+        text is string number ? uint.Parse(number, CultureInfo.InvariantCulture) : null;
+}

@@ -1,0 +1,85 @@
+using System.Collections.Immutable;
+using System.Text.RegularExpressions;
+using HaAgent.Core.Server;
+using HaAgent.Postgres.Sql;
+using Npgsql;
+
+namespace HaAgent.Postgres.Slots;
+
+/// <summary>Creates, drops and advances replication slots.</summary>
+internal static partial class ReplicationSlots
+{
+    private const string AlreadyExists = "42710";
+    private const string DoesNotExist = "42704";
+    private const string UndefinedFile = "58P01";
+    private const string NotInPrerequisiteState = "55000";
+
+    /// <summary>Applies as many changes as possible. A change that is already in effect counts as successful.</summary>
+    /// <returns>The errors by slot, or null if there were none.</returns>
+    public static async Task<string?> ChangeAsync(SqlSession session, ImmutableArray<SlotChange> changes)
+    {
+        var problems = new List<string>();
+        foreach (var change in changes)
+        {
+            if (!SlotNamePattern().IsMatch(change.Name))
+            {
+                problems.Add($"{change.Name}: not a valid slot name");
+                continue;
+            }
+
+            try
+            {
+                await ChangeAsync(session, change);
+            }
+            catch (PostgresException e) when (IsAlreadyApplied(change, e.SqlState))
+            {
+                // The slot was created or dropped concurrently, so the goal is met.
+            }
+            catch (PostgresException e)
+                when (change is SlotChange.AdvanceLogical && e.SqlState is UndefinedFile or NotInPrerequisiteState)
+            {
+                // The slot's WAL is gone. Drop the slot, so that the next comparison copies it from the leader again.
+                await session.ReopenIfBrokenAsync();
+                await session.QueryAsync(PostgresQueries.DropSlot, change.Name);
+                problems.Add($"{change.Name} was dropped and will be copied again: {SqlErrors.Describe(e)}");
+            }
+            catch (PostgresException e)
+            {
+                problems.Add($"{change.Name}: {SqlErrors.Describe(e)}");
+                await session.ReopenIfBrokenAsync();
+            }
+        }
+
+        return problems.Count == 0 ? null : string.Join("; ", problems);
+    }
+
+    private static Task<List<object?[]>> ChangeAsync(SqlSession session, SlotChange change) =>
+        change switch
+        {
+            SlotChange.CreatePhysical create => session.QueryAsync(PostgresQueries.CreatePhysicalSlot, create.Name),
+            SlotChange.CreateLogical create => session.QueryAsync(
+                PostgresQueries.CreateLogicalSlot,
+                create.Name,
+                create.Plugin
+            ),
+            SlotChange.Drop drop => session.QueryAsync(PostgresQueries.DropSlot, drop.Name),
+            SlotChange.Advance advance => session.QueryAsync(
+                PostgresQueries.AdvanceSlot,
+                advance.Name,
+                advance.To.ToString()
+            ),
+            SlotChange.AdvanceLogical advance => session.QueryAsync(
+                PostgresQueries.AdvanceLogicalSlot,
+                advance.Name,
+                advance.To.ToString()
+            ),
+            _ => throw new System.Diagnostics.UnreachableException(),
+        };
+
+    private static bool IsAlreadyApplied(SlotChange change, string sqlState) =>
+        (change is SlotChange.CreatePhysical or SlotChange.CreateLogical && sqlState == AlreadyExists)
+        || (change is SlotChange.Drop && sqlState == DoesNotExist);
+
+    [GeneratedRegex("^[a-z0-9_]{1,63}$")]
+    private static partial Regex SlotNamePattern();
+}

@@ -1,0 +1,104 @@
+using HaAgent.Postgres.FileSystem;
+
+namespace HaAgent.Postgres.Slots;
+
+/// <summary>
+/// Writes and removes replication slots in <c>pg_replslot</c>, where each slot is a directory with one state file. The
+/// server must be stopped.
+/// </summary>
+/// <remarks>
+/// At startup, PostgreSQL reads the slots and removes directories that end in <c>.tmp</c>, so an interrupted change
+/// leaves nothing behind. The state file has a checksum, and its format is the same within a major version.
+/// </remarks>
+internal sealed class SlotFiles(string dataDirectory)
+{
+    private const string TemporarySuffix = ".tmp";
+    private const string StateFileName = "state";
+
+    /// <summary>
+    /// The database OID follows the magic number, checksum, version, length and the 64-byte name. It is zero for a
+    /// physical slot.
+    /// </summary>
+    /// <remarks>See <c>ReplicationSlotOnDisk</c> in PostgreSQL's <c>slot.c</c>.</remarks>
+    private const int DatabaseOidOffset = 16 + 64;
+
+    private readonly string _slotsDirectory = Path.Combine(dataDirectory, "pg_replslot");
+
+    /// <summary>Creates the slot, replacing any slot of the same name.</summary>
+    /// <exception cref="IOException">The slot could not be written.</exception>
+    public void Write(string name, byte[] content)
+    {
+        var slotDirectory = Path.Combine(_slotsDirectory, name);
+        var staging = slotDirectory + TemporarySuffix;
+        var mode = AtomicFile.GetMode(Path.Combine(slotDirectory, StateFileName), dataDirectory);
+        DeleteIfExists(staging);
+        Directory.CreateDirectory(
+            staging,
+            mode
+                | UnixFileMode.UserExecute
+                | (mode.HasFlag(UnixFileMode.GroupRead) ? UnixFileMode.GroupExecute : UnixFileMode.None)
+        );
+        using (
+            var file = new FileStream(
+                Path.Combine(staging, StateFileName),
+                new FileStreamOptions
+                {
+                    Mode = FileMode.CreateNew,
+                    Access = FileAccess.Write,
+                    UnixCreateMode = mode,
+                }
+            )
+        )
+        {
+            file.Write(content);
+            file.Flush(flushToDisk: true);
+        }
+
+        UnixFileSystem.SynchronizeDirectory(staging);
+        Remove(slotDirectory);
+        Directory.Move(staging, slotDirectory);
+        UnixFileSystem.SynchronizeDirectory(_slotsDirectory);
+    }
+
+    /// <summary>Removes all logical slots. After a rewind, their LSNs may refer to the discarded history.</summary>
+    /// <exception cref="IOException">A slot could not be removed.</exception>
+    public void RemoveLogical()
+    {
+        foreach (
+            var slotDirectory in Directory.Exists(_slotsDirectory) ? Directory.GetDirectories(_slotsDirectory) : []
+        )
+        {
+            var state = Path.Combine(slotDirectory, StateFileName);
+            if (
+                File.Exists(state)
+                && File.ReadAllBytes(state) is { Length: >= DatabaseOidOffset + sizeof(uint) } content
+                && BitConverter.ToUInt32(content, DatabaseOidOffset) != 0
+            )
+            {
+                Remove(slotDirectory);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Renames the directory before deleting it, because PostgreSQL would not start with a partly deleted slot.
+    /// </summary>
+    private static void Remove(string slotDirectory)
+    {
+        if (Directory.Exists(slotDirectory))
+        {
+            var old = slotDirectory + ".old" + TemporarySuffix;
+            DeleteIfExists(old);
+            Directory.Move(slotDirectory, old);
+            Directory.Delete(old, recursive: true);
+        }
+    }
+
+    private static void DeleteIfExists(string path)
+    {
+        if (Directory.Exists(path))
+        {
+            Directory.Delete(path, recursive: true);
+        }
+    }
+}

@@ -1,0 +1,247 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using System.Text;
+using System.Text.RegularExpressions;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+using HaAgent.Postgres.FileSystem;
+using HaAgent.Postgres.Runtime;
+using HaAgent.Postgres.Sql;
+using HaAgent.Postgres.Wal;
+
+namespace HaAgent.Postgres.Slots;
+
+/// <summary>Fetches the files that decoding from a slot's <c>restart_lsn</c> needs and a replica lacks.</summary>
+/// <remarks>
+/// A base backup starts at a later LSN than a slot whose consumer lags, and a replica without the slot removes old WAL
+/// at restartpoints. The primary keeps it for its own slot. See docs/adr/0029-usable-copies-of-logical-slots.md.
+/// </remarks>
+/// <param name="primary">A session with the privileges that <c>pg_rewind</c> needs.</param>
+/// <param name="restart">The <c>restart_lsn</c> of the slot.</param>
+/// <param name="replayed">The replay LSN of this replica. Later WAL arrives by streaming.</param>
+internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession primary, Lsn restart, Lsn replayed)
+{
+    private const string WalDirectory = "pg_wal";
+    private const string SnapshotDirectory = "pg_logical/snapshots";
+    private const string MappingDirectory = "pg_logical/mappings";
+    private const int ChunkBytes = 1024 * 1024;
+
+    /// <summary>PostgreSQL removes files with this prefix from <c>pg_wal</c> after a crash.</summary>
+    private const string TemporaryName = "xlogtemp.haagent";
+
+    private readonly ServerProcess _server = context.Postmaster.Process;
+
+    /// <summary>The result so far. It remains valid if <see cref="FetchAsync"/> throws.</summary>
+    public SlotWalState State { get; private set; }
+
+    /// <summary>Finds the missing segments, oldest first.</summary>
+    /// <returns>Their names, and why they cannot be fetched; <c>Problem</c> is null if they can.</returns>
+    public async Task<(List<string> Segments, string? Problem)> FindGapAsync()
+    {
+        var layout = (await primary.QueryAsync(PostgresQueries.WalLayout))[0];
+        var timeline = new Timeline(
+            uint.Parse((string)layout[0]!, NumberStyles.HexNumber, CultureInfo.InvariantCulture)
+        );
+        var segmentBytes = (long)layout[1]!;
+        var history = await ReadHistoryAsync(timeline);
+        var missing = GetSegmentNames(restart, replayed, (ulong)segmentBytes, timeline, history)
+            .Where(name => !File.Exists(GetLocalPath(WalDirectory, name)))
+            .ToList();
+        if (missing.Count == 0)
+        {
+            return (missing, null);
+        }
+
+        State = SlotWalState.Fetching;
+        if (missing.Except(await ListAsync(WalDirectory)).FirstOrDefault() is { } removed)
+        {
+            State = SlotWalState.Unavailable;
+            return (missing, $"it needs the WAL segment {removed}, which the primary does not have either");
+        }
+
+        return (missing, CheckFreeSpace(missing.Count * segmentBytes));
+    }
+
+    /// <summary>Fetches what is missing, and sets <see cref="State"/>.</summary>
+    /// <param name="budget">No further segment is started after this time.</param>
+    /// <returns>Why the segments cannot be fetched; null if they can.</returns>
+    /// <exception cref="IOException">A file could not be written, or the local server has stopped.</exception>
+    public async Task<string?> FetchAsync(string slot, TimeSpan budget)
+    {
+        var deadline = context.Now + budget;
+        var (segments, problem) = await FindGapAsync();
+        if (problem is not null)
+        {
+            return problem;
+        }
+
+        await FetchDecodingStateAsync();
+        if (segments.Count > 0)
+        {
+            PgLog.FetchingSlotWal(context.Log, slot, segments.Count, segments[0]);
+        }
+
+        foreach (var segment in segments)
+        {
+            if (context.Now >= deadline)
+            {
+                return null;
+            }
+
+            MarkArchived(segment);
+            await DownloadAsync(WalDirectory, segment);
+        }
+
+        State = SlotWalState.Complete;
+        return null;
+    }
+
+    /// <summary>
+    /// Returns the names of the segments from the one that contains <paramref name="from"/> up to, but excluding, the
+    /// one that contains <paramref name="to"/>.
+    /// </summary>
+    /// <remarks>
+    /// Decoding reads a segment from the timeline of its last byte. See <c>XLogReadDetermineTimeline</c> in
+    /// PostgreSQL's <c>xlogutils.c</c>.
+    /// </remarks>
+    private static IEnumerable<string> GetSegmentNames(
+        Lsn from,
+        Lsn to,
+        ulong segmentBytes,
+        Timeline current,
+        ImmutableArray<HistoryLine> history
+    )
+    {
+        var segmentsPerLogId = 0x1_0000_0000UL / segmentBytes;
+        for (var number = from.Value / segmentBytes; number < to.Value / segmentBytes; number++)
+        {
+            var end = new Lsn((number + 1) * segmentBytes);
+            var timeline = history.FirstOrDefault(line => line.SwitchPoint >= end)?.ParentTimeline ?? current;
+            yield return FormattableString.Invariant(
+                $"{timeline.Value:X8}{number / segmentsPerLogId:X8}{number % segmentsPerLogId:X8}"
+            );
+        }
+    }
+
+    /// <remarks>
+    /// Without the serialized snapshot at <c>restart_lsn</c>, decoding waits for a new consistent point and silently
+    /// skips the transactions that commit before it. Mappings are needed after <c>VACUUM FULL</c> of a catalog.
+    /// </remarks>
+    private async Task FetchDecodingStateAsync()
+    {
+        foreach (var directory in (string[])[SnapshotDirectory, MappingDirectory])
+        {
+            foreach (var name in await ListAsync(directory))
+            {
+                var lsn = ParseLsn(name);
+                var isNeeded = directory == SnapshotDirectory ? lsn == restart : lsn >= restart && lsn <= replayed;
+                if (isNeeded && !File.Exists(GetLocalPath(directory, name)))
+                {
+                    await DownloadAsync(directory, name);
+                }
+            }
+        }
+    }
+
+    private async Task DownloadAsync(string directory, string name)
+    {
+        var (path, temporary) = (GetLocalPath(directory, name), GetLocalPath(directory, TemporaryName));
+        var options = new FileStreamOptions
+        {
+            Mode = FileMode.Create,
+            Access = FileAccess.Write,
+            UnixCreateMode = AtomicFile.GetMode(path, context.DataDirectory),
+        };
+        ThrowIfServerStopped();
+        try
+        {
+            var file = new FileStream(temporary, options);
+            await using (file)
+            {
+                // The last, empty read proves that the primary has not recycled the file meanwhile.
+                while (await ReadChunkAsync($"{directory}/{name}", file.Position) is [_, ..] chunk)
+                {
+                    await file.WriteAsync(chunk);
+                }
+
+                file.Flush(flushToDisk: true);
+            }
+
+            ThrowIfServerStopped();
+            File.Move(temporary, path);
+            UnixFileSystem.SynchronizeDirectory(Path.Combine(context.DataDirectory, directory));
+        }
+        finally
+        {
+            File.Delete(temporary);
+        }
+    }
+
+    /// <summary>
+    /// Prevents the replica from archiving the segment again. Many archive commands fail permanently on a duplicate.
+    /// </summary>
+    private void MarkArchived(string segment)
+    {
+        ThrowIfServerStopped();
+        var path = GetLocalPath($"{WalDirectory}/archive_status", $"{segment}.done");
+        AtomicFile.Write(path, "", AtomicFile.GetMode(path, context.DataDirectory));
+    }
+
+    /// <summary>Once the server is down, a rewind or a base backup may own the data directory.</summary>
+    private void ThrowIfServerStopped()
+    {
+        if (_server is not ServerProcess.Running || context.Postmaster.Process != _server)
+        {
+            throw new IOException("the local server has stopped");
+        }
+    }
+
+    /// <summary>A full disk would stop the replica, so use at most half of the free space.</summary>
+    private string? CheckFreeSpace(long neededBytes)
+    {
+        var directory = Path.Combine(context.DataDirectory, WalDirectory);
+        var freeBytes = new DriveInfo(UnixFileSystem.GetRealPath(directory) ?? directory).AvailableFreeSpace;
+        return neededBytes <= freeBytes / 2
+            ? null
+            : "the WAL that it needs would take more than half of the free space in pg_wal: free some disk space";
+    }
+
+    private async Task<ImmutableArray<HistoryLine>> ReadHistoryAsync(Timeline timeline)
+    {
+        if (timeline.Value == 1)
+        {
+            return [];
+        }
+
+        var path = $"{WalDirectory}/{TimelineHistory.GetFileName(timeline)}";
+        var content = await ReadChunkAsync(path, 0);
+        return TimelineHistory.Parse(Encoding.UTF8.GetString(content));
+    }
+
+    private async Task<byte[]> ReadChunkAsync(string path, long offset)
+    {
+        var rows = await primary.QueryAsync(
+            PostgresQueries.ReadFileChunk,
+            path,
+            offset.ToString(CultureInfo.InvariantCulture),
+            ChunkBytes.ToString(CultureInfo.InvariantCulture)
+        );
+        return (byte[])rows[0][0]!; // a missing file is an error
+    }
+
+    private async Task<IEnumerable<string>> ListAsync(string directory) =>
+        (await primary.QueryAsync(PostgresQueries.ListDirectory, directory)).Select(row => (string)row[0]!);
+
+    private string GetLocalPath(string directory, string name) => Path.Combine(context.DataDirectory, directory, name);
+
+    /// <returns>The LSN in the name of a snapshot or mapping file; unknown for any other name.</returns>
+    private static Lsn ParseLsn(string name) =>
+        DecodingFilePattern().Match(name) is { Success: true } match
+        && Lsn.TryParse($"{match.Groups["high"].Value}/{match.Groups["low"].Value}", out var lsn)
+            ? lsn
+            : Lsn.Unknown;
+
+    [GeneratedRegex(@"^(?:map-\w+-\w+-)?(?<high>[0-9A-F]+)[-_](?<low>[0-9A-F]+)(?:\.snap|-\w+-\w+)$")]
+    private static partial Regex DecodingFilePattern();
+}

@@ -1,0 +1,31 @@
+using HaAgent.Core.Model;
+
+namespace HaAgent.Postgres.Sql;
+
+/// <summary>Limits on-demand probes of the server, as used during an election, to 8 per 20 ms.</summary>
+/// <remarks>
+/// The 8 probes may run back to back, so a few callers never wait and many callers wait at most 20 ms. A fixed delay of
+/// 1 ms would not work, because timers round to kernel ticks and would wait either 0 or 4 ms.
+/// </remarks>
+internal sealed class ProbeRateLimiter
+{
+    private const int MaxProbesPerWindow = 8;
+    private static readonly TimeSpan Window = TimeSpan.FromMilliseconds(20);
+
+    private Instant _windowEnd = Instant.Zero;
+    private int _probeCount;
+
+    /// <returns>How long the next caller has to wait, in whole milliseconds.</returns>
+    public TimeSpan GetDelay(Instant now) =>
+        _probeCount < MaxProbesPerWindow ? TimeSpan.Zero : _windowEnd.DelayFrom(now);
+
+    public void RecordProbe(Instant now)
+    {
+        if (now >= _windowEnd)
+        {
+            (_windowEnd, _probeCount) = (now + Window, 0);
+        }
+
+        _probeCount++;
+    }
+}

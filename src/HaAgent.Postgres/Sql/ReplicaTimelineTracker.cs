@@ -1,0 +1,115 @@
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+using HaAgent.Postgres.Control;
+using Npgsql;
+
+namespace HaAgent.Postgres.Sql;
+
+/// <summary>Tracks the highest timeline that a replica has reported during the life of its postmaster.</summary>
+/// <remarks>
+/// A WAL receiver reports its timeline, but the control file is updated only at the next restartpoint, minutes later.
+/// During an election the receiver is gone, and the control file alone could show an outdated timeline. The server is
+/// then queried for its replay timeline, once per replay LSN. The timeline of WAL that was received but not yet
+/// replayed is known only from earlier readings.
+/// </remarks>
+internal sealed class ReplicaTimelineTracker(
+    ReplayTimelineQuery query,
+    LoginFailureReporter loginFailures,
+    TimeProvider clock
+)
+{
+    /// <summary>The delay after a failed query. Each failure writes a line to the server's log.</summary>
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(30);
+
+    /// <summary>A login needs at least this time.</summary>
+    private static readonly TimeSpan MinQueryTime = TimeSpan.FromMilliseconds(100);
+
+    private readonly Lock _gate = new();
+    private DateTimeOffset? _postmasterStartTime;
+    private Timeline _highestTimeline;
+    private Lsn _queriedAtLsn;
+    private Instant _retryAt = Instant.Zero;
+
+    public SqlReading.Answered Track(SqlReading.Answered reading)
+    {
+        lock (_gate)
+        {
+            if (_postmasterStartTime != reading.PostmasterStartTime)
+            {
+                (_postmasterStartTime, _highestTimeline, _queriedAtLsn) = (
+                    reading.PostmasterStartTime,
+                    reading.Timeline,
+                    Lsn.Unknown
+                );
+            }
+
+            _highestTimeline = Timeline.Max(reading.Timeline, _highestTimeline);
+            return reading.InRecovery ? reading with { Timeline = _highestTimeline } : reading;
+        }
+    }
+
+    /// <summary>
+    /// Returns the reading with the server's replay timeline, unless that is already known for the current replay LSN.
+    /// </summary>
+    /// <param name="reading">The result of <see cref="Track"/> for a standby without a WAL receiver.</param>
+    /// <param name="pidFile">The PID file, which contains the server's address.</param>
+    /// <param name="deadline">
+    /// The deadline of the whole probe. The query may use half of the remaining time. If it fails, the reading is
+    /// returned unchanged.
+    /// </param>
+    public async Task<SqlReading.Answered> AddReplayTimelineAsync(
+        SqlReading.Answered reading,
+        PostmasterPidFile? pidFile,
+        Instant deadline,
+        CancellationToken cancellationToken
+    )
+    {
+        var timeout = (deadline - Instant.Now(clock)) / 2;
+        if (timeout < MinQueryTime || !ShouldQuery(reading))
+        {
+            return reading;
+        }
+
+        try
+        {
+            var replayTimeline = await query.QueryAsync(pidFile, timeout, cancellationToken);
+            loginFailures.ReportSuccess();
+            RecordQuery(reading);
+            return Track(replayTimeline > reading.Timeline ? reading with { Timeline = replayTimeline } : reading);
+        }
+        catch (PostgresException e) when (!e.IsTransient)
+        {
+            loginFailures.ReportFailure(e);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // Keep the reading despite any error, because its LSN matters more than the timeline.
+        }
+
+        lock (_gate)
+        {
+            _retryAt = Instant.Now(clock) + RetryDelay;
+        }
+
+        return reading;
+    }
+
+    private bool ShouldQuery(SqlReading.Answered reading)
+    {
+        lock (_gate)
+        {
+            return reading.InRecovery
+                && reading.Replayed.IsKnown
+                && Instant.Now(clock) >= _retryAt
+                && (_postmasterStartTime != reading.PostmasterStartTime || _queriedAtLsn != reading.Replayed);
+        }
+    }
+
+    private void RecordQuery(SqlReading.Answered reading)
+    {
+        lock (_gate)
+        {
+            _queriedAtLsn = _postmasterStartTime == reading.PostmasterStartTime ? reading.Replayed : _queriedAtLsn;
+        }
+    }
+}

@@ -1,0 +1,149 @@
+using System.Net.Sockets;
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+using HaAgent.Postgres.Control;
+using HaAgent.Postgres.Libpq;
+using HaAgent.Postgres.Processes;
+using HaAgent.Postgres.Runtime;
+using HaAgent.Postgres.Sql;
+using HaAgent.Postgres.Wal;
+using Npgsql;
+
+namespace HaAgent.Postgres.StandbyClusters;
+
+/// <summary>
+/// Queries the source cluster and the local WAL of a standby leader, to determine whether a promotion would lose data.
+/// </summary>
+internal sealed class SourceSurveyor(ServerContext context, ServerMonitor observer)
+{
+    /// <summary>Larger than a checkpoint record plus a page header.</summary>
+    private const ulong TailLength = 256;
+    private const ulong PageSize = 8192;
+
+    private const string PositionQuery = """
+        SELECT (SELECT system_identifier::text FROM pg_control_system()),
+               r.in_recovery,
+               CASE WHEN r.in_recovery THEN GREATEST(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn())
+                    ELSE pg_current_wal_flush_lsn() END::text
+          FROM (SELECT pg_is_in_recovery() AS in_recovery) r
+        """;
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
+
+    public async Task<SourceSurvey> SurveyAsync(Upstream source, CancellationToken cancellationToken)
+    {
+        var queries = WalSource
+            .GetUrls(source)
+            .Select(url => QueryAsync(WithSingleHost(source, url), cancellationToken));
+        var hosts = await Task.WhenAll(queries);
+        var local = await observer.ProbeAsync(context.Now + Timeout, cancellationToken);
+        var received = (local.Sql as SqlReading.Answered)?.Position ?? Lsn.Unknown;
+        var endsWithShutdown = received.IsKnown && await EndsWithShutdownAsync(received, cancellationToken);
+        return new SourceSurvey([.. hosts], received, endsWithShutdown);
+    }
+
+    private static Upstream WithSingleHost(Upstream source, string url) =>
+        source.Remote is null ? source : source with { Name = new(url["postgres://".Length..]), ConnUrl = url };
+
+    private static SourceHostState Classify(Exception error) =>
+        error switch
+        {
+            { InnerException: SocketException { SocketErrorCode: SocketError.ConnectionRefused } } =>
+                SourceHostState.Stopped,
+            SocketException or TimeoutException => SourceHostState.Unreachable,
+            { InnerException: SocketException or TimeoutException or IOException } => SourceHostState.Unreachable,
+            _ => SourceHostState.Rejected,
+        };
+
+    private async Task<SourceHost> QueryAsync(Upstream host, CancellationToken cancellationToken)
+    {
+        if (!UpstreamAddress.TryParse(host.ConnUrl, out var address))
+        {
+            return new SourceHost(host, SourceHostState.Rejected, Error: "its address is invalid");
+        }
+
+        try
+        {
+            await using var session = await SqlSession.OpenAsync(
+                context.Connections.CreateRewindSource(address),
+                context.Clock,
+                Timeout,
+                cancellationToken
+            );
+            var rows = await session.QueryAsync(PositionQuery);
+            return Parse(host, (string?)rows[0][0], rows[0][1] is true, (string?)rows[0][2]);
+        }
+        catch (Exception e) when (e is NpgsqlException or TimeoutException or SocketException or IOException)
+        {
+            return new SourceHost(
+                host,
+                Classify(e),
+                Error: e is NpgsqlException sql ? SqlErrors.Describe(sql) : e.Message
+            );
+        }
+    }
+
+    private SourceHost Parse(Upstream host, string? systemIdentifier, bool inRecovery, string? position)
+    {
+        if (systemIdentifier != (context.Readings.Latest.Directory as DataDirectory.Initialized)?.SystemIdentifier)
+        {
+            return new SourceHost(
+                host,
+                SourceHostState.Rejected,
+                Error: $"it has another system identifier, {systemIdentifier}"
+            );
+        }
+
+        var state = inRecovery ? SourceHostState.Standby : SourceHostState.Primary;
+        return Lsn.TryParse(position, out var lsn)
+            ? new SourceHost(host, state, lsn)
+            : new SourceHost(host, SourceHostState.Rejected, Error: "it reported no WAL position");
+    }
+
+    /// <summary>
+    /// Whether the received WAL ends with a shutdown checkpoint. Reads the WAL itself, because a standby updates its
+    /// control file only at restartpoints.
+    /// </summary>
+    private async Task<bool> EndsWithShutdownAsync(Lsn end, CancellationToken cancellationToken)
+    {
+        var directory = Path.Combine(context.DataDirectory, "pg_wal");
+        Timeline timeline;
+        try
+        {
+            timeline = WalSegment.List(directory).LastOrDefault()?.Timeline ?? Timeline.Unknown;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+
+        // With archiving on, the checkpoint is the first record of its segment, and only padding precedes it.
+        var tail = end.Value - TailLength;
+        var page = (end.Value - 1) / PageSize * PageSize;
+        ulong[] starts = page > tail ? [tail, page] : [tail];
+        foreach (var start in starts)
+        {
+            var command = new Command(
+                context.Configuration.GetToolPath("pg_waldump"),
+                [$"--path={directory}", $"--timeline={timeline}", $"--start={new Lsn(start)}", $"--end={end}"]
+            );
+            var result = await context.Runner.RunAsync(command, Timeout, cancellationToken);
+            if (WalDump.Parse(result.Output, result.Error).Records is [.., var last])
+            {
+                // pg_waldump does not show a truncated record after the checkpoint, so check the length too.
+                return result.Succeeded && last.IsShutdownCheckpoint && IsLastRecord(last.Position, end);
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Whether nothing follows the record. Its aligned length is 120 bytes in PostgreSQL 13 to 18.</summary>
+    private static bool IsLastRecord(Lsn checkpoint, Lsn end)
+    {
+        const ulong CheckpointLength = 120;
+        const ulong LongPageHeaderSize = 40;
+        var crossesPage = checkpoint.Value / PageSize != (end.Value - 1) / PageSize;
+        return end.Value - checkpoint.Value <= CheckpointLength + (crossesPage ? LongPageHeaderSize : 0);
+    }
+}

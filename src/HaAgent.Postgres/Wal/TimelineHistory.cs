@@ -1,0 +1,67 @@
+using System.Collections.Immutable;
+using System.Globalization;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Postgres.Wal;
+
+/// <summary>
+/// Reads timeline history files, whose lines have the form <c>parent TAB switch point TAB reason</c>. See "Timelines"
+/// in the PostgreSQL manual.
+/// </summary>
+internal static class TimelineHistory
+{
+    public static string GetFileName(Timeline timeline) =>
+        string.Create(CultureInfo.InvariantCulture, $"{timeline.Value:X8}.history");
+
+    /// <summary>Parses a history file, skipping comments, blank lines and malformed lines.</summary>
+    public static ImmutableArray<HistoryLine> Parse(string content)
+    {
+        var lines = ImmutableArray.CreateBuilder<HistoryLine>();
+        foreach (var line in content.Split('\n'))
+        {
+            var fields = line.Split('\t', 3, StringSplitOptions.TrimEntries);
+            if (
+                fields.Length >= 2
+                && TryParseTimeline(fields[0], out var parent)
+                && TryParseSwitchPoint(fields[1], out var switchPoint)
+            )
+            {
+                // The line is published by GET /history, and the reason may contain the arbitrary name of a restore
+                // point.
+                var reason = fields.Length > 2 ? PrintableText.Escape(fields[2]) : "";
+                lines.Add(new HistoryLine(new Timeline(parent), switchPoint, reason, null, null));
+            }
+        }
+
+        return lines.ToImmutable();
+    }
+
+    /// <summary>Returns null if the file is missing or unreadable.</summary>
+    public static HistoryFile? ReadFile(string dataDirectory, Timeline timeline)
+    {
+        var path = Path.Combine(dataDirectory, "pg_wal", GetFileName(timeline));
+        try
+        {
+            return File.Exists(path)
+                ? new HistoryFile(Parse(File.ReadAllText(path)), new DateTimeOffset(File.GetLastWriteTimeUtc(path)))
+                : null;
+        }
+        catch (IOException)
+        {
+            return null;
+        }
+        catch (UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+
+    private static bool TryParseTimeline(string text, out uint id) =>
+        uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out id) && id is > 0 and < Timeline.MaxId;
+
+    private static bool TryParseSwitchPoint(string text, out Lsn lsn) =>
+        Lsn.TryParse(text, out lsn) && lsn.Value is > 0 and <= long.MaxValue;
+}

@@ -1,0 +1,86 @@
+using System.Globalization;
+using HaAgent.Core.Model;
+using HaAgent.Postgres.FileSystem;
+
+namespace HaAgent.Postgres.Wal;
+
+/// <summary>
+/// Writes empty timeline history files, so that a promotion does not reuse a timeline ID that another server has used.
+/// PostgreSQL chooses the first ID that has no history file.
+/// </summary>
+/// <remarks>
+/// A running standby ignores a placeholder ("new timeline 2 is not a child of database system timeline 1"), but a
+/// starting standby would treat it as the latest timeline and never finish starting. Placeholders are therefore removed
+/// before a start, unless a real history file follows them. In that case they must stay, because replicas that follow
+/// across the gap request each file from this server.
+/// </remarks>
+internal static class TimelinePlaceholders
+{
+    /// <summary>
+    /// The maximum number of IDs to skip. A larger gap indicates a corrupt DCS key, which must not prevent a promotion.
+    /// </summary>
+    public const uint MaxSkipped = 1000;
+
+    private const string CommentPrefix = "# haagent: ";
+
+    /// <summary>
+    /// Makes PostgreSQL choose <paramref name="next"/> at the promotion, unless it already knows a newer timeline.
+    /// </summary>
+    /// <param name="current">The timeline in the control file. Only higher IDs get a placeholder.</param>
+    /// <param name="next">At most <see cref="MaxSkipped"/> above <paramref name="current"/>.</param>
+    /// <returns>The number of placeholders written.</returns>
+    /// <exception cref="IOException">A file could not be written.</exception>
+    public static int SkipTo(string dataDirectory, Timeline current, Timeline next)
+    {
+        var skipped = 0;
+        for (var taken = current.Value + 1; taken < next.Value; taken++)
+        {
+            var path = GetPath(dataDirectory, new Timeline(taken));
+            if (!File.Exists(path))
+            {
+                AtomicFile.Write(
+                    path,
+                    string.Create(
+                        CultureInfo.InvariantCulture,
+                        $"{CommentPrefix}another server of this cluster has used timeline {taken}. This file keeps PostgreSQL from using the number again.\n"
+                    ),
+                    AtomicFile.GetMode(path, dataDirectory)
+                );
+                skipped++;
+            }
+        }
+
+        return skipped;
+    }
+
+    /// <summary>Removes the placeholders that no real history file follows.</summary>
+    /// <exception cref="IOException">A file could not be read or removed.</exception>
+    public static void RemoveUnused(string dataDirectory)
+    {
+        var walDirectory = Path.Combine(dataDirectory, "pg_wal");
+        if (!Directory.Exists(walDirectory))
+        {
+            return;
+        }
+
+        // The names are fixed-width hexadecimal numbers, so they sort in timeline order.
+        foreach (var path in Directory.GetFiles(walDirectory, "*.history").OrderDescending(StringComparer.Ordinal))
+        {
+            if (!IsPlaceholder(path))
+            {
+                return;
+            }
+
+            File.Delete(path);
+        }
+
+        static bool IsPlaceholder(string path)
+        {
+            using var reader = new StreamReader(path);
+            return reader.ReadLine()?.StartsWith(CommentPrefix, StringComparison.Ordinal) == true;
+        }
+    }
+
+    private static string GetPath(string dataDirectory, Timeline timeline) =>
+        Path.Combine(dataDirectory, "pg_wal", TimelineHistory.GetFileName(timeline));
+}

@@ -1,0 +1,42 @@
+using System.Buffers.Binary;
+
+namespace HaAgent.Postgres.Wal;
+
+/// <summary>One page of a WAL segment.</summary>
+/// <remarks>
+/// <c>XLogPageHeaderData</c> in <c>access/xlog_internal.h</c>: xlp_magic 0, xlp_info 2, xlp_pageaddr 8, xlp_rem_len 16.
+/// The layout is the same in PostgreSQL 13 to 18.
+/// </remarks>
+internal sealed class WalPage(byte[] bytes)
+{
+    public const int LongHeaderSize = 40;
+
+    private const int ShortHeaderSize = 24;
+    private const ushort FirstIsContinuation = 0x1;
+    private const ushort HasLongHeader = 0x2;
+
+    public ushort Magic => BinaryPrimitives.ReadUInt16LittleEndian(bytes);
+
+    /// <summary>The LSN of the page's first byte. In a recycled segment it is still that of the earlier use.</summary>
+    public ulong Start => BinaryPrimitives.ReadUInt64LittleEndian(bytes.AsSpan(8));
+
+    public ulong End => Start + (ulong)bytes.Length;
+
+    /// <summary>The LSN of the first byte after the page header.</summary>
+    public ulong DataStart => Start + (ulong)((Info & HasLongHeader) != 0 ? LongHeaderSize : ShortHeaderSize);
+
+    /// <summary>Whether the page begins with the rest of a record from the previous page.</summary>
+    public bool ContinuesRecord => (Info & FirstIsContinuation) != 0;
+
+    /// <summary>The LSN after the continued record; <see cref="End"/> or more if no record can begin here.</summary>
+    public ulong FirstRecord =>
+        DataStart + (ContinuesRecord ? Align(BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(16))) : 0);
+
+    private ushort Info => BinaryPrimitives.ReadUInt16LittleEndian(bytes.AsSpan(2));
+
+    /// <summary>PostgreSQL's <c>MAXALIGN</c>.</summary>
+    public static ulong Align(ulong length) => (length + 7) & ~7UL;
+
+    /// <summary>The bytes from <paramref name="lsn"/> to the end of the page.</summary>
+    public ReadOnlySpan<byte> SliceFrom(ulong lsn) => bytes.AsSpan((int)(lsn - Start));
+}

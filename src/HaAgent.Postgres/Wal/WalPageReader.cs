@@ -1,0 +1,121 @@
+using System.Buffers.Binary;
+using System.Globalization;
+using System.Numerics;
+using HaAgent.Core.Model;
+
+namespace HaAgent.Postgres.Wal;
+
+/// <summary>Reads WAL pages, starting from a segment whose first page header matches its file name.</summary>
+/// <remarks>
+/// <c>XLogLongPageHeaderData</c> in <c>access/xlog_internal.h</c>: xlp_sysid 24, xlp_seg_size 32, xlp_xlog_blcksz 36.
+/// All methods block on the disk, and throw <see cref="IOException"/> or <see cref="UnauthorizedAccessException"/>.
+/// </remarks>
+/// <param name="Start">The LSN of the segment's first byte.</param>
+/// <param name="Size">The value of <c>wal_segment_size</c>, in bytes.</param>
+/// <param name="Magic">The value of <c>xlp_magic</c>, which depends on the PostgreSQL version.</param>
+internal sealed record WalPageReader(
+    string WalDirectory,
+    Timeline Timeline,
+    ulong Start,
+    uint Size,
+    uint PageSize,
+    ushort Magic
+)
+{
+    private const int NameLength = 24;
+    private const uint MinSegmentBytes = 1 << 20;
+    private const uint MinPageBytes = 1 << 10;
+    private const uint MaxPageBytes = 1 << 16;
+
+    /// <summary>Finds the last used segment of the highest timeline; null if there is none.</summary>
+    public static WalPageReader? FindLast(string walDirectory, string systemIdentifier) =>
+        Directory
+            .EnumerateFiles(walDirectory)
+            .Select(path => Path.GetFileName(path))
+            .Where(name => name.Length == NameLength && name.All(char.IsAsciiHexDigitUpper))
+            .OrderDescending(StringComparer.Ordinal)
+            .Select(name => TryOpen(walDirectory, name, systemIdentifier))
+            .FirstOrDefault(segment => segment is not null);
+
+    /// <summary>Finds the last written page by binary search, because pages are written in order.</summary>
+    public WalPage? FindLastPage()
+    {
+        var last = ReadPage(Start);
+        var (written, unwritten) = (0UL, (ulong)(Size / PageSize));
+        while (unwritten - written > 1)
+        {
+            var middle = (written + unwritten) / 2;
+            if (ReadPage(Start + (middle * PageSize)) is { } page)
+            {
+                (written, last) = (middle, page);
+            }
+            else
+            {
+                unwritten = middle;
+            }
+        }
+
+        return last;
+    }
+
+    /// <summary>Reads the page at an LSN from any segment of this timeline; null if it is not there.</summary>
+    public WalPage? ReadPage(ulong lsn)
+    {
+        var name = string.Create(
+            CultureInfo.InvariantCulture,
+            $"{Timeline.Value:X8}{lsn >> 32:X8}{(uint)lsn / Size:X8}"
+        );
+        if (Read(Path.Combine(WalDirectory, name), (long)(lsn % Size), (int)PageSize) is not { } bytes)
+        {
+            return null;
+        }
+
+        var page = new WalPage(bytes);
+        return page.Magic == Magic && page.Start == lsn ? page : null;
+    }
+
+    private static WalPageReader? TryOpen(string walDirectory, string name, string systemIdentifier)
+    {
+        if (Read(Path.Combine(walDirectory, name), offset: 0, WalPage.LongHeaderSize) is not { } header)
+        {
+            return null;
+        }
+
+        var segmentSystemIdentifier = BinaryPrimitives
+            .ReadUInt64LittleEndian(header.AsSpan(24))
+            .ToString(CultureInfo.InvariantCulture);
+        var size = BinaryPrimitives.ReadUInt32LittleEndian(header.AsSpan(32));
+        var pageSize = BinaryPrimitives.ReadUInt32LittleEndian(header.AsSpan(36));
+        if (segmentSystemIdentifier != systemIdentifier || !AreValidSizes(size, pageSize))
+        {
+            return null;
+        }
+
+        var page = new WalPage(header);
+        var start = ((ulong)ParseNamePart(name, 1) << 32) + ((ulong)ParseNamePart(name, 2) * size);
+        return page.Start == start
+            ? new WalPageReader(walDirectory, new Timeline(ParseNamePart(name, 0)), start, size, pageSize, page.Magic)
+            : null;
+    }
+
+    private static bool AreValidSizes(uint segment, uint page) =>
+        BitOperations.IsPow2(segment) && segment >= MinSegmentBytes && page is >= MinPageBytes and <= MaxPageBytes;
+
+    private static uint ParseNamePart(string name, int index) =>
+        uint.Parse(name.AsSpan(index * 8, 8), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);
+
+    /// <returns>Null if the file is missing or too short.</returns>
+    private static byte[]? Read(string path, long offset, int length)
+    {
+        try
+        {
+            using var file = File.OpenHandle(path, share: FileShare.ReadWrite | FileShare.Delete);
+            var bytes = new byte[length];
+            return RandomAccess.Read(file, bytes, offset) == length ? bytes : null;
+        }
+        catch (FileNotFoundException)
+        {
+            return null;
+        }
+    }
+}

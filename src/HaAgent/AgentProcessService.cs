@@ -1,0 +1,90 @@
+using System.Runtime.InteropServices;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Hosting.Systemd;
+
+namespace HaAgent;
+
+/// <summary>
+/// Runs the agent in the .NET generic host, which handles startup, shutdown and the related systemd notifications.
+/// </summary>
+/// <remarks>The HA loop runs on its own thread and does not depend on the host.</remarks>
+internal sealed class AgentProcessService(AgentComposition agent, IHostApplicationLifetime lifetime) : BackgroundService
+{
+    private readonly IHostApplicationLifetime _lifetime = lifetime;
+    private readonly TaskCompletionSource<int> _exitCode = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>Builds the host and runs the agent until it exits.</summary>
+    /// <returns>The exit code of the process.</returns>
+    /// <exception cref="Core.Settings.ConfigurationException">The operator must correct the configuration.</exception>
+    public static async Task<int> RunAsync(AgentComposition agent, ILoggerFactory log)
+    {
+        // Disable the host's default configuration sources and file watchers. The YAML configuration was already read.
+        var builder = Host.CreateApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
+        builder.Services.AddSingleton(log);
+        // The shutdown checkpoint of PostgreSQL can take a long time.
+        builder.Services.Configure<HostOptions>(options => options.ShutdownTimeout = Timeout.InfiniteTimeSpan);
+        if (agent.Status.IsEnabled)
+        {
+            builder.Services.AddSingleton<ISystemdNotifier>(agent.Status);
+            builder.Services.AddSingleton<IHostLifetime, SystemdLifetime>();
+        }
+
+        builder.Services.AddSingleton(services => new AgentProcessService(
+            agent,
+            services.GetRequiredService<IHostApplicationLifetime>()
+        ));
+        builder.Services.AddHostedService(services => services.GetRequiredService<AgentProcessService>());
+        using var host = builder.Build();
+        var service = host.Services.GetRequiredService<AgentProcessService>();
+        try
+        {
+            await host.StartAsync();
+        }
+        catch (OperationCanceledException) when (service._lifetime.ApplicationStopping.IsCancellationRequested)
+        {
+            if (service.ExecuteTask is null)
+            {
+                return 0; // The shutdown was requested before the agent started.
+            }
+        }
+
+        var exitCode = await service._exitCode.Task;
+        await host.StopAsync();
+        return exitCode;
+    }
+
+    /// <summary>
+    /// Ignores cancellation, so that the agent always runs its normal shutdown and returns an exit code.
+    /// </summary>
+    public override Task StartAsync(CancellationToken cancellationToken) => base.StartAsync(CancellationToken.None);
+
+    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        try
+        {
+            _exitCode.SetResult(await RunUntilStoppedAsync());
+        }
+#pragma warning disable CA1031 // RunAsync rethrows it. The host would log a configuration error with a stack trace.
+        catch (Exception e)
+#pragma warning restore CA1031
+        {
+            _exitCode.SetException(e);
+        }
+    }
+
+    private async Task<int> RunUntilStoppedAsync()
+    {
+        // The handlers run on the signal thread, so that a starved thread pool cannot delay the handover of a primary.
+        using var stop = _lifetime.ApplicationStopping.Register(agent.Stop);
+        using var reload = RegisterSignalHandler(PosixSignal.SIGHUP, agent.Reload);
+        using var interrupt = RegisterSignalHandler(PosixSignal.SIGINT, _lifetime.StopApplication);
+        return await agent.RunAsync();
+    }
+
+    private static PosixSignalRegistration RegisterSignalHandler(PosixSignal signal, Action handler) =>
+        PosixSignalRegistration.Create(signal, context =>
+        {
+            context.Cancel = true; // Suppress the default action, which terminates the process.
+            handler();
+        });
+}

@@ -1,0 +1,100 @@
+using System.ComponentModel;
+using System.Diagnostics;
+using HaAgent.Guard.Processes;
+
+namespace HaAgent.Guarding;
+
+/// <summary>
+/// Starts a lease guard process. Uses the small <c>haagent-guard</c> executable if it is installed beside the agent,
+/// and otherwise <c>haagent guard</c>.
+/// </summary>
+/// <param name="agentPath">The path of the agent executable; null for the running process.</param>
+internal sealed class GuardLauncher(ILogger log, string? agentPath = null)
+{
+    private const string GuardExecutableSuffix = "-guard";
+
+    /// <summary>Locates the .NET runtime for a framework-dependent build, so the guard must inherit it.</summary>
+    private const string DotnetRootVariable = "DOTNET_ROOT";
+
+    /// <summary>The guard must not inherit the systemd variables or the agent's .NET runtime settings.</summary>
+    private static readonly string[] AgentOnlyVariablePrefixes = ["NOTIFY_SOCKET", "WATCHDOG_", "DOTNET_"];
+
+    private static readonly TimeSpan CommandLineTimeout = TimeSpan.FromSeconds(1);
+
+    private bool _useAgentExecutable;
+
+    /// <summary>
+    /// Makes the next start use the other of the two executables. Call it after a failed start: the file may belong to
+    /// another version or may not run on this host.
+    /// </summary>
+    public void SwitchExecutable() => _useAgentExecutable = !_useAgentExecutable;
+
+    /// <summary>Starts a guard for the given deadline record.</summary>
+    /// <returns>Null if the guard could not be started. The reason is logged.</returns>
+    public GuardProcess? Start(string recordPath)
+    {
+        if ((agentPath ?? Environment.ProcessPath) is not { } agentExecutable)
+        {
+            GuardLog.StartFailed(log, "the path of the agent executable is unknown");
+            return null;
+        }
+
+        var guardExecutable = agentExecutable + GuardExecutableSuffix;
+        var startInfo = new ProcessStartInfo(
+            _useAgentExecutable || !File.Exists(guardExecutable) ? agentExecutable : guardExecutable,
+            ["guard", recordPath]
+        )
+        {
+            UseShellExecute = false,
+        };
+        foreach (var name in startInfo.Environment.Keys.Where(IsAgentOnlyVariable).ToList())
+        {
+            startInfo.Environment.Remove(name);
+        }
+
+        // The guard does not allocate while it monitors, and a small heap limit (hexadecimal, 16 MiB) leaves it little
+        // memory to lock.
+        startInfo.Environment["DOTNET_GCHeapHardLimit"] = "1000000";
+        try
+        {
+            if (StartAndAttach(startInfo, recordPath) is { } guard)
+            {
+                return guard;
+            }
+
+            GuardLog.StartFailed(log, "the process exited or did not start in time");
+        }
+        catch (Win32Exception e)
+        {
+            GuardLog.StartFailed(log, e.Message);
+        }
+
+        SwitchExecutable();
+        return null;
+    }
+
+    /// <summary>
+    /// Starts the process and waits until it can be identified as a guard. A guard is identified by its command line,
+    /// which is briefly empty in a new process.
+    /// </summary>
+    private static GuardProcess? StartAndAttach(ProcessStartInfo startInfo, string recordPath)
+    {
+        using var process = Process.Start(startInfo)!; // Null is returned only with UseShellExecute.
+        GuardProcess? guard = null;
+        SpinWait.SpinUntil(
+            () => (guard = GuardProcess.TryOpen(process.Id, recordPath)) is not null || process.HasExited,
+            CommandLineTimeout
+        );
+        if (guard is null)
+        {
+            // If the process came up late, it would take over the deadline record from the next guard.
+            process.Kill();
+        }
+
+        return guard;
+    }
+
+    private static bool IsAgentOnlyVariable(string variable) =>
+        Array.Exists(AgentOnlyVariablePrefixes, name => variable.StartsWith(name, StringComparison.Ordinal))
+        && !variable.StartsWith(DotnetRootVariable, StringComparison.Ordinal);
+}

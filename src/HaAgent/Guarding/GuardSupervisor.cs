@@ -1,0 +1,233 @@
+using System.Text;
+using HaAgent.Core.Model;
+using HaAgent.Guard.Deadlines;
+using HaAgent.Guard.Processes;
+
+namespace HaAgent.Guarding;
+
+/// <summary>
+/// Ensures that a lease guard process monitors the deadline record. Adopts a running guard, and replaces one that has
+/// exited or hangs.
+/// </summary>
+/// <remarks>
+/// The supervisor has its own thread, because starting a process can be slow. The guard process outlives the agent, and
+/// exits by itself when there is nothing left to guard.
+/// </remarks>
+internal sealed class GuardSupervisor : IDisposable
+{
+    /// <summary>
+    /// The guard is considered hung if it has not polled the record during this many consecutive on-time checks. Checks
+    /// are counted instead of elapsed time, because after both processes were frozen either one may resume first.
+    /// </summary>
+    private const int MaxMissedPolls = 5;
+
+    /// <summary>A longer gap between two checks means that this thread was delayed. The count then restarts.</summary>
+    private static readonly TimeSpan LateCheckThreshold = TimeSpan.FromMilliseconds(1500);
+
+    /// <summary>An existing guard is adopted only if it has polled the record within this time.</summary>
+    private static readonly TimeSpan MaxPollAge = TimeSpan.FromSeconds(5);
+
+    /// <summary>How long a new guard may take until its first poll, allowing for a busy machine.</summary>
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(10);
+
+    private static readonly TimeSpan StartRetryInterval = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>How often to check for a hung guard. The exit of a guard is detected immediately.</summary>
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan StartPollInterval = TimeSpan.FromMilliseconds(5);
+
+    private readonly DeadlineRecord _deadlineRecord;
+    private readonly GuardLauncher _launcher;
+    private readonly TimeProvider _clock;
+    private readonly ILogger _log;
+    private readonly ManualResetEventSlim _stop = new();
+    private readonly Thread _thread;
+    private long _missingSince;
+    private volatile bool _isRecordAuthoritative;
+
+    public GuardSupervisor(DeadlineRecord deadlineRecord, GuardLauncher launcher, TimeProvider clock, ILogger log)
+    {
+        _deadlineRecord = deadlineRecord;
+        _launcher = launcher;
+        _clock = clock;
+        _log = log;
+        _missingSince = Now.Ticks;
+        _thread = new Thread(Supervise) { IsBackground = true, Name = "haagent-guard-keeper" };
+    }
+
+    /// <summary>Raised on the supervisor thread when a guard starts monitoring or is lost.</summary>
+    public event Action? Changed;
+
+    /// <summary>Since when there has been no working guard; null while there is one.</summary>
+    public Instant? MissingSince => Volatile.Read(ref _missingSince) is var ticks and not 0 ? new Instant(ticks) : null;
+
+    private Instant Now => Instant.Now(_clock);
+
+    /// <summary>
+    /// Declares that the deadline record is up to date, because a lease was confirmed or no local server can accept
+    /// writes. Other guards of this data directory are then terminated. Until then, an older guard that monitors a
+    /// record in another run directory may know an earlier deadline.
+    /// </summary>
+    public void MarkRecordAuthoritative() => _isRecordAuthoritative = true;
+
+    public void Start()
+    {
+        var self = Environment.ProcessId;
+        _deadlineRecord.Agent = (self, GuardProcess.GetStartTicks(self));
+        _thread.Start();
+    }
+
+    public void Dispose()
+    {
+        _stop.Set();
+        if (_thread.IsAlive)
+        {
+            _thread.Join();
+        }
+
+        _stop.Dispose();
+    }
+
+    private void Supervise()
+    {
+        GuardProcess? hung = null;
+        var guard = TryAdopt();
+        while (!_stop.IsSet)
+        {
+            guard ??= TryStartGuard();
+            if (guard is null)
+            {
+                _stop.Wait(StartRetryInterval);
+                continue;
+            }
+
+            hung?.Kill(); // Kill the previous guard only now that its replacement is working.
+            hung?.Dispose();
+            hung = null;
+            SetGuardPresent(isPresent: true);
+            if (MonitorUntilStopped(guard))
+            {
+                continue; // The agent is shutting down.
+            }
+
+            hung = guard;
+            guard = null;
+            SetGuardPresent(isPresent: false);
+        }
+
+        // If the record is disarmed, the guard is no longer needed. If it is armed, the guard must outlive the agent.
+        if (_deadlineRecord.State == DeadlineState.Disarmed)
+        {
+            guard?.Kill();
+        }
+
+        hung?.Dispose();
+        guard?.Dispose();
+    }
+
+    private string DataDirectory => Encoding.UTF8.GetString(_deadlineRecord.GetDataDirectory());
+
+    private GuardProcess? TryAdopt()
+    {
+        if (GuardProcess.TryOpen(_deadlineRecord.GuardPid, _deadlineRecord.Path) is not { } found)
+        {
+            return null;
+        }
+
+        // A guard in an older mount namespace may see a different directory at this path, and would not find the
+        // server.
+        var seesOurDirectory = DirectoryMatch.SeesSameDirectory(found.Pid, DataDirectory);
+        if (
+            seesOurDirectory
+            && _deadlineRecord.GuardVersion == DeadlineRecord.ProtocolVersion
+            && HasPolled(since: Now - MaxPollAge)
+        )
+        {
+            GuardLog.Adopted(_log, found.Pid);
+            return found;
+        }
+
+        found.Dispose(); // The unusable guard exits or is killed once the new guard is working.
+        return null;
+    }
+
+    private GuardProcess? TryStartGuard()
+    {
+        var startedAt = Now;
+        if (_launcher.Start(_deadlineRecord.Path) is not { } started)
+        {
+            return null;
+        }
+
+        while (!_stop.IsSet && Now - startedAt < StartTimeout && started.IsAlive)
+        {
+            if (_deadlineRecord.GuardPid == started.Pid && HasPolled(since: startedAt))
+            {
+                GuardLog.Started(_log, started.Pid, Now - startedAt);
+                return started;
+            }
+
+            _stop.Wait(StartPollInterval);
+        }
+
+        if (!_stop.IsSet)
+        {
+            GuardLog.StartTimedOut(_log, Now - startedAt);
+            _launcher.SwitchExecutable();
+        }
+
+        started.Kill();
+        started.Dispose();
+        return null;
+    }
+
+    /// <summary>Returns false if the guard has exited or hangs, and true if the agent is shutting down.</summary>
+    private bool MonitorUntilStopped(GuardProcess guard)
+    {
+        var (lastGuardPoll, lastCheck, missedPolls) = (_deadlineRecord.GuardLastCheckAt, Now, 0);
+        var hasTerminatedOthers = false;
+        while (!_stop.IsSet)
+        {
+            if (!hasTerminatedOthers && _isRecordAuthoritative)
+            {
+                hasTerminatedOthers = true;
+                TerminateOtherGuards(guard);
+            }
+
+            if (guard.WaitForExit(CheckInterval))
+            {
+                GuardLog.Exited(_log, guard.Pid);
+                return false;
+            }
+
+            var (now, guardPoll) = (Now, _deadlineRecord.GuardLastCheckAt);
+            missedPolls = guardPoll != lastGuardPoll || now - lastCheck > LateCheckThreshold ? 0 : missedPolls + 1;
+            (lastGuardPoll, lastCheck) = (guardPoll, now);
+            if (missedPolls == MaxMissedPolls)
+            {
+                GuardLog.Hung(_log, guard.Pid, CheckInterval * MaxMissedPolls);
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    private void TerminateOtherGuards(GuardProcess guard)
+    {
+        foreach (var other in GuardProcess.KillOthers(guard.Pid, _deadlineRecord.Path, DataDirectory))
+        {
+            GuardLog.OtherGuardTerminated(_log, other);
+        }
+    }
+
+    private bool HasPolled(Instant since) =>
+        _deadlineRecord.GuardLastCheckAt / TimeSpan.NanosecondsPerTick >= since.Ticks;
+
+    private void SetGuardPresent(bool isPresent)
+    {
+        Volatile.Write(ref _missingSince, isPresent ? 0 : Now.Ticks);
+        Changed?.Invoke();
+    }
+}

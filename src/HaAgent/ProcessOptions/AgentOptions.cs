@@ -1,0 +1,95 @@
+using System.Text.Json.Nodes;
+using HaAgent.Configuration.Local;
+using HaAgent.Configuration.Options;
+using HaAgent.Configuration.Validation;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Settings;
+using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Postgres.Settings;
+
+namespace HaAgent.ProcessOptions;
+
+/// <summary>The validated local configuration, with one typed object per section.</summary>
+internal sealed record AgentOptions
+{
+    public required LocalConfiguration Local { get; init; }
+    public required EtcdOptions Etcd { get; init; }
+    public required PostgresOptions Postgres { get; init; }
+    public required RestApiOptions Rest { get; init; }
+    public required CtlOptions Ctl { get; init; }
+    public required LogOptions Log { get; init; }
+    public required BootstrapOptions Bootstrap { get; init; }
+    public required string RunDirectory { get; init; }
+    public required bool IsGuardEnabled { get; init; }
+    public required WatchdogOptions Watchdog { get; init; }
+
+    /// <summary>Reads and validates all sections.</summary>
+    /// <exception cref="ConfigurationException">A setting is invalid. Only the first error is reported.</exception>
+    public static AgentOptions Load(LocalConfiguration local, IReadOnlyDictionary<string, string> environment)
+    {
+        var root = local.Root;
+        var (section, sectionName) = GetEtcdSection(root);
+        var runDirectory = RunDirectoryLocator.Choose(local, environment);
+        var postgres = PostgresOptions.Read(root, local.Scope, local.Name.Value, runDirectory);
+        var rest = RestApiOptions.Read(root);
+        return new AgentOptions
+        {
+            Local = local,
+            Etcd = EtcdOptions.Read(section, local.Scope, local.Namespace, local.Name.Value, sectionName),
+            Postgres = postgres,
+            Rest = rest,
+            Ctl = CtlOptions.Read(root),
+            Log = LogOptions.Read(root),
+            Bootstrap = BootstrapOptions.Read(root),
+            RunDirectory = runDirectory,
+            IsGuardEnabled = ReadGuardEnabled(root),
+            Watchdog = WatchdogOptions.Read(root),
+        };
+    }
+
+    /// <summary>
+    /// Returns a copy in which the sections that can change at run time are read again from <paramref name="local"/>.
+    /// </summary>
+    /// <exception cref="ConfigurationException">A setting is invalid. Only the first error is reported.</exception>
+    public AgentOptions WithReloadedSections(LocalConfiguration local) =>
+        this with
+        {
+            Local = ValidateForReload(local),
+            Etcd = DcsSections.Find(local.Root) is var (name, section)
+                ? EtcdOptions.Read(section, Local.Scope, Local.Namespace, Local.Name.Value, name)
+                : Etcd,
+            Postgres = PostgresOptions.Read(local.Root, Local.Scope, Local.Name.Value, RunDirectory),
+            Rest = RestApiOptions.Read(local.Root),
+            Ctl = CtlOptions.Read(local.Root),
+            Log = LogOptions.Read(local.Root),
+            Watchdog = WatchdogOptions.Read(local.Root),
+        };
+
+    /// <summary>Reads <c>haagent.guard</c>, which enables the lease guard process. The default is on.</summary>
+    internal static bool ReadGuardEnabled(JsonObject root) =>
+        (root["haagent"] as JsonObject)?["guard"] switch
+        {
+            null => true,
+            var node => ValueParsers.ParseBool(node)
+                ?? throw new ConfigurationException("haagent.guard", node.ToString(), "must be on or off."),
+        };
+
+    private static LocalConfiguration ValidateForReload(LocalConfiguration local)
+    {
+        LocalConfigurationChecks.RequireReloadable(local.Root);
+        // The setting takes effect only at the next start, but an invalid value would make that start fail.
+        _ = ReadGuardEnabled(local.Root);
+        return local;
+    }
+
+    private static (JsonObject Section, string Name) GetEtcdSection(JsonObject root)
+    {
+        return DcsSections.Find(root) is var (name, section)
+            ? (section, name)
+            : throw new ConfigurationException(
+                "etcd3",
+                null,
+                "is missing. List the etcd servers there, for example hosts: 10.0.0.1:2379,10.0.0.2:2379."
+            );
+    }
+}

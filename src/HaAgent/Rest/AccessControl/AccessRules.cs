@@ -1,0 +1,186 @@
+using System.Net;
+using System.Security.Cryptography;
+using System.Text;
+using HaAgent.Configuration.Options;
+using HaAgent.Core.Cluster;
+using HaAgent.Rest.Http;
+
+namespace HaAgent.Rest.AccessControl;
+
+/// <summary>
+/// Authorizes state-changing requests. Checks the origin, the client address, the client certificate and the password,
+/// in that order.
+/// </summary>
+internal sealed class AccessRules
+{
+    private readonly RestApiOptions _options;
+    private readonly byte[]? _expectedDigest;
+    private readonly Allowlist _allowlist;
+    private readonly MemberAddressCache _memberAddresses;
+    private readonly OriginCheck _origins;
+
+    private AccessRules(RestApiOptions options, Allowlist allowlist, MemberAddressCache members)
+    {
+        _options = options;
+        _allowlist = allowlist;
+        _memberAddresses = members;
+        _origins = new OriginCheck(options);
+
+        // The header is compared as bytes in constant time; hashing first makes the length constant as well.
+        _expectedDigest = options.Authentication is { } credentials ? ComputeDigest(credentials.ToHeader()) : null;
+    }
+
+    /// <summary>Whether a password, a client certificate or an allowlist restricts access.</summary>
+    public bool IsProtected =>
+        RequiresCredentials || (ChecksAddress(includeMembers: true) && !_allowlist.AllowsAllAddresses);
+
+    private bool RequiresCredentials =>
+        _expectedDigest is not null || _options.Tls is { VerifyClient: not ClientVerification.None };
+
+    public static async Task<AccessRules> LoadAsync(
+        RestApiOptions options,
+        TimeProvider clock,
+        ILogger logger,
+        CancellationToken cancellationToken
+    )
+    {
+        var members = new MemberAddressCache(clock, logger);
+        var allowlist = await Allowlist.LoadAsync(options.Allowlist, members, logger, cancellationToken);
+        return new AccessRules(options, allowlist, members);
+    }
+
+    /// <param name="includeMembers">
+    /// Whether <c>restapi.allowlist_include_members</c> applies. False for requests that must work while the member
+    /// list may be stale.
+    /// </param>
+    /// <returns>The error response; null if the request is allowed.</returns>
+    public async ValueTask<HttpReply?> AuthorizeAsync(
+        RestRequest request,
+        ClusterState? cluster,
+        bool includeMembers,
+        CancellationToken cancellationToken
+    )
+    {
+        if (_origins.IsCrossOrigin(request))
+        {
+            return HttpReply.Text(403, "Cross-origin requests are refused");
+        }
+
+        var members = _options.AllowlistIncludeMembers && includeMembers ? cluster : null;
+        if (ChecksAddress(includeMembers) && !await IsAllowedAsync(request.RemoteAddress, members, cancellationToken))
+        {
+            return HttpReply.Text(403, "Access is denied");
+        }
+
+        return CheckCredentials(request);
+    }
+
+    /// <summary>Returns what the caller may read and, once authorized, change in the dynamic configuration.</summary>
+    public ConfigAccess GetConfigAccess(RestRequest request) =>
+        new(
+            CanSeeSecrets: RequiresCredentials && CheckCredentials(request) is null,
+            CanChangeCommands: IsProtected || _options.Commands.AllowsUnauthenticated || IsFromLoopback(request),
+            _options.Commands
+        );
+
+    /// <summary>Checks the member name in an authorized <c>POST /failsafe</c> request.</summary>
+    /// <param name="cluster">
+    /// The last known cluster state, however old; null if this process has never read the DCS.
+    /// </param>
+    /// <returns>The error response; null if the request is allowed.</returns>
+    public async ValueTask<HttpReply?> AuthorizeFailsafeAsync(RestRequest request, string name, ClusterState? cluster)
+    {
+        if (cluster is null)
+        {
+            // The agent was restarted during the outage. Rejecting the request would demote the real leader, and this
+            // node cannot take part in an election anyway.
+            return null;
+        }
+
+        var urls = GetPublishedUrls(name, cluster);
+        if (urls.Count == 0)
+        {
+            var holdsLock = cluster.LeaderName.Value == name;
+            return holdsLock ? null : HttpReply.Text(403, "Access is denied: no member has this name");
+        }
+
+        // Credentials or an allowlist already identify the leader, even behind NAT. An unprotected API lets any client
+        // block a failover by pausing the cluster, so an address check there would only lock out a leader behind NAT.
+        var skipsAddressCheck = !IsProtected || RequiresCredentials || _allowlist.IsConfigured;
+        var isAdmitted =
+            skipsAddressCheck
+            || await _memberAddresses.IsSourceOfAsync(request.RemoteAddress, urls, request.StoppingToken);
+        return isAdmitted
+            ? null
+            : HttpReply.Text(403, $"Access is denied: {request.RemoteAddress} is not an address of this member");
+    }
+
+    private static List<string> GetPublishedUrls(string name, ClusterState cluster)
+    {
+        // The failsafe key still lists a leader whose member key has expired.
+        var member = cluster.Members.FirstOrDefault(member => member.Name.Value == name);
+        string?[] urls = [cluster.Failsafe?.GetValueOrDefault(name), member?.ApiUrl, member?.ConnUrl];
+        return [.. urls.OfType<string>()];
+    }
+
+    /// <summary>
+    /// Requests with forwarding headers do not count, because a local reverse proxy connects from loopback on behalf of
+    /// other hosts.
+    /// </summary>
+    private static bool IsFromLoopback(RestRequest request) =>
+        request.RemoteAddress is { } address
+        && IPAddress.IsLoopback(address)
+        && (request.GetHeader("Forwarded") ?? request.GetHeader("X-Forwarded-For") ?? request.GetHeader("X-Real-IP"))
+            is null;
+
+    private bool ChecksAddress(bool includeMembers) =>
+        _allowlist.IsConfigured || (_options.AllowlistIncludeMembers && includeMembers);
+
+    private HttpReply? CheckCredentials(RestRequest request)
+    {
+        if (request.LacksCertificate)
+        {
+            return HttpReply.Text(403, "client certificate required");
+        }
+
+        if (_expectedDigest is null)
+        {
+            return null;
+        }
+
+        var authorization = request.Authorization;
+        if (authorization is null)
+        {
+            return Unauthorized("no auth header received");
+        }
+
+        return CryptographicOperations.FixedTimeEquals(ComputeDigest(authorization), _expectedDigest)
+            ? null
+            : Unauthorized("not authenticated");
+    }
+
+    private async ValueTask<bool> IsAllowedAsync(
+        IPAddress? address,
+        ClusterState? cluster,
+        CancellationToken cancellationToken
+    )
+    {
+        if (address is null)
+        {
+            return false;
+        }
+
+        return await _allowlist.ContainsAsync(address, cancellationToken)
+            || (
+                cluster is not null && await _memberAddresses.IsMemberAddressAsync(address, cluster, cancellationToken)
+            );
+    }
+
+    private static HttpReply Unauthorized(string text) =>
+        HttpReply.Text(401, text) with
+        {
+            ExtraHeader = "WWW-Authenticate: Basic realm=\"Patroni\"",
+        };
+
+    private static byte[] ComputeDigest(string header) => SHA256.HashData(Encoding.Latin1.GetBytes(header));
+}

@@ -1,0 +1,81 @@
+using System.Text.Json.Nodes;
+using HaAgent.Configuration.Options;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Rest.Http;
+
+namespace HaAgent.Rest.AccessControl;
+
+/// <summary>What one caller may read and change in the dynamic configuration.</summary>
+/// <param name="CanSeeSecrets">
+/// The caller has presented the password or client certificate that the API requires.
+/// </param>
+/// <param name="CanChangeCommands">
+/// The caller may change <see cref="CommandSettings"/>, as far as the policy allows.
+/// </param>
+internal sealed record ConfigAccess(bool CanSeeSecrets, bool CanChangeCommands, CommandPolicy Policy)
+{
+    /// <summary>Returns the document as a 200 response, with secrets masked unless the caller may see them.</summary>
+    public HttpReply CreateResponse(JsonObject document)
+    {
+        var shown = CanSeeSecrets ? document : SecretMask.Apply(document);
+        return HttpReply.Json(200, JsonText.SpacedBytes(shown)) with { ExtraHeader = HttpReply.NoSniff };
+    }
+
+    /// <summary>
+    /// Whether <see cref="AuthorizeChange"/> reads the stored document. If so, the write must fail if that document has
+    /// changed in the meantime.
+    /// </summary>
+    public bool DependsOnStored(JsonObject proposed) => !CanChangeCommands || SecretMask.ContainsMask(proposed);
+
+    /// <summary>
+    /// Replaces masked values in <paramref name="proposed"/> with the stored values, and checks that the change is
+    /// allowed.
+    /// </summary>
+    /// <returns>The error response; null if the document may be written.</returns>
+    public HttpReply? AuthorizeChange(JsonObject? stored, JsonObject proposed)
+    {
+        if (SecretMask.Restore(proposed, stored) is { } path)
+        {
+            return HttpReply.Text(
+                400,
+                $"{path} contains {SecretMask.Text}, which stands for a hidden value. "
+                    + "Send it back exactly as GET /config shows it, or send the real value"
+            );
+        }
+
+        if (DescribeForbiddenSettings(stored, proposed) is { } reason)
+        {
+            return HttpReply.Text(403, reason);
+        }
+
+        var changed = CanChangeCommands
+            ? ""
+            : CommandSetting.FormatPaths(CommandSettings.FindChanged(stored, proposed));
+        if (changed.Length > 0)
+        {
+            return HttpReply.Text(
+                403,
+                $"{changed} can run commands or load code, so an unprotected API accepts a "
+                    + "change only from loopback. Use haagentctl edit-config, or set restapi.authentication, "
+                    + $"restapi.allowlist or haagent.{CommandPolicy.AllowUnauthenticatedKey}"
+            );
+        }
+
+        return null;
+    }
+
+    /// <returns>
+    /// An error message that names the new settings that this member would ignore; null if there are none.
+    /// </returns>
+    public string? DescribeForbiddenSettings(JsonObject? stored, JsonObject proposed)
+    {
+        var forbidden = CommandSetting.FormatPaths(
+            Policy.FindForbiddenSettings(proposed).Where(setting => !setting.IsIn(stored))
+        );
+        return forbidden.Length == 0
+            ? null
+            : $"{forbidden} can run commands or load code, and haagent.commands_from_dcs is false. "
+                + "Set it in the local configuration of each member";
+    }
+}

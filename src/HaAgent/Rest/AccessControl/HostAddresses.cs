@@ -1,0 +1,132 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using System.Net;
+using System.Net.NetworkInformation;
+using System.Net.Sockets;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Rest.Http;
+
+namespace HaAgent.Rest.AccessControl;
+
+/// <summary>Resolves host names, with a timeout of two seconds.</summary>
+internal static class HostAddresses
+{
+    private static readonly TimeSpan DnsTimeout = TimeSpan.FromSeconds(2);
+
+    /// <returns>An empty array if the name does not resolve or the lookup times out.</returns>
+    /// <exception cref="OperationCanceledException"><paramref name="cancellationToken"/> was canceled.</exception>
+    public static async Task<ImmutableArray<IPAddress>> ResolveAsync(
+        string host,
+        TimeProvider clock,
+        CancellationToken cancellationToken
+    )
+    {
+        var name = host.Trim().TrimStart('[').TrimEnd(']');
+        if (IPAddress.TryParse(name, out var literal))
+        {
+            return [Normalize(literal)];
+        }
+
+        try
+        {
+            var found = await Dns.GetHostAddressesAsync(name, cancellationToken)
+                .WaitAsync(DnsTimeout, clock, cancellationToken);
+            return [.. found.Select(Normalize).Distinct()];
+        }
+        catch (Exception e) when (e is SocketException or TimeoutException or ArgumentException)
+        {
+            return [];
+        }
+    }
+
+    public static bool IsLocalAddress(IPAddress address) =>
+        IPAddress.IsLoopback(address)
+        || NetworkInterface
+            .GetAllNetworkInterfaces()
+            .Any(network => network.GetIPProperties().UnicastAddresses.Any(own => own.Address.Equals(address)));
+
+    private static IPAddress Normalize(IPAddress address) => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
+}
+
+/// <summary>Resolves the host names of members on demand for access checks, and caches the results briefly.</summary>
+internal sealed class MemberAddressCache(TimeProvider clock, ILogger logger)
+{
+    private static readonly TimeSpan CacheDuration = TimeSpan.FromSeconds(30);
+
+    /// <summary>Short, so that one lost DNS response does not lock a leader out of failsafe mode.</summary>
+    private static readonly TimeSpan FailureCacheDuration = TimeSpan.FromSeconds(1);
+
+    private readonly ConcurrentDictionary<string, (Instant Until, ImmutableArray<IPAddress> Addresses)> _cache = new();
+
+    public async ValueTask<bool> IsMemberAddressAsync(
+        IPAddress address,
+        ClusterState cluster,
+        CancellationToken cancellationToken
+    )
+    {
+        foreach (var member in cluster.Members)
+        {
+            if (
+                Uri.TryCreate(member.ApiUrl, UriKind.Absolute, out var url)
+                && (await GetAddressesAsync(url.Host, cancellationToken)).Contains(address)
+            )
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Whether a connection from this address can come from the host of one of the URLs.</summary>
+    public async ValueTask<bool> IsSourceOfAsync(
+        IPAddress? source,
+        IEnumerable<string> urls,
+        CancellationToken cancellationToken
+    )
+    {
+        foreach (var text in urls)
+        {
+            if (
+                source is not null
+                && Uri.TryCreate(text, UriKind.Absolute, out var url)
+                && (await GetAddressesAsync(url.Host, cancellationToken)).Any(host => CanConnectFrom(host, source))
+            )
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>A member that publishes 127.0.1.1 or 0.0.0.0 is on this host, and connects from 127.0.0.1.</summary>
+    private static bool CanConnectFrom(IPAddress host, IPAddress source)
+    {
+        var isLocal = IPAddress.IsLoopback(host) || host.Equals(IPAddress.Any) || host.Equals(IPAddress.IPv6Any);
+        var isFromLocal = source.Equals(IPAddress.Loopback) || source.Equals(IPAddress.IPv6Loopback);
+        return host.Equals(source) || (isLocal && isFromLocal);
+    }
+
+    public async ValueTask<ImmutableArray<IPAddress>> GetAddressesAsync(
+        string host,
+        CancellationToken cancellationToken
+    )
+    {
+        var now = Instant.Now(clock);
+        if (_cache.TryGetValue(host, out var cached) && now < cached.Until)
+        {
+            return cached.Addresses;
+        }
+
+        var addresses = await HostAddresses.ResolveAsync(host, clock, cancellationToken);
+        if (addresses.IsEmpty)
+        {
+            RestLog.UnresolvedMember(logger, host, "no such host, or the lookup timed out");
+        }
+
+        _cache[host] = (addresses.IsEmpty ? Instant.Now(clock) + FailureCacheDuration : now + CacheDuration, addresses);
+        return addresses;
+    }
+}

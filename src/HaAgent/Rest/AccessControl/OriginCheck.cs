@@ -1,0 +1,49 @@
+using HaAgent.Configuration.Options;
+using HaAgent.Core.Formats;
+using HaAgent.Rest.Http;
+
+namespace HaAgent.Rest.AccessControl;
+
+/// <summary>Detects cross-origin requests from browsers, to prevent cross-site request forgery.</summary>
+/// <remarks>
+/// A browser adds <c>Origin</c> to every state-changing request, and a page cannot forge that header or
+/// <c>Sec-Fetch-Site</c> (Fetch Standard, "forbidden request-header"). Other clients send neither.
+/// </remarks>
+internal sealed class OriginCheck(RestApiOptions options)
+{
+    private readonly string?[] _ownNames =
+    [
+        "localhost",
+        options.ListenHost,
+        ValueParsers.ParseHostAndPort(options.ConnectAddress, defaultPort: 0)?.Host,
+    ];
+
+    public bool IsCrossOrigin(RestRequest request)
+    {
+        if (request.GetHeader("Sec-Fetch-Site") is not (null or "same-origin" or "none"))
+        {
+            return true;
+        }
+
+        if ((request.GetHeader("Origin") ?? request.GetHeader("Referer")) is not { } origin)
+        {
+            return false;
+        }
+
+        // The scheme is not compared, because a proxy may terminate TLS.
+        var isSameOrigin =
+            Uri.TryCreate(origin, UriKind.Absolute, out var page)
+            && page.Scheme is "http" or "https"
+            && page.Authority.Equals(request.GetHeader("Host"), StringComparison.OrdinalIgnoreCase);
+        return !isSameOrigin || MayBeDnsRebinding(page!);
+    }
+
+    /// <summary>
+    /// An attacker can point their own domain at this host, which makes their page same-origin. A password or TLS
+    /// prevents that attack: the browser has no password for that domain, and rejects this agent's certificate for it.
+    /// </summary>
+    private bool MayBeDnsRebinding(Uri page) =>
+        options is { Authentication: null, Tls: null }
+        && page.HostNameType is not (UriHostNameType.IPv4 or UriHostNameType.IPv6)
+        && !_ownNames.Contains(page.Host, StringComparer.OrdinalIgnoreCase);
+}

@@ -1,0 +1,59 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using HaAgent.Core.Settings;
+using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Rest.AccessControl;
+using HaAgent.Rest.Http;
+
+namespace HaAgent.Rest.Endpoints;
+
+/// <summary>
+/// Validates a dynamic configuration for the REST API against the parameter catalog of the local server.
+/// </summary>
+/// <param name="getCatalog">Returns null if this member has never connected to its server.</param>
+internal sealed class ConfigValidator(Func<IParameterCatalog?> getCatalog)
+{
+    /// <summary>
+    /// Validates the settings that a request changes. Other invalid settings are tolerated, so that a cluster can
+    /// always be paused.
+    /// </summary>
+    /// <param name="document">The configuration that would be written.</param>
+    /// <param name="request">The body of the request.</param>
+    /// <returns>400 with one line for each invalid setting; null if the document may be written.</returns>
+    public HttpReply? Validate(JsonObject document, JsonObject request)
+    {
+        var invalid = CheckedConfig.Validate(document, catalog: getCatalog()).Invalid;
+        return CreateRejection(400, [.. invalid.Where(setting => setting.IsTouchedBy(request))]);
+    }
+
+    /// <summary><c>POST /check-config</c>: validates a whole or partial document, and writes nothing.</summary>
+    /// <returns>200 if it is valid, 422 with one line for each invalid setting, 503 without a catalog.</returns>
+    public ValueTask<HttpReply> CheckAsync(JsonElement body, ConfigAccess access)
+    {
+        var document = DynamicDocument.Parse(body) ?? [];
+        if (access.DescribeForbiddenSettings(stored: null, document) is { } reason)
+        {
+            return ValueTask.FromResult(HttpReply.Text(422, reason));
+        }
+
+        if (getCatalog() is not { } parameterCatalog)
+        {
+            return ValueTask.FromResult(
+                HttpReply.Text(503, "This member has not read the parameter catalog of its server yet")
+            );
+        }
+
+        // Use 422 instead of 400, so that the caller can distinguish an invalid configuration from a malformed request.
+        var invalid = CheckedConfig.Validate(document, catalog: parameterCatalog).Invalid;
+        return ValueTask.FromResult(CreateRejection(422, invalid) ?? HttpReply.Text(200, "The configuration is valid"));
+    }
+
+    // Plain text, because the lines quote the request.
+    private static HttpReply? CreateRejection(int code, IReadOnlyList<InvalidSetting> invalid) =>
+        invalid.Count == 0
+            ? null
+            : HttpReply.Text(code, string.Join('\n', invalid.Select(setting => setting.Message))) with
+            {
+                ContentType = "text/plain",
+            };
+}

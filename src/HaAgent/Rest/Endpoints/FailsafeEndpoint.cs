@@ -1,0 +1,114 @@
+using System.Globalization;
+using System.Text.Json;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Model;
+using HaAgent.Core.Requests;
+using HaAgent.Dcs.Records;
+using HaAgent.Rest.AccessControl;
+using HaAgent.Rest.Http;
+using HaAgent.Rest.Parsing;
+using HaAgent.Rest.Status;
+
+namespace HaAgent.Rest.Endpoints;
+
+/// <summary>
+/// Handles <c>POST /failsafe</c>, with which a leader that cannot reach the DCS asks this member for a failsafe
+/// acknowledgement.
+/// </summary>
+internal sealed class FailsafeEndpoint(
+    RequestQueue requestQueue,
+    StatusResponseCache statusCache,
+    IDcs dcs,
+    TimeProvider clock
+)
+{
+    /// <summary>
+    /// The leader waits 2 s for the response. A later promise would block this node without helping the leader.
+    /// </summary>
+    private static readonly TimeSpan LoopTimeout = TimeSpan.FromSeconds(1.5);
+
+    public async ValueTask<HttpReply> HandleAsync(RestRequest request, AccessRules access)
+    {
+        if (statusCache.Status is not { Settings: { Failsafe: true, Ttl: var ttl } })
+        {
+            return HttpReply.ErrorPage(502);
+        }
+
+        var (body, refusal) = await RequestBody.ReadAsync(request);
+        if (body is null)
+        {
+            return refusal!; // There is a refusal whenever there is no body.
+        }
+
+        if (ReadLeaderName(body.Value) is not { } leaderName)
+        {
+            return HttpReply.ErrorPage(400);
+        }
+
+        if (await access.AuthorizeFailsafeAsync(request, leaderName, GetLastKnownCluster()) is { } denied)
+        {
+            return denied;
+        }
+
+        var promise = new OperatorRequest.Failsafe(new NodeName(leaderName), ttl)
+        {
+            Slots = SlotPositionsRecord.Read(body.Value),
+        };
+        return requestQueue.TryEnqueue(promise) is { } pending
+            ? await WaitForLoopAsync(pending, ttl, request.StoppingToken)
+            : OperatorRequestDispatcher.QueueFullResponse();
+    }
+
+    private static string? ReadLeaderName(JsonElement body)
+    {
+        if (!body.TryGetProperty("name", out var name) || name.ValueKind != JsonValueKind.String)
+        {
+            return null;
+        }
+
+        return name.GetString() is { Length: > 0 } text && PrintableText.IsName(text) ? text : null;
+    }
+
+    /// <summary>Ignores the age of the state, because a DCS outage can last longer than <c>ttl</c>.</summary>
+    private ClusterState? GetLastKnownCluster() =>
+        (dcs.Latest as DcsReading.Available)?.Cluster ?? statusCache.Status?.Cluster ?? statusCache.Status?.LastCluster;
+
+    private async Task<HttpReply> WaitForLoopAsync(
+        PendingRequest pending,
+        TimeSpan ttl,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            return await pending.Finished.WaitAsync(LoopTimeout, clock, cancellationToken) switch
+            {
+                RequestStatus.Finished { Code: 200 } finished => HttpReply.Text(200, finished.Text) with
+                {
+                    ExtraHeader = BuildHeaders(ttl),
+                },
+                RequestStatus.Finished finished => HttpReply.Text(finished.Code, finished.Text),
+                RequestStatus.Rejected refused => HttpReply.Text(refused.Code, refused.Text),
+                _ => HttpReply.Text(503, "The request was withdrawn"),
+            };
+        }
+        catch (TimeoutException)
+        {
+            pending.Withdraw();
+            return HttpReply.Text(503, "The HA loop is busy and did not acknowledge the request in time");
+        }
+    }
+
+    /// <summary>
+    /// Returns the <c>lsn</c> and <c>ttl</c> headers. <c>ttl</c> is the duration of the promise in seconds; Patroni
+    /// ignores it.
+    /// </summary>
+    private string BuildHeaders(TimeSpan ttl)
+    {
+        var ttlHeader = string.Create(CultureInfo.InvariantCulture, $"ttl: {ttl.TotalSeconds}");
+        return statusCache.GetNodeState()?.Sql?.Position is { IsKnown: true } position
+            ? string.Create(CultureInfo.InvariantCulture, $"lsn: {position.Value}\r\n{ttlHeader}")
+            : ttlHeader;
+    }
+}

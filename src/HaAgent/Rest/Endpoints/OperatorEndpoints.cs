@@ -1,0 +1,107 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Core.Requests;
+using HaAgent.Core.Settings;
+using HaAgent.Rest.Http;
+using HaAgent.Rest.Parsing;
+using HaAgent.Rest.Status;
+
+namespace HaAgent.Rest.Endpoints;
+
+/// <summary>
+/// Handles reload, switchover, failover and promotion check requests. The HA loop decides and acts; this class forwards
+/// the request and reports the result.
+/// </summary>
+internal sealed class OperatorEndpoints(
+    OperatorRequestDispatcher dispatcher,
+    IDcs dcs,
+    StatusResponseCache statusCache,
+    StatusEndpoints status,
+    TimeProvider clock,
+    ILogger logger
+)
+{
+    public HttpReply Reload() =>
+        dispatcher.TryPost(new OperatorRequest.Reload())
+            ? HttpReply.Text(202, "reload scheduled")
+            : OperatorRequestDispatcher.QueueFullResponse();
+
+    /// <summary>
+    /// <c>POST /switchover</c> and <c>POST /failover</c>. An accepted request continues even if the client disconnects.
+    /// </summary>
+    public async ValueTask<HttpReply> SwitchoverAsync(RestRequest request, bool isFailover)
+    {
+        var (body, refusal) = await RequestBody.ReadAsync(request);
+        if (body is null)
+        {
+            return refusal!; // There is a refusal whenever there is no body.
+        }
+
+        var isPaused = statusCache.Status?.IsPaused == true;
+        var parsed = SwitchoverRequestParser.Parse(isFailover, body.Value, isPaused, clock.GetUtcNow());
+        if (parsed.IsFailoverWithLeader)
+        {
+            RestLog.FailoverWithLeader(logger);
+        }
+
+        return parsed.Request is null
+            ? HttpReply.Text(parsed.Code, parsed.Text)
+            : await WaitForOutcomeAsync(parsed.Request, request.StoppingToken);
+    }
+
+    /// <summary>
+    /// <c>POST /check-promotion</c>: 200 if this standby cluster has every commit of its source, otherwise 412.
+    /// </summary>
+    public ValueTask<HttpReply> CheckPromotionAsync(CancellationToken cancellationToken) =>
+        dispatcher.SendAsync(new OperatorRequest.CheckPromotion(), timeout: null, cancellationToken);
+
+    /// <summary>
+    /// <c>DELETE /switchover</c>: cancels a scheduled switchover. An immediate one cannot be canceled.
+    /// </summary>
+    public async ValueTask<HttpReply> CancelSwitchoverAsync(CancellationToken cancellationToken)
+    {
+        var deadline = Instant.Now(clock) + status.RetryTimeout;
+        var reading = await dcs.ReadFreshAsync(deadline, cancellationToken);
+        if (reading is not DcsReading.Available { Cluster: var cluster })
+        {
+            return status.DcsUnavailableResponse();
+        }
+
+        if (!cluster.Failover.IsScheduled && !cluster.IsUnreadable(DcsRecord.Failover))
+        {
+            return HttpReply.Text(404, "no switchover is scheduled");
+        }
+
+        // Like Patroni, write an empty value instead of deleting the key, because its watchers wait for a changed
+        // value.
+        var outcome = await dcs.WriteAsync(
+            DcsRecord.Failover,
+            "{}",
+            cluster.Failover.Version,
+            deadline,
+            cancellationToken
+        );
+        return outcome switch
+        {
+            WriteOutcome.Written => HttpReply.Text(200, "scheduled switchover deleted"),
+            WriteOutcome.Conflict => HttpReply.ErrorPage(409),
+            _ => HttpReply.Text(503, "The DCS did not confirm the change: check GET /cluster before you retry"),
+        };
+    }
+
+    private ValueTask<HttpReply> WaitForOutcomeAsync(OperatorRequest request, CancellationToken cancellationToken)
+    {
+        var loopWait = (statusCache.Status?.Settings ?? HaSettings.Default).LoopWait;
+        var timeout = TimeSpan.FromSeconds(Math.Max(10, Math.Floor(loopWait.TotalSeconds)) * 2);
+        return dispatcher.SendAsync(request, (timeout, FormatTimeoutMessage(request, timeout)), cancellationToken);
+    }
+
+    private static string FormatTimeoutMessage(OperatorRequest request, TimeSpan timeout) =>
+        string.Create(
+            System.Globalization.CultureInfo.InvariantCulture,
+            $"{GetOperationName(request)} status unknown after {timeout.TotalSeconds:0} seconds; operation may still be in progress"
+        );
+
+    private static string GetOperationName(OperatorRequest request) =>
+        request is OperatorRequest.Failover ? "Failover" : "Switchover";
+}

@@ -1,0 +1,78 @@
+using HaAgent.Core.Requests;
+using HaAgent.Rest.Http;
+
+namespace HaAgent.Rest.Endpoints;
+
+/// <summary>Passes operator requests to the HA loop, and waits for their results.</summary>
+/// <remarks>A request is not canceled when its client disconnects.</remarks>
+internal sealed class OperatorRequestDispatcher(RequestQueue requestQueue, TimeProvider clock)
+{
+    /// <summary>How long the HA loop may take to accept or refuse a request.</summary>
+    private static readonly TimeSpan AcceptTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>Queues a request without waiting for the result.</summary>
+    /// <returns>False if the queue is full.</returns>
+    public bool TryPost(OperatorRequest request) => requestQueue.TryEnqueue(request) is not null;
+
+    /// <summary>Queues a request and returns its result as an HTTP response.</summary>
+    /// <param name="timeout">
+    /// How long to wait for an accepted request to finish, and the message if it does not; null waits indefinitely.
+    /// </param>
+    public async ValueTask<HttpReply> SendAsync(
+        OperatorRequest request,
+        (TimeSpan Duration, string Text)? timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        if (requestQueue.TryEnqueue(request) is not { } pending)
+        {
+            return QueueFullResponse();
+        }
+
+        // Withdraw a request that timed out. Otherwise it could run after the client's retry, and a repeated
+        // reinitialize would delete the new base backup.
+        if (await WaitOrNullAsync(pending.Evaluated, AcceptTimeout, cancellationToken) is null && pending.Withdraw())
+        {
+            return HttpReply.Text(
+                503,
+                "The HA loop is busy and has not looked at the request within 5 seconds: nothing was done, try again"
+            );
+        }
+
+        if (await pending.Evaluated is RequestStatus.Rejected refused)
+        {
+            return HttpReply.Text(refused.Code, refused.Text);
+        }
+
+        return await WaitOrNullAsync(
+            pending.Finished,
+            timeout?.Duration ?? Timeout.InfiniteTimeSpan,
+            cancellationToken
+        ) switch
+        {
+            RequestStatus.Finished finished => HttpReply.Text(finished.Code, finished.Text),
+            RequestStatus.Rejected late => HttpReply.Text(late.Code, late.Text),
+            _ => HttpReply.Text(503, timeout!.Value.Text), // Only a wait with a timeout gets here.
+        };
+    }
+
+    public static HttpReply QueueFullResponse() =>
+        HttpReply.Text(503, "Too many requests are waiting for the HA loop; try again later");
+
+    /// <returns>Null on timeout.</returns>
+    private async Task<RequestStatus?> WaitOrNullAsync(
+        Task<RequestStatus> state,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            return await state.WaitAsync(timeout, clock, cancellationToken);
+        }
+        catch (TimeoutException)
+        {
+            return null;
+        }
+    }
+}

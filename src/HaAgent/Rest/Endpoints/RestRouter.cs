@@ -1,0 +1,132 @@
+using HaAgent.Rest.AccessControl;
+using HaAgent.Rest.Http;
+using HaAgent.Rest.Parsing;
+
+namespace HaAgent.Rest.Endpoints;
+
+/// <summary>
+/// Routes a request by its method and first path segment. A GET for an unknown path is a health check, and an unknown
+/// action returns 501.
+/// </summary>
+internal sealed class RestRouter(
+    StatusEndpoints status,
+    ConfigEndpoints config,
+    OperatorEndpoints operators,
+    RestartEndpoints restarts,
+    FailsafeEndpoint failsafe,
+    ILogger logger
+)
+{
+    /// <summary>Limits the logged part of a response, which may echo a large request body.</summary>
+    private const int MaxLoggedBytes = 2000;
+
+    private volatile AccessRules? _access;
+
+    /// <summary>Replaces the access rules. State-changing requests are rejected until the first call.</summary>
+    public void SetAccessRules(AccessRules access) => _access = access;
+
+    public ValueTask<HttpReply> RouteAsync(RestRequest request) =>
+        request.Method switch
+        {
+            "HEAD" or "OPTIONS" => ValueTask.FromResult(HttpReply.StatusOnly(status.GetHealthCode(request.Target))),
+            "GET" => GetAsync(request, request.Target),
+            _ => AuthorizeAndDispatchAsync(request),
+        };
+
+    private ValueTask<HttpReply> GetAsync(RestRequest request, RequestTarget target) =>
+        target.FirstSegment switch
+        {
+            "liveness" => ValueTask.FromResult(status.GetLiveness()),
+            "readiness" => ValueTask.FromResult(status.GetReadiness(target)),
+            "patroni" => status.GetStatusAsync(),
+            "cluster" => status.GetClusterAsync(),
+            "history" => status.GetHistoryAsync(),
+            "config" when _access is { } access => status.GetConfigAsync(access.GetConfigAccess(request)),
+            "metrics" => ValueTask.FromResult(status.GetMetrics()),
+            "failsafe" => ValueTask.FromResult(status.GetFailsafe()),
+            _ => ValueTask.FromResult(status.GetHealth(target)),
+        };
+
+    private async ValueTask<HttpReply> AuthorizeAndDispatchAsync(RestRequest request)
+    {
+        var (method, endpoint) = (request.Method, request.Target.FirstSegment);
+        var isKnown = (method, endpoint) switch
+        {
+            ("PUT" or "PATCH", "config") => true,
+            ("DELETE", "restart" or "switchover") => true,
+            ("POST", "reload" or "restart" or "reinitialize" or "switchover" or "failover") => true,
+            ("POST", "check-promotion" or "check-config") => true,
+            ("POST", "failsafe" or "sigterm" or "citus" or "mpp") => true,
+            _ => false,
+        };
+        if (!isKnown || _access is not { } access)
+        {
+            return HttpReply.Unsupported(method);
+        }
+
+        // POST /failsafe must work while the DCS, and therefore the member list, is unavailable.
+        var refusal = await access.AuthorizeAsync(
+            request,
+            status.GetRecentCluster(),
+            includeMembers: endpoint != "failsafe",
+            request.StoppingToken
+        );
+        var reply = refusal ?? await DispatchActionAsync(request, access, method, endpoint);
+        var isTextMessage = reply is { Shape: ReplyShape.Full, ContentType: not "application/json" };
+        var logged = reply.Body[..Math.Min(reply.Body.Length, MaxLoggedBytes)];
+        var text = isTextMessage ? System.Text.Encoding.UTF8.GetString(logged.Span).ReplaceLineEndings(" ") : "";
+        Action<ILogger, string, string, string, int, string> log = reply.Code is 401 or 403
+            ? RestLog.AccessDenied
+            : RestLog.ActionCompleted;
+        log(logger, method, endpoint, request.RemoteAddress?.ToString() ?? "", reply.Code, text);
+        return reply;
+    }
+
+    private async ValueTask<HttpReply> DispatchActionAsync(
+        RestRequest request,
+        AccessRules access,
+        string method,
+        string endpoint
+    ) =>
+        (method, endpoint) switch
+        {
+            ("PATCH", _) => await PatchConfigAsync(request, access.GetConfigAccess(request)),
+            ("PUT", _) => await PutConfigAsync(request, access.GetConfigAccess(request)),
+            ("DELETE", "switchover") => await operators.CancelSwitchoverAsync(request.StoppingToken),
+            ("DELETE", "restart") => await restarts.CancelAsync(request.StoppingToken),
+            (_, "restart") => await restarts.RestartAsync(request),
+            (_, "reinitialize") => await restarts.ReinitializeAsync(request),
+            (_, "switchover") => await operators.SwitchoverAsync(request, isFailover: false),
+            (_, "failover") => await operators.SwitchoverAsync(request, isFailover: true),
+            (_, "check-promotion") => await operators.CheckPromotionAsync(request.StoppingToken),
+            (_, "check-config") => await CheckConfigAsync(request, access.GetConfigAccess(request)),
+            (_, "reload") => operators.Reload(),
+            // As in Patroni, this has no effect except on Windows.
+            (_, "sigterm") => HttpReply.Text(202, "shutdown scheduled"),
+            (_, "failsafe") => await failsafe.HandleAsync(request, access),
+            _ => HttpReply.Unsupported(method),
+        };
+
+    private ValueTask<HttpReply> PatchConfigAsync(RestRequest request, ConfigAccess access) =>
+        WithBodyAsync(request, (body, cancellationToken) => config.PatchAsync(body, access, cancellationToken));
+
+    private ValueTask<HttpReply> PutConfigAsync(RestRequest request, ConfigAccess access) =>
+        WithBodyAsync(request, (body, cancellationToken) => config.PutAsync(body, access, cancellationToken));
+
+    private ValueTask<HttpReply> CheckConfigAsync(RestRequest request, ConfigAccess access) =>
+        WithBodyAsync(request, (body, _) => config.Validator.CheckAsync(body, access));
+
+    private static async ValueTask<HttpReply> WithBodyAsync(
+        RestRequest request,
+        Func<System.Text.Json.JsonElement, CancellationToken, ValueTask<HttpReply>> handler
+    )
+    {
+        var (body, refusal) = await RequestBody.ReadAsync(request);
+        if (body is null)
+        {
+            return refusal!; // There is a refusal whenever there is no body.
+        }
+
+        return await handler(body.Value, request.StoppingToken);
+    }
+}

@@ -1,0 +1,77 @@
+using System.Buffers;
+using System.IO.Pipelines;
+
+namespace HaAgent.Rest.Http;
+
+/// <summary>Inspects the first request of a connection before Kestrel parses it.</summary>
+/// <remarks>
+/// Kestrel rejects some requests that health checks send with 400 (see <see cref="NonstandardRequest"/>), and has no
+/// setting to allow them. Such a request is rewritten, and the connection is closed after the response. The next one is
+/// then again the first on its connection, so only Kestrel ever decides where a request ends.
+/// </remarks>
+internal static class FirstRequestInspector
+{
+    /// <summary>Kestrel rejects a longer request line and headers anyway.</summary>
+    private const int MaxLength = HttpListener.MaxRequestLine + HttpListener.MaxHeaderBytes;
+
+    /// <summary>Reads until the headers of the first request are complete.</summary>
+    /// <returns>The rewritten request; null if Kestrel can parse the original.</returns>
+    /// <exception cref="OperationCanceledException">The headers did not arrive in time.</exception>
+    public static async ValueTask<NonstandardRequest?> InspectAsync(
+        PipeReader input,
+        CancellationToken cancellationToken
+    )
+    {
+        long examined = 0;
+        while (true)
+        {
+            var read = await input.ReadAsync(cancellationToken);
+            var buffer = read.Buffer.Slice(SkipEmptyLines(read.Buffer));
+            examined = Math.Min(examined, buffer.Length);
+            var isComplete = HasEndOfHeaders(buffer, examined);
+            if (
+                isComplete
+                && NonstandardRequest.TryRewrite(buffer.IsSingleSegment ? buffer.FirstSpan : buffer.ToArray())
+                    is { } nonstandard
+            )
+            {
+                input.AdvanceTo(buffer.GetPosition(nonstandard.OriginalLength));
+                return nonstandard;
+            }
+
+            if (isComplete || read.IsCompleted || buffer.Length > MaxLength)
+            {
+                // Leave the rest unexamined, so that Kestrel's first read returns at once.
+                input.AdvanceTo(buffer.Start, buffer.GetPosition(examined));
+                return null;
+            }
+
+            input.AdvanceTo(buffer.Start, buffer.End);
+            examined = buffer.Length;
+        }
+    }
+
+    /// <summary>Skips the empty lines before a request, which must be ignored (RFC 9112, section 2.2).</summary>
+    private static SequencePosition SkipEmptyLines(in ReadOnlySequence<byte> buffer)
+    {
+        var reader = new SequenceReader<byte>(buffer);
+        while (reader.IsNext((byte)'\n', advancePast: true) || reader.IsNext("\r\n"u8, advancePast: true)) { }
+
+        return reader.Position;
+    }
+
+    /// <summary>Whether the bytes that were not examined yet complete an empty line.</summary>
+    private static bool HasEndOfHeaders(in ReadOnlySequence<byte> buffer, long examined)
+    {
+        var reader = new SequenceReader<byte>(buffer.Slice(Math.Max(0, examined - 3)));
+        while (reader.TryAdvanceTo((byte)'\n'))
+        {
+            if (reader.IsNext((byte)'\n') || reader.IsNext("\r\n"u8))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+}

@@ -1,0 +1,71 @@
+namespace HaAgent.Rest.Http;
+
+/// <summary>Log messages of the REST API. Event ids 5000 to 5999.</summary>
+internal static partial class RestLog
+{
+    [LoggerMessage(
+        EventId = 5011,
+        Level = LogLevel.Warning,
+        Message = "Failed to resolve {Item} of restapi.allowlist: that host is denied until the name resolves"
+    )]
+    public static partial void UnresolvedAllowlistItem(ILogger logger, string item);
+
+    [LoggerMessage(
+        EventId = 5400,
+        Level = LogLevel.Warning,
+        Message = "The REST API is not protected: any client that reaches it can restart, reinitialize, fail over and "
+            + "reconfigure the cluster. Set restapi.authentication, restapi.allowlist or restapi.verify_client"
+    )]
+    public static partial void Unprotected(ILogger logger);
+
+    [LoggerMessage(EventId = 5013, Level = LogLevel.Debug, Message = "The host {Host} does not resolve: {Detail}")]
+    public static partial void UnresolvedMember(ILogger logger, string host, string detail);
+
+    [LoggerMessage(
+        EventId = 5020,
+        Level = LogLevel.Warning,
+        Message = "received failover request with leader specified - performing switchover instead"
+    )]
+    public static partial void FailoverWithLeader(ILogger logger);
+
+    [LoggerMessage(
+        EventId = 5021,
+        Level = LogLevel.Information,
+        Message = "{Method} /{Endpoint} from {Client}: {Code} {Text}"
+    )]
+    public static partial void ActionCompleted(
+        ILogger logger,
+        string method,
+        string endpoint,
+        string client,
+        int code,
+        string text
+    );
+
+    /// <summary>
+    /// Has its own event id, so that denied requests cannot exhaust the rate limit of <see cref="ActionCompleted"/>.
+    /// </summary>
+    [LoggerMessage(
+        EventId = 5454,
+        Level = LogLevel.Information,
+        Message = "{Method} /{Endpoint} from {Client}: {Code} {Text}"
+    )]
+    public static partial void AccessDenied(
+        ILogger logger,
+        string method,
+        string endpoint,
+        string client,
+        int code,
+        string text
+    );
+
+    [LoggerMessage(
+        EventId = 5040,
+        Level = LogLevel.Error,
+        Message = "The REST API keeps listening on its previous address: {Reason}"
+    )]
+    public static partial void ListenChangeFailed(ILogger logger, string reason);
+
+    [LoggerMessage(EventId = 5041, Level = LogLevel.Information, Message = "The REST API listens on {Addresses}")]
+    public static partial void Listening(ILogger logger, string addresses);
+}

@@ -1,0 +1,194 @@
+using System.Globalization;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+using HaAgent.Core.Status;
+
+namespace HaAgent.Rest.Metrics;
+
+/// <summary>The metric values that do not come from the published node status.</summary>
+/// <param name="DcsRoundTrips">The latency of individual DCS requests.</param>
+/// <param name="CertificateExpiry">Null if the API does not use TLS.</param>
+internal sealed record ProcessStatistics(
+    int LogQueueLength,
+    long LogRecordsLost,
+    DelayHistogram DcsRoundTrips,
+    DateTimeOffset? CertificateExpiry
+);
+
+/// <summary>Writes the <c>haagent_*</c> metrics, which Patroni does not have.</summary>
+internal static class HaAgentMetrics
+{
+    /// <param name="status">Null until the HA loop has published its first status.</param>
+    public static void Write(MetricsWriter metrics, NodeStatus? status, ProcessStatistics process)
+    {
+        WriteLease(metrics, status);
+        metrics.WriteHistogram("haagent_dcs_round_trip_seconds", "Latency of DCS requests.", process.DcsRoundTrips);
+        metrics.WriteGauge(
+            "haagent_guard_state",
+            "State of the lease guard.",
+            Format(GetGuardState(status?.Guard)),
+            "Values: 0=off, 1=watching, 2=missing, 3=fired"
+        );
+        WriteSlots(metrics, status?.Postgres.Sql as SqlReading.Answered);
+        WriteRecreatedSlots(metrics, status);
+        WriteInvalidSettings(metrics, status);
+        metrics.WriteGauge(
+            "haagent_unreadable_records",
+            "Keys in the DCS that are unreadable; haagentctl list names them.",
+            Format(status?.LastCluster?.Unreadable.Length ?? 0)
+        );
+        metrics.WriteGauge(
+            "haagent_watchdog_state",
+            "State of the host's watchdog device.",
+            Format(GetWatchdogState(status?.Guard)),
+            "Values: 0=not active, 1=active, 2=required and not usable"
+        );
+        metrics.WriteGauge(
+            "haagent_commits_delayed",
+            "Value is 1 while commits wait because no synchronous standby is left, and strict mode is on.",
+            Format(status?.AreCommitsDelayed == true ? 1 : 0)
+        );
+        metrics.WriteGauge(
+            "haagent_in_trouble",
+            "Value is 1 while this node has a problem that needs an operator; haagentctl list shows it.",
+            Format(status?.Problem is null ? 0 : 1)
+        );
+        WriteLoop(metrics, status?.Statistics ?? LoopStatistics.None);
+        WriteProcess(metrics, process);
+    }
+
+    private static void WriteLease(MetricsWriter metrics, NodeStatus? status)
+    {
+        metrics.WriteGaugePlaceholder(
+            "haagent_authority_left_seconds",
+            "Time until the write authority of this node expires unless it is renewed; 0 if the node is not the leader, +Inf while paused without a lease."
+        );
+        var delays = status?.RenewalDelays ?? DelayHistogram.Empty;
+        metrics.WriteGauge(
+            "haagent_lease_stall_seconds",
+            "Longest delay in sending a due lease renewal.",
+            MetricsWriter.Format(delays.Max)
+        );
+        metrics.WriteHistogram("haagent_lease_renewal_delay_seconds", "Delay in sending due lease renewals.", delays);
+        metrics.WriteHistogram(
+            "haagent_lease_renewal_answer_seconds",
+            "Time from sending a lease renewal until the HA loop knew its result.",
+            status?.RenewalLatencies ?? DelayHistogram.Empty
+        );
+    }
+
+    private static void WriteProcess(MetricsWriter metrics, ProcessStatistics process)
+    {
+        metrics.WriteGauge(
+            "haagent_log_queue_length",
+            "Log records waiting to be written.",
+            Format(process.LogQueueLength)
+        );
+        metrics.WriteCounter(
+            "haagent_log_records_lost_total",
+            "Log records lost because the queue was full or a write failed.",
+            Format(process.LogRecordsLost)
+        );
+        if (process.CertificateExpiry is { } expiry)
+        {
+            metrics.WriteGauge(
+                "haagent_restapi_certificate_expiry",
+                "When the certificate of the REST API expires, seconds since the epoch.",
+                MetricsWriter.FormatUnixTime(expiry)
+            );
+        }
+    }
+
+    public static string FormatRemainingAuthority(NodeStatus? status, Instant now)
+    {
+        if (status?.LeaderUntil == Instant.Never)
+        {
+            return "+Inf";
+        }
+
+        return MetricsWriter.Format(
+            status is not null && status.IsLeader(now) ? status.LeaderUntil - now : TimeSpan.Zero
+        );
+    }
+
+    private static void WriteSlots(MetricsWriter metrics, SqlReading.Answered? sql) =>
+        metrics.WriteLabeled(
+            "haagent_slot_kept_bytes",
+            "gauge",
+            "Bytes of WAL retained by a replication slot.",
+            "slot",
+            (sql?.Slots ?? [])
+                .Where(slot => slot.Restart.IsKnown)
+                .Select(slot =>
+                    (slot.Name, Format((long)(sql!.Position.Value - Math.Min(slot.Restart.Value, sql.Position.Value))))
+                )
+        ); // The lambda runs only if there is a reading.
+
+    private static void WriteInvalidSettings(MetricsWriter metrics, NodeStatus? status) =>
+        metrics.WriteGauge(
+            "haagent_invalid_settings",
+            "Invalid settings in the dynamic configuration; haagentctl list names them.",
+            Format(status?.Settings.InvalidSettings.Length ?? 0)
+        );
+
+    private static void WriteRecreatedSlots(MetricsWriter metrics, NodeStatus? status)
+    {
+        var recreated = (status?.LastCluster?.RecreatedSlots.Slots ?? []).Select(slot => slot.Name).ToList();
+        var configured = (status?.Settings.PermanentSlots ?? [])
+            .Where(slot => !slot.IsPhysical)
+            .Select(slot => slot.Name);
+        metrics.WriteLabeled(
+            "haagent_logical_slot_recreated",
+            "gauge",
+            "Value is 1 from the loss of a permanent logical slot until an operator acknowledges it.",
+            "slot",
+            configured.Union(recreated).Select(name => (name, recreated.Contains(name) ? "1" : "0"))
+        );
+    }
+
+    private static void WriteLoop(MetricsWriter metrics, LoopStatistics statistics)
+    {
+        metrics.WriteHistogram("haagent_loop_seconds", "Duration of HA cycles.", statistics.Cycles);
+        metrics.WriteCounter(
+            "haagent_internal_errors_total",
+            "Unexpected exceptions in the HA loop that were retried.",
+            Format(statistics.InternalErrors)
+        );
+        metrics.WriteLabeled(
+            "haagent_decisions_total",
+            "counter",
+            "Iterations of the HA loop by the reason for their decision.",
+            "reason",
+            statistics.Decisions.Select(decision => (decision.Key.ToString(), Format(decision.Value)))
+        );
+        metrics.WriteLabeled(
+            "haagent_last_handover_milliseconds",
+            "gauge",
+            "Duration of each phase on this node in the last leader change that it took part in.",
+            "phase",
+            statistics.LastHandover.Select(phase =>
+                (phase.Phase.ToString().ToLowerInvariant(), Format((long)phase.Duration.TotalMilliseconds))
+            )
+        );
+    }
+
+    private static int GetGuardState(GuardReading? guard) =>
+        guard switch
+        {
+            { HasFired: true } => 3,
+            null or { MissingSince: not null } => 2,
+            { IsOff: true } => 0,
+            _ => 1,
+        };
+
+    private static int GetWatchdogState(GuardReading? guard) =>
+        guard switch
+        {
+            { WatchdogProblem: not null } => 2,
+            { IsWatchdogActive: true } => 1,
+            _ => 0,
+        };
+
+    private static string Format(long count) => count.ToString(CultureInfo.InvariantCulture);
+}

@@ -1,0 +1,48 @@
+using System.Globalization;
+using System.Net;
+using HaAgent.Core.Election;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Model;
+
+namespace HaAgent.Rest.PeerClient;
+
+/// <summary>Parses another member's response to <c>POST /failsafe</c>.</summary>
+internal static class FailsafeResponseParser
+{
+    /// <summary>Never throws. A malformed response counts as a refusal.</summary>
+    public static FailsafeResponse Parse(NodeName member, HttpResponseMessage response, string body)
+    {
+        if (response.StatusCode != HttpStatusCode.OK || body != "Accepted")
+        {
+            var text = body.StartsWith('<') ? response.ReasonPhrase ?? "" : body;
+            return new FailsafeResponse(
+                member,
+                PromisedFor: null,
+                $"{(int)response.StatusCode} {PrintableText.Excerpt(text)}"
+            );
+        }
+
+        if (ParsePromiseDuration(GetHeader(response, "ttl")) is not { } promisedFor)
+        {
+            return new FailsafeResponse(member, PromisedFor: null, "its ttl header is not a number of seconds");
+        }
+
+        var isKnown = long.TryParse(GetHeader(response, "lsn"), CultureInfo.InvariantCulture, out var lsn) && lsn > 0;
+        return new FailsafeResponse(member, promisedFor, "") { Position = isKnown ? new Lsn((ulong)lsn) : Lsn.Unknown };
+    }
+
+    private static TimeSpan? ParsePromiseDuration(string? ttl)
+    {
+        if (ttl is null)
+        {
+            return FailsafeResponse.PatroniMinimumTtl;
+        }
+
+        return double.TryParse(ttl, CultureInfo.InvariantCulture, out var seconds) && double.IsFinite(seconds)
+            ? TimeSpan.FromSeconds(Math.Clamp(seconds, 0, int.MaxValue))
+            : null;
+    }
+
+    private static string? GetHeader(HttpResponseMessage response, string name) =>
+        response.Headers.TryGetValues(name, out var values) ? values.First() : null;
+}

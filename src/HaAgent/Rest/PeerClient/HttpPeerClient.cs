@@ -1,0 +1,338 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using System.Net.Sockets;
+using System.Text;
+using HaAgent.Configuration.Options;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Election;
+using HaAgent.Core.Model;
+using HaAgent.Rest.Status;
+using HaAgent.Rest.Tls;
+
+namespace HaAgent.Rest.PeerClient;
+
+/// <summary>Queries the REST APIs of the other members in parallel.</summary>
+/// <remarks>
+/// A missing response proves nothing (invariant S6 in docs/invariants.md). Only a refused connection proves that no
+/// agent is listening, and a TLS failure proves that the member is alive.
+/// <para>
+/// The HA loop calls this class on the event loop thread. <c>ConfigureAwait(false)</c> here, in
+/// <see cref="MemberClient"/> and in <see cref="MemberTlsStream"/> keeps the I/O and parsing off that thread.
+/// </para>
+/// </remarks>
+internal sealed class HttpPeerClient : IPeers, IDisposable
+{
+    private static readonly TimeSpan WarmUpTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>
+    /// A certificate can expire at any time. The interval exceeds the connection lifetime, so that every check performs
+    /// a new handshake.
+    /// </summary>
+    private static readonly TimeSpan TlsCheckInterval = MemberClient.ConnectionLifetime + TimeSpan.FromSeconds(5);
+
+    private readonly TimeProvider _clock;
+    private readonly ILogger _logger;
+    private readonly MemberClient _client;
+    private readonly CancellationTokenSource _stop = new();
+
+    /// <summary>The last TLS error that was logged for each member.</summary>
+    private readonly ConcurrentDictionary<NodeName, string> _tlsErrors = new();
+    private ImmutableArray<PeerAddress> _checkedPeers = [];
+    private long _nextCheckAt;
+
+    /// <param name="settings">See <see cref="ApplyOptions"/>.</param>
+    /// <param name="connectTimeout">
+    /// Measured on the system clock, not on <paramref name="clock"/>; null uses
+    /// <see cref="MemberClient.DefaultConnectTimeout"/>.
+    /// </param>
+    public HttpPeerClient(
+        TimeProvider clock,
+        ILoggerFactory loggerFactory,
+        CtlOptions settings,
+        TimeSpan? connectTimeout = null
+    )
+    {
+        _clock = clock;
+        _logger = loggerFactory.CreateLogger("HaAgent.Peers");
+        _client = new MemberClient(settings, connectTimeout ?? MemberClient.DefaultConnectTimeout, _logger);
+    }
+
+    /// <summary>Sets the credentials and certificates for later requests.</summary>
+    public void ApplyOptions(CtlOptions settings)
+    {
+        _client.ApplyOptions(settings);
+        _tlsErrors.Clear(); // Errors that persist are logged again.
+        Volatile.Write(ref _nextCheckAt, 0);
+    }
+
+    /// <summary>
+    /// Checks the TLS connections to the other members in advance, because during an election it is too late to replace
+    /// a certificate. The check runs after a start or a reload, when a member's address changes, and every few minutes.
+    /// </summary>
+    /// <remarks>Called on the event loop thread after each cycle. Does not block.</remarks>
+    public void CheckPeersIfDue(ClusterState cluster, NodeName self)
+    {
+        ImmutableArray<PeerAddress> tlsPeers =
+        [
+            .. from member in cluster.Members
+            where member.Name != self && member.ApiUrl?.StartsWith("https:", StringComparison.OrdinalIgnoreCase) == true
+            select new PeerAddress(member.Name, member.ApiUrl!), // Not null because of the filter.
+        ];
+        var now = Instant.Now(_clock);
+        if (now.Ticks < Volatile.Read(ref _nextCheckAt) && tlsPeers.SequenceEqual(_checkedPeers))
+        {
+            return;
+        }
+
+        _checkedPeers = tlsPeers;
+        Volatile.Write(ref _nextCheckAt, (now + TlsCheckInterval).Ticks);
+        WarmUp(tlsPeers);
+        foreach (var member in cluster.Members.Where(member => member.Name != self))
+        {
+            if (Uri.TryCreate(member.ApiUrl, UriKind.Absolute, out var url))
+            {
+                _client.CheckCredentials(url);
+            }
+        }
+    }
+
+    /// <summary>Finds out which process listens at an address. Network errors are not thrown.</summary>
+    /// <param name="api">
+    /// The API URL. The probe requests <c>/</c>, which returns the status document without querying PostgreSQL.
+    /// </param>
+    /// <exception cref="OperationCanceledException"><paramref name="cancellationToken"/> was canceled.</exception>
+    public async Task<ApiProbeResult> IdentifyAsync(Uri api, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        using var deadline = new CancellationTokenSource(timeout, _clock);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
+        try
+        {
+            using var response = await _client.SendAsync(HttpMethod.Get, new Uri(api, "/"), linked.Token);
+            var body = await response.Content.ReadAsByteArrayAsync(linked.Token);
+            return StatusDocument.Identify(body);
+        }
+        catch (HttpRequestException e)
+            when (e.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionRefused })
+        {
+            return ApiProbeResult.Refused;
+        }
+        catch (Exception e) when (PeerTlsException.Find(e) is not null)
+        {
+            return ApiProbeResult.Unidentified; // The TLS handshake failed, but a server is listening.
+        }
+        catch (Exception e) when (IsRequestFailure(e) && !cancellationToken.IsCancellationRequested)
+        {
+            return ApiProbeResult.NoResponse;
+        }
+    }
+
+    public async Task<ImmutableArray<PeerReading>> PollAsync(
+        ImmutableArray<PeerAddress> peers,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        using var deadline = new CancellationTokenSource(timeout, _clock);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
+        var readings = await Task.WhenAll(peers.Select(peer => PollPeerAsync(peer, linked.Token)))
+            .ConfigureAwait(false);
+        cancellationToken.ThrowIfCancellationRequested();
+        return [.. readings];
+    }
+
+    public async Task<ImmutableArray<FailsafeResponse>> RequestFailsafeAsync(
+        ImmutableArray<PeerAddress> peers,
+        string body,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        using var deadline = new CancellationTokenSource(timeout, _clock);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
+        var readings = await Task.WhenAll(peers.Select(peer => RequestAcknowledgementAsync(peer, body, linked.Token)))
+            .ConfigureAwait(false);
+        cancellationToken.ThrowIfCancellationRequested();
+        return [.. readings];
+    }
+
+    public void WarmUp(ImmutableArray<PeerAddress> peers)
+    {
+        foreach (var peer in peers)
+        {
+            // The task handles its own errors.
+            _ = WarmUpConnectionAsync(peer);
+        }
+    }
+
+    public void Dispose()
+    {
+        _stop.Cancel();
+        _client.Dispose();
+        _stop.Dispose();
+    }
+
+    private static bool IsRequestFailure(Exception e) =>
+        e is HttpRequestException or SocketException or IOException or OperationCanceledException;
+
+    private async Task<FailsafeResponse> RequestAcknowledgementAsync(
+        PeerAddress peer,
+        string requestBody,
+        CancellationToken cancellationToken
+    )
+    {
+        if (!Uri.TryCreate(peer.ApiUrl, UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https"))
+        {
+            return new FailsafeResponse(peer.Name, PromisedFor: null, $"its address cannot be used: {peer.ApiUrl}");
+        }
+
+        try
+        {
+            using var response = await _client
+                .SendAsync(HttpMethod.Post, new Uri(url, "/failsafe"), cancellationToken, requestBody)
+                .ConfigureAwait(false);
+            var text = Encoding.UTF8.GetString(
+                await response.Content.ReadAsByteArrayAsync(cancellationToken).ConfigureAwait(false)
+            ); // Ignore the charset header, which a proxy may have changed.
+            return FailsafeResponseParser.Parse(peer.Name, response, text);
+        }
+        catch (Exception e) when (IsRequestFailure(e))
+        {
+            return new FailsafeResponse(
+                peer.Name,
+                PromisedFor: null,
+                e is OperationCanceledException ? "no answer in time" : e.Message
+            );
+        }
+    }
+
+    private async Task<PeerReading> PollPeerAsync(PeerAddress peer, CancellationToken cancellationToken)
+    {
+        var requestedAt = Instant.Now(_clock);
+        if (!Uri.TryCreate(peer.ApiUrl, UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https"))
+        {
+            PeersLog.UnusableUrl(_logger, peer.Name.Value, peer.ApiUrl);
+            return new PeerReading(peer.Name, requestedAt, new PeerResponse.Unreachable(PeerFailure.TimedOut));
+        }
+
+        var answer = await FetchStatusAsync(peer, url, cancellationToken).ConfigureAwait(false);
+        return new PeerReading(peer.Name, requestedAt, answer);
+    }
+
+    private async Task<PeerResponse> FetchStatusAsync(PeerAddress peer, Uri url, CancellationToken cancellationToken)
+    {
+        try
+        {
+            using var response = await _client.SendAsync(HttpMethod.Get, url, cancellationToken).ConfigureAwait(false);
+            var body = await response.Content.ReadAsByteArrayAsync(cancellationToken).ConfigureAwait(false);
+            RecordSuccess(peer);
+            return PeerStatusParser.Parse(body);
+        }
+        catch (HttpRequestException e)
+            when (e.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionRefused })
+        {
+            return new PeerResponse.Unreachable(PeerFailure.Refused);
+        }
+        catch (Exception e) when (PeerTlsException.Find(e) is not null)
+        {
+            RecordFailure(peer, e);
+            return new PeerResponse.Unreachable(PeerFailure.TlsFailed);
+        }
+        catch (Exception e) when (IsRequestFailure(e))
+        {
+            // A timeout, a reset, a missing route or a failed DNS lookup says nothing about the member. An unwrapped
+            // SocketException occurs if the connection is reset before HttpClient reads the remote address.
+            PeersLog.NoResponse(_logger, peer.Name.Value, e.Message);
+            return new PeerResponse.Unreachable(PeerFailure.TimedOut);
+        }
+    }
+
+    private async Task WarmUpConnectionAsync(PeerAddress peer)
+    {
+        if (!Uri.TryCreate(peer.ApiUrl, UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https"))
+        {
+            return;
+        }
+
+        try
+        {
+            using var deadline = new CancellationTokenSource(WarmUpTimeout, _clock);
+            using var linked = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, deadline.Token);
+            using var response = await _client
+                .SendAsync(HttpMethod.Options, new Uri(url, "/"), linked.Token)
+                .ConfigureAwait(false);
+            RecordSuccess(peer);
+        }
+        catch (Exception e) when (IsRequestFailure(e) || e is ObjectDisposedException)
+        {
+            RecordFailure(peer, e);
+        }
+    }
+
+    private void RecordSuccess(PeerAddress peer)
+    {
+        if (_tlsErrors.TryRemove(peer.Name, out _))
+        {
+            PeersLog.TlsRecovered(_logger, peer.Name.Value);
+        }
+    }
+
+    /// <summary>
+    /// Logs a failed request. A TLS failure is logged once as an error, because it does not resolve itself and can lose
+    /// commits if it is discovered only during an election.
+    /// </summary>
+    private void RecordFailure(PeerAddress peer, Exception e)
+    {
+        if (PeerTlsException.Find(e) is not { Message: var tlsError })
+        {
+            PeersLog.NoResponse(_logger, peer.Name.Value, e.Message);
+        }
+        else if (!_tlsErrors.TryGetValue(peer.Name, out var logged) || logged != tlsError)
+        {
+            _tlsErrors[peer.Name] = tlsError;
+            PeersLog.TlsFailed(_logger, peer.Name.Value, tlsError);
+        }
+    }
+}
+
+/// <summary>Log messages about requests to other members.</summary>
+internal static partial class PeersLog
+{
+    [LoggerMessage(
+        EventId = 5110,
+        Level = LogLevel.Warning,
+        Message = "Member {Peer} publishes an api_url that cannot be used: {Url}"
+    )]
+    public static partial void UnusableUrl(ILogger logger, string peer, string url);
+
+    [LoggerMessage(EventId = 5111, Level = LogLevel.Debug, Message = "Request to member {Peer} failed: {Detail}")]
+    public static partial void NoResponse(ILogger logger, string peer, string detail);
+
+    [LoggerMessage(
+        EventId = 5250,
+        Level = LogLevel.Error,
+        Message = "Member {Peer} is alive, but its WAL position cannot be queried because TLS fails: {Detail}. Fix this before the leader fails: an election would wait up to ttl for {Peer}, and may then promote a replica that lacks commits"
+    )]
+    public static partial void TlsFailed(ILogger logger, string peer, string detail);
+
+    [LoggerMessage(
+        EventId = 5251,
+        Level = LogLevel.Information,
+        Message = "TLS connections to member {Peer} work again"
+    )]
+    public static partial void TlsRecovered(ILogger logger, string peer);
+
+    [LoggerMessage(
+        EventId = 5210,
+        Level = LogLevel.Error,
+        Message = "The certificates for requests to other members were not reloaded: {Problem}"
+    )]
+    public static partial void CertificateReloadFailed(ILogger logger, string problem);
+
+    [LoggerMessage(
+        EventId = 6350,
+        Level = LogLevel.Error,
+        Message = "The member at {Address} does not use TLS, so it is not sent the REST password, and failsafe mode "
+            + "cannot reach it. Set restapi.certfile there, or ctl.insecure here"
+    )]
+    public static partial void PasswordWithheld(ILogger logger, string address);
+}

@@ -1,0 +1,182 @@
+using System.Collections.Concurrent;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Runtime.InteropServices;
+using System.Text;
+using HaAgent.Configuration.Options;
+using HaAgent.Configuration.Tls;
+using HaAgent.Core.Settings;
+using HaAgent.Rest.Tls;
+
+namespace HaAgent.Rest.PeerClient;
+
+/// <summary>
+/// Sends requests to the REST APIs of other members, using the credentials and certificates of the <c>ctl</c> section.
+/// </summary>
+/// <remarks>Requests may start on the event loop thread, so every await uses <c>ConfigureAwait(false)</c>.</remarks>
+internal sealed class MemberClient : IDisposable
+{
+    /// <summary>
+    /// Connections are reopened after this time, which repeats the DNS lookup and the certificate check.
+    /// </summary>
+    public static readonly TimeSpan ConnectionLifetime = TimeSpan.FromMinutes(5);
+
+    /// <summary>The timeout for opening a connection, including the TLS handshake.</summary>
+    public static readonly TimeSpan DefaultConnectTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly TimeSpan _connectTimeout;
+    private readonly ILogger _logger;
+    private readonly ConcurrentDictionary<string, bool> _reportedPlainText = new();
+    private volatile ClientState _state;
+
+    public MemberClient(CtlOptions settings, TimeSpan connectTimeout, ILogger logger)
+    {
+        _connectTimeout = connectTimeout;
+        _logger = logger;
+        _state = new ClientState(
+            CreateHttpClient(MemberTls.CreateFallback(settings)),
+            MemberTls.DoesAgentVerify(settings),
+            settings
+        );
+        ApplyOptions(settings);
+    }
+
+    /// <summary>
+    /// Applies new credentials and rereads the certificate files. If a file is unusable, the previous certificates stay
+    /// in use.
+    /// </summary>
+    /// <remarks>
+    /// The replaced HTTP client is not disposed, because that could abort a request during an election. Its idle
+    /// connections close by themselves.
+    /// </remarks>
+    public void ApplyOptions(CtlOptions settings)
+    {
+        var (client, wasVerifying, _) = _state;
+        var verifies = MemberTls.DoesAgentVerify(settings);
+        _reportedPlainText.Clear();
+        try
+        {
+            _state =
+                verifies || wasVerifying
+                    ? new ClientState(CreateHttpClient(MemberTls.CreateForAgent(settings)), verifies, settings)
+                    : new ClientState(client, VerifiesServers: false, settings);
+        }
+        catch (ConfigurationException e)
+        {
+            _state = wasVerifying
+                ? _state with
+                {
+                    Settings = settings,
+                }
+                : new ClientState(CreateHttpClient(MemberTls.CreateFallback(settings)), verifies, settings);
+            PeersLog.CertificateReloadFailed(_logger, e.Message);
+        }
+    }
+
+    /// <summary>Sends a request and buffers the response.</summary>
+    /// <param name="json">The request body; null for none.</param>
+    /// <exception cref="HttpRequestException">
+    /// The request failed. Other exceptions of <see cref="HttpClient"/> also pass through.
+    /// </exception>
+    public async Task<HttpResponseMessage> SendAsync(
+        HttpMethod method,
+        Uri url,
+        CancellationToken cancellationToken,
+        string? json = null
+    )
+    {
+        var state = _state;
+        using var request = new HttpRequestMessage(method, url);
+        if (json is not null)
+        {
+            // Disposed with the request.
+            request.Content = new StringContent(json, Encoding.UTF8, "application/json");
+        }
+
+        if (CtlOptions.NeedsCredentials(method) && GetCredentials(url, state.Settings) is { } credentials)
+        {
+            request.Headers.TryAddWithoutValidation("Authorization", credentials.ToHeader());
+        }
+
+        return await state
+            .Client.SendAsync(request, HttpCompletionOption.ResponseContentRead, cancellationToken)
+            .ConfigureAwait(false);
+    }
+
+    /// <summary>Logs an error if the password would not be sent to this URL.</summary>
+    public void CheckCredentials(Uri url) => _ = GetCredentials(url, _state.Settings);
+
+    public void Dispose() => _state.Client.Dispose();
+
+    private BasicCredentials? GetCredentials(Uri url, CtlOptions settings)
+    {
+        if (settings.Authentication is null || settings.MaySendCredentialsTo(url))
+        {
+            return settings.Authentication;
+        }
+
+        if (_reportedPlainText.TryAdd(url.Authority, true))
+        {
+            PeersLog.PasswordWithheld(_logger, url.Authority);
+        }
+
+        return null;
+    }
+
+    private HttpClient CreateHttpClient(SslClientAuthenticationOptions tls)
+    {
+        var handler = new SocketsHttpHandler
+        {
+            UseProxy = false, // A proxy from the environment is meant for external traffic.
+            UseCookies = false,
+            AllowAutoRedirect = false,
+            ActivityHeadersPropagator = null,
+            ConnectTimeout = _connectTimeout,
+            // Shorter than the server's keep-alive timeout.
+            PooledConnectionIdleTimeout = TimeSpan.FromSeconds(60),
+            PooledConnectionLifetime = ConnectionLifetime,
+            MaxConnectionsPerServer = 4,
+            ConnectCallback = (context, cancellationToken) => ConnectAsync(context, tls, cancellationToken),
+        };
+        var client = new HttpClient(handler)
+        {
+            Timeout = Timeout.InfiniteTimeSpan,
+            MaxResponseContentBufferSize = 1 << 20,
+        };
+        client.DefaultRequestHeaders.TryAddWithoutValidation(
+            "User-Agent",
+            $"HaAgent/{ProductVersion.Current} .NET/{Environment.Version} {RuntimeInformation.RuntimeIdentifier}"
+        );
+        return client;
+    }
+
+    /// <summary>
+    /// Performs the TLS handshake here, because the exceptions of <see cref="HttpClient"/> do not distinguish a member
+    /// that rejects the client certificate from one that is down.
+    /// </summary>
+    private static async ValueTask<Stream> ConnectAsync(
+        SocketsHttpConnectionContext context,
+        SslClientAuthenticationOptions tls,
+        CancellationToken cancellationToken
+    )
+    {
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        try
+        {
+            await socket.ConnectAsync(context.DnsEndPoint, cancellationToken).ConfigureAwait(false);
+            var plain = new NetworkStream(socket, ownsSocket: true);
+            return context.InitialRequestMessage.RequestUri is { Scheme: "https" }
+                ? await MemberTlsStream
+                    .OpenAsync(plain, context.DnsEndPoint.Host, tls, cancellationToken)
+                    .ConfigureAwait(false)
+                : plain;
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+
+    private sealed record ClientState(HttpClient Client, bool VerifiesServers, CtlOptions Settings);
+}

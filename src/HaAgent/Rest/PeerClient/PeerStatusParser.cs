@@ -1,0 +1,93 @@
+using System.Text.Json;
+using HaAgent.Core.Election;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Model;
+using HaAgent.Core.Settings;
+using HaAgent.Rest.Status;
+
+namespace HaAgent.Rest.PeerClient;
+
+/// <summary>
+/// Parses another member's response to <c>GET /patroni</c>, which reports its WAL position during an election.
+/// </summary>
+internal static class PeerStatusParser
+{
+    /// <remarks>
+    /// A body that is not a JSON object is treated like a timeout. Returning <see cref="PeerFailure.NoPosition"/> would
+    /// count as evidence that the member's PostgreSQL is down.
+    /// </remarks>
+    public static PeerResponse Parse(ReadOnlyMemory<byte> body)
+    {
+        if (!JsonInput.TryParse(body.Span, out var root, out _) || root.ValueKind != JsonValueKind.Object)
+        {
+            return new PeerResponse.Unreachable(PeerFailure.TimedOut);
+        }
+
+        return FindPosition(root) is { } position
+            ? ParseStatus(root, position)
+            : new PeerResponse.Unreachable(PeerFailure.NoPosition);
+    }
+
+    private static PeerResponse.Answered ParseStatus(JsonElement root, JsonElement position)
+    {
+        var role = ReadText(root, "role");
+        var inRecovery = !position.TryGetProperty("location", out _) && role is not ("primary" or "master");
+        return new PeerResponse.Answered(
+            inRecovery,
+            inRecovery
+                ? Lsn.Max(ReadLsn(position, "received_location"), ReadLsn(position, "replayed_location"))
+                : ReadLsn(position, "location"),
+            Timeline.FromInput(root.TryGetProperty("timeline", out var timeline) ? timeline.TryAsUInt32() : null),
+            root.TryGetProperty("tags", out var tags) ? TagsReader.ReadPublished(tags) : Tags.None,
+            WatchdogFailed: root.TryGetProperty("watchdog_failed", out var failed) && IsTruthy(failed),
+            ReadText(root, "state"),
+            role
+        )
+        {
+            ReplayPaused = position.TryGetProperty("paused", out var paused) && paused.ValueKind == JsonValueKind.True,
+            HasMoreToReplay = ReadLsn(position, "received_location") > ReadLsn(position, "replayed_location"),
+            IsReplayingLocalWal =
+                position.TryGetProperty(StatusDocument.ReplaysOwnWalKey, out var replaysOwnWal)
+                && replaysOwnWal.ValueKind == JsonValueKind.True,
+            IsStreaming = ReadText(root, "replication_state") == "streaming",
+            ClusterTimeline = ReadClusterTimeline(root),
+        };
+    }
+
+    private static Timeline? ReadClusterTimeline(JsonElement root)
+    {
+        if (!root.TryGetProperty("haagent", out var extension) || extension.ValueKind != JsonValueKind.Object)
+        {
+            return null;
+        }
+
+        return
+            extension.TryGetProperty(StatusDocument.ClusterTimelineKey, out var field)
+            && field.TryAsUInt32() is { } number
+            ? Timeline.FromInput(number)
+            : null;
+    }
+
+    private static JsonElement? FindPosition(JsonElement root) => FindObject(root, "xlog") ?? FindObject(root, "wal");
+
+    private static JsonElement? FindObject(JsonElement parent, string name) =>
+        parent.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.Object ? value : null;
+
+    private static Lsn ReadLsn(JsonElement position, string name) =>
+        position.TryGetProperty(name, out var value)
+        && value.ValueKind == JsonValueKind.Number
+        && value.TryGetInt64(out var lsn)
+            ? new Lsn((ulong)Math.Max(lsn, 0))
+            : Lsn.Unknown;
+
+    private static string ReadText(JsonElement root, string name) =>
+        root.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String
+            ? PrintableText.Excerpt(value.GetString() ?? "")
+            : "";
+
+    private static uint? TryAsUInt32(this JsonElement value) =>
+        value.ValueKind == JsonValueKind.Number && value.TryGetUInt32(out var number) ? number : null;
+
+    private static bool IsTruthy(JsonElement value) =>
+        value.ValueKind is not (JsonValueKind.False or JsonValueKind.Null or JsonValueKind.Undefined);
+}

@@ -1,0 +1,61 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Settings;
+using HaAgent.Core.Settings.Dynamic;
+
+namespace HaAgent.Rest.Status;
+
+/// <summary>The cluster-wide modes from the dynamic configuration that affect REST responses.</summary>
+internal sealed record ClusterModes(
+    bool IsSynchronous,
+    bool IsQuorum,
+    bool IsStandbyCluster,
+    bool IsFailsafeEnabled,
+    bool IsPaused
+)
+{
+    public static readonly ClusterModes None = new(
+        IsSynchronous: false,
+        IsQuorum: false,
+        IsStandbyCluster: false,
+        IsFailsafeEnabled: false,
+        IsPaused: false
+    );
+
+    /// <param name="effectiveSettings">
+    /// This agent's effective settings, which are used instead while the document in the DCS has invalid values.
+    /// </param>
+    public static ClusterModes FromConfig(ConfigDocument? config, HaSettings? effectiveSettings)
+    {
+        if (config is null || DynamicDocument.Parse(config.Json) is not { } root)
+        {
+            return None;
+        }
+
+        if (effectiveSettings is { InvalidSettings.IsEmpty: false, Sync: var sync })
+        {
+            var isQuorum = sync.Mode == SyncMode.Quorum;
+            return new ClusterModes(
+                sync.IsOn,
+                isQuorum,
+                effectiveSettings.Standby is not null,
+                effectiveSettings.Failsafe,
+                effectiveSettings.Pause
+            );
+        }
+
+        var isStandbyCluster = StandbyCluster.FindSection(root) is not null;
+        var mode = SyncSettings.ReadMode(root["synchronous_mode"]);
+        return new ClusterModes(
+            IsSynchronous: !isStandbyCluster && mode is SyncMode.On or SyncMode.Quorum,
+            IsQuorum: !isStandbyCluster && mode == SyncMode.Quorum,
+            IsStandbyCluster: isStandbyCluster,
+            IsFailsafeEnabled: ValueParsers.ParseBool(root["failsafe_mode"]) == true,
+            IsPaused: ValueParsers.ParseBool(root["pause"]) == true
+        );
+    }
+
+    /// <summary>Whether the member is one of the standbys that commits may wait for.</summary>
+    public bool CountsAsSynchronous(SyncState sync, string member) =>
+        IsSynchronous && sync.Voters.Contains(member, StringComparer.OrdinalIgnoreCase);
+}

@@ -1,0 +1,44 @@
+using HaAgent.Core.Server;
+
+namespace HaAgent.Rest.Status;
+
+/// <summary>
+/// Provides the document of <c>GET /patroni</c>, with WAL positions that were read after the request arrived.
+/// Concurrent requests share one probe.
+/// </summary>
+internal sealed class FreshStatusProvider
+{
+    /// <summary>The other members wait two seconds for the whole response.</summary>
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);
+
+    private readonly StatusResponseCache _statusCache;
+    private readonly IPostgresServer _postgres;
+    private readonly CancellationToken _stoppingToken;
+    private readonly CoalescedQuery<byte[]> _probe;
+
+    public FreshStatusProvider(
+        StatusResponseCache statusCache,
+        IPostgresServer postgres,
+        TimeProvider clock,
+        CancellationToken stoppingToken
+    )
+    {
+        (_statusCache, _postgres, _stoppingToken) = (statusCache, postgres, stoppingToken);
+        _probe = new CoalescedQuery<byte[]>(ProbeAndRenderAsync, () => ProbeTimeout, clock, stoppingToken);
+    }
+
+    /// <returns>Null until the HA loop has published its first status.</returns>
+    public async ValueTask<byte[]?> GetDocumentAsync() =>
+        _statusCache.Status is null
+            ? null
+            : await _probe.GetAsync(ProbeTimeout) ?? _statusCache.RenderForPeer(freshReading: null);
+
+    private async Task<byte[]?> ProbeAndRenderAsync()
+    {
+        var requestedAt = _statusCache.Now;
+        var reading = await _postgres.ProbeAsync(requestedAt + ProbeTimeout, _stoppingToken);
+        return _statusCache.RenderForPeer(
+            reading.Sql is SqlReading.Answered answered && answered.QueriedAt >= requestedAt ? reading : null
+        );
+    }
+}

@@ -1,0 +1,212 @@
+using System.Text.Json;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Model;
+using HaAgent.Rest.Http;
+
+namespace HaAgent.Rest.Status;
+
+/// <summary>
+/// Pure functions that decide the result of the health checks, <c>/liveness</c> and <c>/readiness</c>.
+/// </summary>
+/// <remarks>
+/// Load balancers route writes by these results, so two nodes must never return 200 for <c>/primary</c> at the same
+/// time (invariant S1 in docs/invariants.md).
+/// </remarks>
+internal static class HealthRules
+{
+    private const int Ok = 200;
+    private const int Unavailable = 503;
+
+    /// <summary>
+    /// Returns 200 or 503 for a health check. As in Patroni, most endpoints match a substring of the path.
+    /// </summary>
+    public static int GetStatusCode(ReportedNodeState node, Instant now, RequestTarget target)
+    {
+        if (node.Status.IsStale(now))
+        {
+            return Unavailable;
+        }
+
+        var path = target.Path == "/" ? "/primary" : target.Path;
+        var isLeader = node.Status.IsLeader(now);
+        if (
+            path.Contains("standby_leader", StringComparison.Ordinal)
+            || path.Contains("standby-leader", StringComparison.Ordinal)
+        )
+        {
+            return ToStatusCode(IsStandbyLeader(node, isLeader));
+        }
+
+        if (path.Contains("leader", StringComparison.Ordinal))
+        {
+            return ToStatusCode(IsPausedWithoutDcs(node) ? node.Role is "primary" or "standby_leader" : isLeader);
+        }
+
+        if (
+            path.Contains("master", StringComparison.Ordinal)
+            || path.Contains("primary", StringComparison.Ordinal)
+            || path.Contains("read-write", StringComparison.Ordinal)
+        )
+        {
+            return ToStatusCode(IsPrimary(node, isLeader));
+        }
+
+        return ToStatusCode(MatchesReadEndpoint(node, isLeader, path, target) && TagsMatch(node, target));
+    }
+
+    /// <summary>
+    /// <c>GET /liveness</c>: whether the HA loop is on time, or late by less than <c>ttl</c> (twice <c>ttl</c> without
+    /// a running primary).
+    /// </summary>
+    public static bool IsAlive(ReportedNodeState node, Instant now)
+    {
+        var status = node.Status;
+        var hasPrimary = status.Role == PostgresRole.Primary && status.Postgres.IsRunning;
+        return status.IsPaused || status.NextRun + (hasPrimary ? status.Settings.Ttl : status.Settings.Ttl * 2) > now;
+    }
+
+    /// <summary>
+    /// <c>GET /readiness</c>: whether the node is the leader, or a streaming replica within the allowed lag.
+    /// </summary>
+    public static bool IsReady(ReportedNodeState node, Instant now, RequestTarget target)
+    {
+        if (node.Status.IsStale(now))
+        {
+            return false;
+        }
+
+        if (node.Status.IsLeader(now))
+        {
+            return true;
+        }
+
+        if (
+            node.Status.State != PostgresState.Running
+            || node.Status.IsUnsafeForReads
+            || node.ReplicationState != "streaming"
+        )
+        {
+            return false;
+        }
+
+        if (node.Cluster is null && node.Sql?.LatestEnd.IsKnown != true)
+        {
+            return false;
+        }
+
+        var location = target.GetParameter("mode") == "write" ? node.ReceivedLsn : node.ReplayedLsn;
+        var maxLag = GetMaxLag(target) ?? node.Status.Settings.MaximumLagOnFailover.Value;
+        return node.LeaderLsn.AheadOf(location).Value <= maxLag;
+    }
+
+    private static bool IsPrimary(ReportedNodeState node, bool isLeader) =>
+        IsPausedWithoutDcs(node) ? node.Role == "primary" : isLeader && !node.IsStandbyCluster;
+
+    private static bool IsStandbyLeader(ReportedNodeState node, bool isLeader) =>
+        IsPausedWithoutDcs(node)
+            ? node.Role == "standby_leader"
+            : isLeader && node.IsStandbyCluster && (node.Role is "replica" or "standby_leader");
+
+    /// <summary>
+    /// While the cluster is paused and the DCS is unreachable, the operator is in control and only the role of the
+    /// local server counts. An old cluster state does not show which node is the leader now.
+    /// </summary>
+    private static bool IsPausedWithoutDcs(ReportedNodeState node) =>
+        node.Status.Cluster is null && node.Status.IsPaused;
+
+    private static bool MatchesReadEndpoint(ReportedNodeState node, bool isLeader, string path, RequestTarget target)
+    {
+        if (path.Contains("replica", StringComparison.Ordinal))
+        {
+            return IsReplica(node, isLeader, target);
+        }
+
+        var isPrimaryOrStandbyLeader = IsPrimary(node, isLeader) || IsStandbyLeader(node, isLeader);
+        if (
+            path.Contains("read-only", StringComparison.Ordinal)
+            && !path.Contains("sync", StringComparison.Ordinal)
+            && !path.Contains("quorum", StringComparison.Ordinal)
+        )
+        {
+            return isPrimaryOrStandbyLeader || IsReplica(node, isLeader, target);
+        }
+
+        if (path.Contains("health", StringComparison.Ordinal))
+        {
+            return node.State == "running";
+        }
+
+        return node.Cluster is not null
+            && path switch
+            {
+                "/sync" or "/synchronous" => node.IsSyncStandby && IsReplica(node, isLeader, target),
+                "/quorum" => node.IsQuorumStandby && IsReplica(node, isLeader, target),
+                "/async" or "/asynchronous" => !node.IsSyncStandby
+                    && !node.IsQuorumStandby
+                    && IsReplica(node, isLeader, target),
+                "/read-only-quorum" => isPrimaryOrStandbyLeader
+                    || (node.IsQuorumStandby && IsReplica(node, isLeader, target)),
+                "/read-only-sync" or "/read-only-synchronous" => isPrimaryOrStandbyLeader
+                    || (node.IsSyncStandby && IsReplica(node, isLeader, target)),
+                _ => false,
+            };
+    }
+
+    private static bool IsReplica(ReportedNodeState node, bool isLeader, RequestTarget target)
+    {
+        var isExcluded = node.Status.Settings.Tags.NoLoadBalance || node.Status.IsUnsafeForReads;
+        if (isExcluded || node.Role != "replica" || node.State != "running")
+        {
+            return false;
+        }
+
+        // A standby leader is in recovery, but it must not pass the replica health checks.
+        if (isLeader && node.IsStandbyCluster && !IsPausedWithoutDcs(node))
+        {
+            return false;
+        }
+
+        var filter = target.GetParameter("replication_state");
+        return !IsLagging(node, target) && (filter is null || filter == node.ReplicationState);
+    }
+
+    private static bool IsLagging(ReportedNodeState node, RequestTarget target) =>
+        GetMaxLag(target) is { } maxLag
+        && node.LeaderLsn.IsKnown
+        && node.LeaderLsn.AheadOf(node.ReplayedLsn).Value > maxLag;
+
+    private static long? GetMaxLag(RequestTarget target) => ValueParsers.ParseInteger(target.GetParameter("lag"), "B");
+
+    private static bool TagsMatch(ReportedNodeState node, RequestTarget target)
+    {
+        const string prefix = "tag_";
+        if (!target.Query.Keys.Any(name => name.StartsWith(prefix, StringComparison.Ordinal)))
+        {
+            return true;
+        }
+
+        using var tags = JsonDocument.Parse(node.Status.Settings.Tags.Json);
+        foreach (var (name, wanted) in target.Query)
+        {
+            if (
+                name.StartsWith(prefix, StringComparison.Ordinal)
+                && (!tags.RootElement.TryGetProperty(name[prefix.Length..], out var tag) || FormatTag(tag) != wanted)
+            )
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    private static string FormatTag(JsonElement tag) =>
+        tag.ValueKind switch
+        {
+            JsonValueKind.String => tag.GetString() ?? "",
+            JsonValueKind.Null => "none",
+            _ => tag.GetRawText().ToLowerInvariant(),
+        };
+
+    private static int ToStatusCode(bool isHealthy) => isHealthy ? Ok : Unavailable;
+}

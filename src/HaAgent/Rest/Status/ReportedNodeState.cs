@@ -1,0 +1,101 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+using HaAgent.Core.Status;
+
+namespace HaAgent.Rest.Status;
+
+/// <summary>
+/// The state of this node as the REST API reports it, derived from a status that the HA loop published. The class has
+/// no clock, so the caller decides which inputs are still valid.
+/// </summary>
+internal sealed class ReportedNodeState
+{
+    private const string UnknownState = "unknown";
+
+    private readonly bool _isStale;
+
+    /// <param name="cluster">The cluster state if it is recent enough for health checks; otherwise null.</param>
+    /// <param name="freshReading">A reading taken for this request; null uses the published reading.</param>
+    /// <param name="isStale">
+    /// The HA loop has not published a status for too long, so this one is no longer valid.
+    /// </param>
+    public ReportedNodeState(
+        NodeStatus status,
+        ClusterState? cluster,
+        PostgresReading? freshReading = null,
+        bool isStale = false
+    )
+    {
+        Status = status;
+        Cluster = cluster;
+        _isStale = isStale;
+        Reading = freshReading ?? status.Postgres;
+        Modes = ClusterModes.FromConfig(cluster?.Config, status.Settings);
+
+        // Patroni queries PostgreSQL only in these states. Otherwise it reports only the state.
+        var canBeQueried = status.State is PostgresState.Running or PostgresState.Restarting or PostgresState.Starting;
+        Sql = canBeQueried && !isStale ? Reading.Sql as SqlReading.Answered : null;
+        State =
+            isStale || (status.State == PostgresState.Running && Sql is null)
+                ? UnknownState
+                : WireFormat.StateText(status.State);
+        Role = Sql switch
+        {
+            null => WireFormat.RoleText(status.Role),
+            { InRecovery: false } => "primary",
+            _ when status.Role == PostgresRole.StandbyLeader => "standby_leader",
+            _ => "replica",
+        };
+        var isVoter =
+            Role == "replica" && cluster is not null && Modes.CountsAsSynchronous(cluster.Sync, status.Name.Value);
+        IsSyncStandby = isVoter && !Modes.IsQuorum;
+        IsQuorumStandby = isVoter && Modes.IsQuorum;
+        LeaderLsn = Lsn.Max(cluster?.Status.Optime ?? Lsn.Unknown, Sql?.LatestEnd ?? Lsn.Unknown);
+    }
+
+    public NodeStatus Status { get; }
+
+    /// <summary>The last cluster state if it is recent enough for health checks; otherwise null.</summary>
+    public ClusterState? Cluster { get; }
+    public PostgresReading Reading { get; }
+    public ClusterModes Modes { get; }
+
+    /// <summary>The result of the SQL probe; null if there is none.</summary>
+    public SqlReading.Answered? Sql { get; }
+
+    /// <summary>
+    /// The published state, or <c>unknown</c> if the status is stale or a running server cannot be queried.
+    /// </summary>
+    public string State { get; }
+
+    /// <summary>
+    /// Derived from the recovery state of the server if that is known; otherwise the role that the agent assigned.
+    /// </summary>
+    public string Role { get; }
+
+    public bool IsSyncStandby { get; }
+    public bool IsQuorumStandby { get; }
+    public string? ReplicationState => Sql is { InRecovery: true } ? Sql.ReplicationState : null;
+
+    /// <summary>
+    /// Falls back to the last known state while the server is unresponsive. For display only: health checks must not
+    /// route clients based on old data.
+    /// </summary>
+    public string? DisplayedReplicationState =>
+        ReplicationState
+        ?? (Status.State == PostgresState.Running && Sql is null && !_isStale ? Status.LastReplicationState : null);
+
+    /// <summary>The highest known LSN of the leader.</summary>
+    public Lsn LeaderLsn { get; }
+
+    public Lsn ReplayedLsn => Sql is { InRecovery: true } ? Sql.Replayed : Lsn.Unknown;
+
+    /// <summary>The LSN that the WAL receiver has reached, or the replay LSN if no receiver has run yet.</summary>
+    public Lsn ReceivedLsn => Sql is { InRecovery: true, Received.IsKnown: true } ? Sql.Received : ReplayedLsn;
+
+    /// <summary>Also checks the role, because the dynamic configuration may be unknown.</summary>
+    public bool IsStandbyCluster => Modes.IsStandbyCluster || Status.Role == PostgresRole.StandbyLeader;
+
+    public bool IsUnlocked => Cluster is null or { IsUnlocked: true };
+}

@@ -1,0 +1,39 @@
+using System.Security.Cryptography.X509Certificates;
+
+namespace HaAgent.Rest.Tls;
+
+/// <summary>Another member is reachable, but the TLS connection to it failed. The message gives the reason.</summary>
+internal sealed class PeerTlsException(string message, Exception inner) : IOException(message, inner)
+{
+    /// <summary>
+    /// Searches an exception and its inner exceptions. Returns null if the failure had another cause.
+    /// </summary>
+    public static PeerTlsException? Find(Exception? failure)
+    {
+        while (failure is not (null or PeerTlsException))
+        {
+            failure = failure.InnerException;
+        }
+
+        return failure as PeerTlsException;
+    }
+
+    /// <summary>
+    /// Describes why a certificate was rejected. Only its serial number is quoted, because its other fields are
+    /// untrusted text.
+    /// </summary>
+    public static string DescribeRejection(X509Certificate? certificate, X509Chain? chain)
+    {
+        if (certificate is null)
+        {
+            return "no certificate was presented";
+        }
+
+        var errors = (chain?.ChainStatus ?? [])
+            .Select(status => status.StatusInformation.Trim())
+            .Where(text => text.Length > 0)
+            .Distinct();
+        var serial = certificate.GetSerialNumberString();
+        return $"the certificate of serial number {serial} is not accepted: {string.Join("; ", errors)}";
+    }
+}

@@ -1,0 +1,150 @@
+using System.Net;
+using System.Security.Authentication;
+using HaAgent.Configuration.Options;
+using HaAgent.Core.Model;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Rest.Tls;
+
+/// <summary>
+/// Holds the current TLS settings of the REST API, and performs the server handshakes. The settings can change while
+/// the API is listening.
+/// </summary>
+internal sealed class TlsAcceptor(TimeProvider clock, ILogger logger)
+{
+    /// <summary>Limits the warnings, because a load balancer that checks with plain HTTP fails every second.</summary>
+    private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
+
+    private volatile TlsServerContext? _current;
+    private long _nextHandshakeWarningAt = long.MinValue;
+    private long _nextCertificateWarningAt = long.MinValue;
+
+    /// <summary>The TLS settings for new connections; null for plain HTTP.</summary>
+    public TlsServerContext? Current => _current;
+
+    /// <summary>Rereads the certificate files, and applies them if anything has changed.</summary>
+    /// <exception cref="ConfigurationException">A file is unusable. The previous settings stay in effect.</exception>
+    public void ApplyOptions(RestTlsOptions? settings)
+    {
+        var loaded = settings is null ? null : TlsServerContext.Load(settings);
+        if (loaded is not null && _current is { } current && current.IsSameAs(loaded))
+        {
+            return;
+        }
+
+        var now = clock.GetUtcNow();
+        if (loaded is not null)
+        {
+            if (loaded.NotAfter <= now && _current is { } old && old.NotAfter > now)
+            {
+                throw new ConfigurationException(
+                    "restapi.certfile",
+                    settings!.CertificateFile,
+                    $"this certificate expired on {loaded.NotAfter:yyyy-MM-dd}. Install a valid one and reload."
+                );
+            }
+
+            TlsLog.CertificateLoaded(logger, loaded.Serial, loaded.NotAfter);
+            if (loaded.NotAfter <= now)
+            {
+                TlsLog.CertificateExpired(logger, settings!.CertificateFile!, loaded.NotAfter);
+            }
+
+            if (settings!.Ciphers is { } ciphers && loaded.Ciphers is null)
+            {
+                TlsLog.CiphersNotSupported(logger, ciphers);
+            }
+        }
+
+        _current = loaded;
+    }
+
+    /// <summary>Performs the handshake with a client.</summary>
+    /// <returns>Null if the client disconnected or the handshake failed. The failure is logged.</returns>
+    public async ValueTask<TlsConnection?> AcceptAsync(
+        TlsServerContext context,
+        Stream transport,
+        IPAddress? client,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            return await TlsConnection.OpenAsync(transport, context.HandshakeOptions, cancellationToken);
+        }
+        catch (ClientCertificateException e)
+        {
+            // Throttled separately, so that plain HTTP health checks do not hide a rejected member.
+            LogRejection(client, e.Message, ref _nextCertificateWarningAt);
+        }
+        catch (AuthenticationException e)
+        {
+            LogRejection(client, e.InnerException?.Message ?? e.Message, ref _nextHandshakeWarningAt);
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException)
+        {
+            TlsLog.ClientDisconnected(logger, client, e.Message); // Typically a TCP-only health check, or a timeout.
+        }
+
+        return null;
+    }
+
+    private void LogRejection(IPAddress? client, string detail, ref long nextWarningAt)
+    {
+        var now = Instant.Now(clock);
+        var allowedAt = Volatile.Read(ref nextWarningAt);
+        if (
+            now.Ticks >= allowedAt
+            && Interlocked.CompareExchange(ref nextWarningAt, (now + WarningInterval).Ticks, allowedAt) == allowedAt
+        )
+        {
+            TlsLog.HandshakeFailed(logger, client, detail);
+        }
+    }
+}
+
+/// <summary>Log messages about TLS on the REST API.</summary>
+internal static partial class TlsLog
+{
+    [LoggerMessage(
+        EventId = 5200,
+        Level = LogLevel.Information,
+        Message = "The REST API uses TLS with the certificate of serial number {Serial}, valid until {NotAfter:u}"
+    )]
+    public static partial void CertificateLoaded(ILogger logger, string serial, DateTimeOffset notAfter);
+
+    [LoggerMessage(
+        EventId = 5201,
+        Level = LogLevel.Error,
+        Message = "The REST API keeps its previous TLS settings and certificate. If the TLS settings were changed, it also keeps its previous password and allowlist: {Problem}"
+    )]
+    public static partial void ReloadFailed(ILogger logger, string problem);
+
+    [LoggerMessage(
+        EventId = 5202,
+        Level = LogLevel.Error,
+        Message = "restapi.certfile = '{File}': this certificate expired on {NotAfter:u}; clients that verify it do not connect"
+    )]
+    public static partial void CertificateExpired(ILogger logger, string file, DateTimeOffset notAfter);
+
+    [LoggerMessage(
+        EventId = 5203,
+        Level = LogLevel.Warning,
+        Message = "restapi.ciphers = '{Ciphers}': only names of single ciphers are supported, such as ECDHE-RSA-AES256-GCM-SHA384; using the default ciphers"
+    )]
+    public static partial void CiphersNotSupported(ILogger logger, string ciphers);
+
+    [LoggerMessage(
+        EventId = 5204,
+        Level = LogLevel.Warning,
+        Message = "TLS handshake with {Client} failed: {Detail} (logged at most once a minute)"
+    )]
+    public static partial void HandshakeFailed(ILogger logger, IPAddress? client, string detail);
+
+    [LoggerMessage(
+        EventId = 5205,
+        Level = LogLevel.Debug,
+        Message = "{Client} disconnected during the TLS handshake: {Detail}"
+    )]
+    public static partial void ClientDisconnected(ILogger logger, IPAddress? client, string detail);
+}

@@ -1,0 +1,119 @@
+using System.Net.Security;
+using System.Security.Cryptography.X509Certificates;
+using HaAgent.Configuration.Options;
+using HaAgent.Configuration.Tls;
+
+namespace HaAgent.Rest.Tls;
+
+/// <summary>An immutable snapshot of the REST API's certificate and of its rules for client certificates.</summary>
+internal sealed class TlsServerContext
+{
+    private readonly RestTlsOptions _settings;
+    private readonly string _certificateThumbprints;
+    private readonly string _authorityThumbprints;
+
+    private TlsServerContext(
+        RestTlsOptions settings,
+        CertificateWithKey serverCertificate,
+        X509Certificate2Collection authorities
+    )
+    {
+        _settings = settings;
+        _certificateThumbprints = string.Join(
+            ' ',
+            [serverCertificate.Certificate.Thumbprint, .. GetThumbprints(serverCertificate.Intermediates)]
+        );
+        _authorityThumbprints = string.Join(' ', GetThumbprints(authorities));
+        VerifiesClients = settings.VerifyClient != ClientVerification.None;
+        Serial = serverCertificate.Certificate.SerialNumber;
+        NotAfter = serverCertificate.Certificate.NotAfter.ToUniversalTime();
+        Ciphers = settings.Ciphers is null ? null : CipherNames.TryCreatePolicy(settings.Ciphers);
+        HandshakeOptions = new SslServerAuthenticationOptions
+        {
+            ServerCertificateContext = SslStreamCertificateContext.Create(
+                serverCertificate.Certificate,
+                serverCertificate.Intermediates,
+                offline: true
+            ),
+            CipherSuitesPolicy = Ciphers,
+        };
+        if (VerifiesClients)
+        {
+            RequestClientCertificate(
+                HandshakeOptions,
+                authorities,
+                isRequired: settings.VerifyClient == ClientVerification.Required
+            );
+        }
+    }
+
+    public SslServerAuthenticationOptions HandshakeOptions { get; }
+
+    /// <summary>Whether state-changing requests require a client certificate.</summary>
+    public bool VerifiesClients { get; }
+
+    public string Serial { get; }
+
+    public DateTimeOffset NotAfter { get; }
+
+    /// <summary>
+    /// Null uses the default ciphers, either because none are configured or because the list is not supported.
+    /// </summary>
+    public CipherSuitesPolicy? Ciphers { get; }
+
+    /// <summary>Whether the settings and all certificates are equal.</summary>
+    public bool IsSameAs(TlsServerContext other) =>
+        _settings == other._settings
+        && _certificateThumbprints == other._certificateThumbprints
+        && HasSameAuthorities(other);
+
+    /// <summary>Whether both accept the same client certificates.</summary>
+    public bool HasSameAuthorities(TlsServerContext other) => _authorityThumbprints == other._authorityThumbprints;
+
+    /// <summary>Reads the certificate files.</summary>
+    /// <exception cref="ConfigurationException">A file is unusable, or the settings contradict each other.</exception>
+    public static TlsServerContext Load(RestTlsOptions settings)
+    {
+        var (serverCertificate, authorities) = ServerTls.Read(settings);
+        return new TlsServerContext(settings, serverCertificate, authorities);
+    }
+
+    /// <remarks>
+    /// Only the configured CAs are trusted. Trusting the system CAs would admit any client with a publicly issued
+    /// certificate. Downloads are disabled, so that a client certificate cannot make this host contact the URLs in it.
+    /// </remarks>
+    private static void RequestClientCertificate(
+        SslServerAuthenticationOptions handshake,
+        X509Certificate2Collection authorities,
+        bool isRequired
+    )
+    {
+        var trust = new X509ChainPolicy
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            RevocationMode = X509RevocationMode.NoCheck,
+            DisableCertificateDownloads = true,
+        };
+        trust.CustomTrustStore.AddRange(authorities);
+        trust.ExtraStore.AddRange(authorities);
+        // This only requests a certificate. The callback decides whether it is mandatory.
+        handshake.ClientCertificateRequired = true;
+        handshake.AllowTlsResume = false; // A resumed session would reuse the result of an earlier validation.
+        handshake.CertificateChainPolicy = trust;
+        handshake.RemoteCertificateValidationCallback = (connection, certificate, chain, errors) =>
+        {
+            var isAccepted = certificate is null
+                ? !isRequired
+                : (errors & SslPolicyErrors.RemoteCertificateChainErrors) == 0;
+            if (!isAccepted && connection is ServerSideSslStream client)
+            {
+                client.RejectionReason = PeerTlsException.DescribeRejection(certificate, chain);
+            }
+
+            return isAccepted;
+        };
+    }
+
+    private static IEnumerable<string> GetThumbprints(X509Certificate2Collection certificates) =>
+        certificates.Select(certificate => certificate.Thumbprint);
+}

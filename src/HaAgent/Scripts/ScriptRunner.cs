@@ -1,0 +1,201 @@
+using System.Collections.Immutable;
+using System.ComponentModel;
+using System.Diagnostics;
+using HaAgent.Configuration.Local;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Scripts;
+
+/// <summary>
+/// Runs one operator script at a time, with a timeout. When the script is killed, its child processes are killed too.
+/// </summary>
+/// <param name="kill">
+/// Kills a process tree; null uses SIGKILL. Tests use it to simulate a process that cannot be killed.
+/// </param>
+/// <remarks>
+/// The script inherits the agent's standard output and error. The agent has no pipe to read, so a daemon that the
+/// script leaves behind cannot block it.
+/// </remarks>
+internal sealed class ScriptRunner(TimeProvider clock, ILogger logger, Action<Process>? kill = null)
+{
+    /// <summary>
+    /// A shell locates and executes the script. That can hang on an unresponsive mount, and inside the agent it would
+    /// block signal handling and the start of every other process.
+    /// </summary>
+    private static readonly string[] ShellArguments = ["-c", "exec \"$@\"", "sh"];
+
+    /// <summary>The longest interval that a timer supports.</summary>
+    private static readonly TimeSpan MaxTimeout = TimeSpan.FromMilliseconds(int.MaxValue);
+
+    /// <summary>A killed process that still exists after this time is considered stuck.</summary>
+    private static readonly TimeSpan KillTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>Completes when the last run has exited, which may be long after it was killed.</summary>
+    public Task Completion { get; private set; } = Task.CompletedTask;
+
+    /// <summary>Runs the script and logs the result.</summary>
+    /// <param name="name">The name of the script in the log.</param>
+    /// <param name="command">The executable and its arguments.</param>
+    /// <param name="timeout">
+    /// Measured from the start of the script. Before the start, the method waits a few seconds for a previous run to
+    /// exit, and fails if it does not.
+    /// </param>
+    /// <returns>
+    /// Success if the script exited with code 0 within <paramref name="timeout"/>. After that time it is killed.
+    /// </returns>
+    /// <exception cref="OperationCanceledException">
+    /// <paramref name="cancellationToken"/> was canceled. The script was killed or never started.
+    /// </exception>
+    public async Task<StepResult> RunAsync(
+        string name,
+        ImmutableArray<string> command,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        var startedAt = clock.GetTimestamp();
+        // Leave the event loop thread, which must not wait for a process to start.
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        var failure = await ExecuteAsync(name, command, timeout < MaxTimeout ? timeout : MaxTimeout, cancellationToken);
+        var elapsed = clock.GetElapsedTime(startedAt);
+        if (failure is null)
+        {
+            ScriptLog.Succeeded(logger, name, elapsed);
+            return StepResult.Ok(elapsed);
+        }
+
+        ScriptLog.Failed(logger, name, elapsed, failure);
+        return StepResult.Failed(failure, elapsed);
+    }
+
+    /// <returns>The reason for the failure; null on success.</returns>
+    private async Task<string?> ExecuteAsync(
+        string name,
+        ImmutableArray<string> command,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            await Completion.WaitAsync(KillTimeout, clock, cancellationToken);
+        }
+        catch (TimeoutException)
+        {
+            return "its previous run was killed but has not exited yet";
+        }
+
+        cancellationToken.ThrowIfCancellationRequested();
+        ScriptLog.Started(logger, name);
+        if (!TryStart(command, out var running, out var problem))
+        {
+            return problem;
+        }
+
+        var pid = running.Id;
+        var exit = WaitForExitCodeAsync(running);
+        Completion = exit;
+        using var deadline = new CancellationTokenSource(timeout, clock);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
+        try
+        {
+            return DescribeFailure(await exit.WaitAsync(linked.Token));
+        }
+        catch (OperationCanceledException)
+        {
+            // Do not kill on the thread that canceled. It may be the event loop thread, which is about to fence.
+            await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            Kill(name, running);
+            Completion = WaitForKilledProcessAsync(name, pid, exit);
+            if (cancellationToken.IsCancellationRequested)
+            {
+                ScriptLog.Canceled(logger, name);
+                throw;
+            }
+
+            return $"it took longer than {timeout.TotalSeconds:0} s and was killed";
+        }
+    }
+
+    /// <summary>Returns null for success. The shell uses 126 and 127 when it cannot execute a command.</summary>
+    private static string? DescribeFailure(int exitCode) =>
+        exitCode switch
+        {
+            0 => null,
+            126 => "exit code 126: the script, or a command that it calls, is not executable",
+            127 => "exit code 127: the script, or a command that it calls, was not found",
+            _ => $"exit code {exitCode}",
+        };
+
+    private static bool TryStart(
+        ImmutableArray<string> command,
+        [System.Diagnostics.CodeAnalysis.NotNullWhen(true)] out Process? process,
+        [System.Diagnostics.CodeAnalysis.NotNullWhen(false)] out string? problem
+    )
+    {
+        var startInfo = new ProcessStartInfo("/bin/sh", ShellArguments.Concat(command))
+        {
+            UseShellExecute = false,
+            RedirectStandardInput = true,
+        };
+        foreach (var name in startInfo.Environment.Keys.Where(ProcessEnvironment.IsAgentOnly).ToList())
+        {
+            startInfo.Environment.Remove(name);
+        }
+
+        process = new Process { StartInfo = startInfo };
+        try
+        {
+            process.Start();
+            process.StandardInput.Close();
+            problem = null;
+            return true;
+        }
+        catch (Exception e) when (e is Win32Exception or IOException or InvalidOperationException)
+        {
+            process.Dispose();
+            process = null;
+            problem = $"it could not be started: {e.Message}";
+            return false;
+        }
+    }
+
+    private static async Task<int> WaitForExitCodeAsync(Process process)
+    {
+        using (process)
+        {
+            await process.WaitForExitAsync(CancellationToken.None);
+            return process.ExitCode;
+        }
+    }
+
+    private void Kill(string name, Process process)
+    {
+        try
+        {
+            (kill ?? (tree => tree.Kill(entireProcessTree: true)))(process);
+        }
+        catch (InvalidOperationException)
+        {
+            // The process has already exited.
+        }
+        catch (Exception e) when (e is Win32Exception or AggregateException)
+        {
+            // For example, a child process runs as another user through sudo.
+            ScriptLog.NotAllKilled(logger, name, e.Message);
+        }
+    }
+
+    private async Task WaitForKilledProcessAsync(string name, int pid, Task exit)
+    {
+        try
+        {
+            await exit.WaitAsync(KillTimeout, clock);
+        }
+        catch (TimeoutException)
+        {
+            ScriptLog.CannotBeKilled(logger, name, pid);
+            await exit;
+        }
+    }
+}

@@ -1,0 +1,24 @@
+using System.Text.Json.Nodes;
+using HaAgent.Postgres.Settings;
+using HaAgent.ProcessOptions;
+
+namespace HaAgent.Settings;
+
+/// <summary>Receives changed settings on behalf of the components that do not poll for them.</summary>
+internal interface ISettingsListener
+{
+    /// <summary>
+    /// Called when a reload starts. <see cref="OnReloadFinished"/> always follows, even if the reload fails.
+    /// </summary>
+    void OnReloadStarted();
+
+    /// <summary>
+    /// Passes new settings to PostgreSQL. Called while the settings are locked, so it must not block.
+    /// </summary>
+    void ConfigurePostgres(PostgresOptions local, JsonObject dynamicConfig);
+
+    /// <summary>Applies a reload to the other components, such as the log, the REST API and the DCS client.</summary>
+    Task ApplyReloadedOptionsAsync(AgentOptions reloaded);
+
+    void OnReloadFinished();
+}

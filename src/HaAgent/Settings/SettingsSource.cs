@@ -1,0 +1,390 @@
+using System.Text.Json.Nodes;
+using HaAgent.Configuration.Local;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Settings;
+using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Guard.Enforcement;
+using HaAgent.Guarding;
+using HaAgent.Logging;
+using HaAgent.Postgres.Settings;
+using HaAgent.ProcessOptions;
+using HaAgent.Runtime;
+
+namespace HaAgent.Settings;
+
+/// <summary>
+/// Provides the effective settings. The local configuration overrides the dynamic configuration in the DCS, which
+/// overrides the defaults.
+/// </summary>
+/// <remarks>
+/// The HA loop calls this class on the event loop thread, where disk access is not allowed. The cache file is written
+/// and the local files are read on the thread pool.
+/// </remarks>
+internal sealed class SettingsSource : ISettingsSource
+{
+    internal static readonly SafetyConstants DefaultConstants = new()
+    {
+        MaxKillLatency = GuardTimings.MaxDelayBeforeKill,
+        GuardShutdownDivisor = GuardTimings.ShutdownTimeoutDivisor,
+        GuardMinMargin = LeaseGuard.MinMargin,
+        MaxTimerDelay = AlarmThread.MaxDelay,
+    };
+
+    private readonly Lock _lock = new();
+    private readonly ILogger _logger;
+    private readonly SafetyConstants _constants;
+    private readonly DcsCommandFilter _commandFilter;
+    private AgentOptions _options;
+    private CheckedConfig _dynamic;
+
+    /// <summary>The DCS document from which <see cref="_dynamic"/> was derived; null until one was read.</summary>
+    private JsonObject? _stored;
+    private IParameterCatalog? _catalog;
+
+    /// <summary>
+    /// False while <see cref="_dynamic"/> may contain fallback values because the last good values are unknown.
+    /// </summary>
+    private bool _hasLastGood;
+    private List<(string Problem, string DescribeConsequence)> _invalidLogged = [];
+    private long _serial;
+    private long _reloadCount;
+    private bool _isSaved = true;
+    private Task _backgroundTask = Task.CompletedTask;
+    private volatile HaSettings _current;
+    private string? _noticesLogged;
+    private string? _apiUrl;
+
+    /// <param name="constants">
+    /// The constants against which the timing settings are checked; null uses <see cref="DefaultConstants"/>.
+    /// </param>
+    /// <exception cref="ConfigurationException">
+    /// The cached or bootstrap dynamic configuration is invalid, and there is no previous one to fall back on.
+    /// </exception>
+    public SettingsSource(AgentOptions options, ILogger logger, SafetyConstants? constants = null)
+    {
+        _options = options;
+        _logger = logger;
+        _commandFilter = new DcsCommandFilter(logger);
+        _constants = constants ?? DefaultConstants;
+        var cached = ReadCache();
+        if (cached is null && options.Bootstrap.Errors is [var error, ..])
+        {
+            throw error;
+        }
+
+        // A cached copy means that the cluster exists, so an old error in bootstrap.dcs must not prevent the start.
+        foreach (var notice in options.Bootstrap.Errors.Select(e => e.Message).Concat(options.Bootstrap.Warnings))
+        {
+            HostLog.Notice(logger, notice);
+        }
+
+        _dynamic = cached ?? new CheckedConfig(options.Bootstrap.Dcs, []);
+        _hasLastGood = cached is not null && !cached.Critical.Any();
+        _current = ReadSettings(_dynamic.Document, options.Local) switch
+        {
+            HaSettingsResult.Accepted accepted => LogAndAnnotate(accepted),
+            HaSettingsResult.Rejected rejected => throw new ConfigurationException(rejected.Problem),
+            _ => throw new System.Diagnostics.UnreachableException(),
+        };
+    }
+
+    /// <summary>Set once during startup, before the settings can change.</summary>
+    public ISettingsListener? Listener { get; set; }
+
+    /// <summary>
+    /// Returns the parameter catalog of the local server, or null if it is unknown. Set once during startup.
+    /// </summary>
+    public Func<IParameterCatalog?> Catalog { get; set; } = static () => null;
+
+    /// <summary>Raised on any thread when <see cref="Current"/> was replaced by a reload of the local files.</summary>
+    public event Action? Changed;
+
+    public HaSettings Current => _current;
+
+    public string DynamicJson
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return JsonText.Compact(_dynamic.Document);
+            }
+        }
+    }
+
+    /// <summary>A copy of the effective dynamic configuration.</summary>
+    public JsonObject Dynamic
+    {
+        get
+        {
+            lock (_lock)
+            {
+                return GetFilteredDynamic();
+            }
+        }
+    }
+
+    public void Accept(ConfigDocument document)
+    {
+        var stored = DynamicDocument.Parse(document.Json);
+        lock (_lock)
+        {
+            if (stored is not null && !document.HasLostSettings(_current))
+            {
+                Apply(stored, _dynamic.Document);
+            }
+        }
+    }
+
+    /// <summary>Sets the URL at which the other members reach this member's REST API.</summary>
+    public void SetApiUrl(string apiUrl)
+    {
+        lock (_lock)
+        {
+            _apiUrl = apiUrl;
+            _current = _current with { ApiUrl = apiUrl };
+        }
+
+        Changed?.Invoke();
+    }
+
+    /// <summary>
+    /// Saves the dynamic configuration in the data directory if it has changed. Call only when the data directory
+    /// exists.
+    /// </summary>
+    public void SaveIfChanged()
+    {
+        lock (_lock)
+        {
+            var catalog = Catalog();
+            if (!_isSaved || (_stored is not null && catalog != _catalog))
+            {
+                var isCatalogNew = catalog != _catalog;
+                (_isSaved, _catalog) = (true, catalog);
+                _backgroundTask = RunAfterAsync(_backgroundTask, () =>
+                {
+                    RecheckAndSave(isCatalogNew);
+                    return Task.CompletedTask;
+                });
+            }
+        }
+    }
+
+    public void ReloadLocal()
+    {
+        lock (_lock)
+        {
+            _backgroundTask = RunAfterAsync(_backgroundTask, ReloadAsync);
+        }
+    }
+
+    /// <summary>
+    /// Runs <paramref name="work"/> on the thread pool after <paramref name="previous"/>. The task never fails, because
+    /// the last task of the chain is not awaited.
+    /// </summary>
+    private async Task RunAfterAsync(Task previous, Func<Task> work)
+    {
+        await previous.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        try
+        {
+            await work();
+        }
+        catch (OperationCanceledException)
+        {
+            // The agent is shutting down, so the change is no longer needed.
+        }
+#pragma warning disable CA1031 // The exception is logged. A bug here is no reason to fence a primary.
+        catch (Exception e)
+#pragma warning restore CA1031
+        {
+            HostLog.SettingsTaskFailed(_logger, e);
+        }
+    }
+
+    private async Task ReloadAsync()
+    {
+        Listener?.OnReloadStarted();
+        try
+        {
+            var reloaded = _options.Local.Reload();
+            if (reloaded is null)
+            {
+                HostLog.NothingReloaded(_logger);
+            }
+
+            // All sections are read before any is applied, so an error in one changes nothing. The PostgreSQL
+            // configuration files are rewritten even if nothing changed, because they may have been edited by hand.
+            var options = reloaded is null ? _options : _options.WithReloadedSections(reloaded);
+            lock (_lock)
+            {
+                if (!TryReplaceSettings(_dynamic, options.Local, isReload: true))
+                {
+                    return;
+                }
+
+                _options = options;
+                Listener?.ConfigurePostgres(options.Postgres, GetFilteredDynamic());
+            }
+
+            Changed?.Invoke();
+            await (Listener?.ApplyReloadedOptionsAsync(options) ?? Task.CompletedTask);
+        }
+        catch (ConfigurationException e)
+        {
+            HostLog.ReloadRejected(_logger, e.Message);
+        }
+        finally
+        {
+            Listener?.OnReloadFinished();
+        }
+    }
+
+    /// <summary>Returns the dynamic configuration to apply. The cache file keeps the unfiltered version.</summary>
+    private JsonObject GetFilteredDynamic() => _commandFilter.Apply(_dynamic.Document, _options.Local);
+
+    /// <returns>False if the new settings were rejected.</returns>
+    private bool TryReplaceSettings(CheckedConfig dynamic, LocalConfiguration local, bool isReload = false)
+    {
+        switch (ReadSettings(dynamic.Document, local))
+        {
+            case HaSettingsResult.Accepted accepted:
+                if (isReload || !JsonNode.DeepEquals(dynamic.Document, _dynamic.Document))
+                {
+                    _serial++;
+                    _reloadCount += isReload ? 1 : 0;
+                }
+
+                _dynamic = dynamic;
+                _current = LogAndAnnotate(accepted);
+                return true;
+            case HaSettingsResult.Rejected rejected:
+                HostLog.DynamicConfigurationRejected(_logger, rejected.Problem);
+                return false;
+            default:
+                throw new System.Diagnostics.UnreachableException();
+        }
+    }
+
+    /// <summary>Reads the settings, and rejects timing settings for which the safety proof does not hold.</summary>
+    private HaSettingsResult ReadSettings(JsonObject dynamic, LocalConfiguration local)
+    {
+        var reading = HaSettingsReader.Read(_commandFilter.Apply(dynamic, local), local.ToLocalSettings());
+        if (
+            reading is HaSettingsResult.Accepted accepted
+            && SafetyProof.FindViolation(accepted.Settings, _constants) is { } problem
+        )
+        {
+            return new HaSettingsResult.Rejected(problem);
+        }
+
+        return reading;
+    }
+
+    private HaSettings LogAndAnnotate(HaSettingsResult.Accepted accepted)
+    {
+        var notices = string.Join('\n', accepted.Notices);
+        if (notices != _noticesLogged)
+        {
+            _noticesLogged = notices;
+            foreach (var notice in accepted.Notices)
+            {
+                HostLog.Notice(_logger, notice);
+            }
+        }
+
+        foreach (var setting in accepted.Settings.Unsupported)
+        {
+            HostLog.UnsupportedSetting(_logger, setting.Name, setting.Value, setting.EndangersCommits);
+        }
+
+        LogInvalidSettings();
+        var settings = _dynamic.Annotate(accepted.Settings, _hasLastGood);
+        return settings with { Serial = _serial, ReloadCount = _reloadCount, ApiUrl = _apiUrl };
+    }
+
+    private void LogInvalidSettings()
+    {
+        var lines = _dynamic.Invalid.Select(setting => (setting.Message, DescribeConsequence(setting))).ToList();
+        foreach (var (problem, consequence) in lines.Except(_invalidLogged))
+        {
+            HostLog.InvalidSetting(_logger, problem, consequence);
+        }
+
+        _invalidLogged = lines;
+    }
+
+    private string DescribeConsequence(InvalidSetting setting) =>
+        setting switch
+        {
+            { IsBelowMinimum: true, Path: ["ttl" or "loop_wait" or "retry_timeout"] } => "It is raised to the minimum.",
+            _ when _hasLastGood => "The last good value stays in force.",
+            _ => "This member knows no last good value.",
+        };
+
+    private CheckedConfig? ReadCache() =>
+        DynamicConfigurationCache.Read(_options.Postgres.DataDirectory) is { } cached
+            ? CheckedConfig.Validate(cached, _options.Bootstrap.Dcs)
+            : null;
+
+    /// <summary>Applies a document from the DCS, replacing its invalid values.</summary>
+    private void Apply(JsonObject stored, JsonObject lastGood)
+    {
+        _catalog = Catalog();
+        if (TryReplaceSettings(CheckedConfig.Validate(stored, lastGood, _catalog), _options.Local))
+        {
+            _stored = stored;
+            _hasLastGood |= _dynamic.Invalid.IsEmpty;
+            Listener?.ConfigurePostgres(_options.Postgres, GetFilteredDynamic());
+            _isSaved = false;
+        }
+    }
+
+    /// <summary>
+    /// Validates the DCS document again with the parameter catalog and the cache file, and saves the result.
+    /// </summary>
+    private void RecheckAndSave(bool isCatalogNew)
+    {
+        // A base backup includes the cache file of its source, which has the last good values that a new member lacks.
+        var inherited = ReadCache();
+        JsonObject? toSave;
+        bool hasChanged;
+        lock (_lock)
+        {
+            var previous = _current;
+            if (_stored is not null && !_hasLastGood && inherited is not null && !inherited.Critical.Any())
+            {
+                _hasLastGood = true;
+                Apply(_stored, inherited.Document);
+            }
+            else if (_stored is not null && isCatalogNew)
+            {
+                Apply(_stored, _dynamic.Document);
+            }
+
+            // Do not save fallback values. After a restart they would be mistaken for the last good values.
+            toSave = _hasLastGood || !_dynamic.Critical.Any() ? _dynamic.Document.DeepClone().AsObject() : null;
+            _isSaved = true;
+            hasChanged = !ReferenceEquals(previous, _current);
+        }
+
+        if (hasChanged)
+        {
+            Changed?.Invoke();
+        }
+
+        if (toSave is not null)
+        {
+            Save(toSave);
+        }
+    }
+
+    private void Save(JsonObject dynamic)
+    {
+        if (DynamicConfigurationCache.Write(_options.Postgres.DataDirectory, dynamic) is { } problem)
+        {
+            HostLog.Notice(_logger, problem);
+        }
+    }
+}

@@ -1,0 +1,154 @@
+using System.Collections.Immutable;
+using System.Text.Json.Nodes;
+using HaAgent.Configuration.Local;
+using HaAgent.Configuration.Options;
+using HaAgent.Configuration.Validation;
+using HaAgent.Core.Settings;
+using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Guarding;
+using HaAgent.Postgres.Preflight;
+using HaAgent.Postgres.Settings;
+using HaAgent.ProcessOptions;
+using HaAgent.Runtime;
+
+namespace HaAgent.Setup;
+
+/// <summary>The findings of <see cref="StartupDryRun"/>.</summary>
+/// <param name="Problems">Errors that would prevent a start.</param>
+/// <param name="Warnings">Settings that a start would adjust or ignore. Each line begins with <c>warning:</c>.</param>
+internal sealed record DryRunResult(ImmutableArray<string> Problems, ImmutableArray<string> Warnings);
+
+/// <summary>
+/// The second stage of <c>--validate-config</c>. Finds errors that would prevent a start even though every value is
+/// well formed. It calls the same code as a real start, so the two always agree.
+/// </summary>
+internal static class StartupDryRun
+{
+    /// <param name="reported">The errors of the first stage, so that no setting is reported twice.</param>
+    /// <param name="ignoreListenPort">The <c>-i</c> option.</param>
+    public static async Task<DryRunResult> RunAsync(
+        LocalConfiguration local,
+        ImmutableArray<string> reported,
+        bool ignoreListenPort,
+        CancellationToken cancellationToken
+    )
+    {
+        var errors = new List<ConfigurationException>();
+        ImmutableArray<string> warnings = [];
+        if (DcsSections.Find(local.Root) is var (name, _))
+        {
+            ReadCollectingErrors(
+                local.Root,
+                root =>
+                    EtcdOptions.Read(
+                        root[name] as JsonObject ?? [],
+                        local.Scope,
+                        local.Namespace,
+                        local.Name.Value,
+                        name
+                    ),
+                errors
+            );
+        }
+
+        ReadCollectingErrors(local.Root, AgentOptions.ReadGuardEnabled, errors);
+        if (HaSettingsReader.Read(dynamic: null, local.ToLocalSettings()) is HaSettingsResult.Rejected rejected)
+        {
+            errors.Add(new ConfigurationException(rejected.Problem));
+        }
+
+        var postgres = ReadCollectingErrors(
+            local.Root,
+            root => PostgresOptions.Read(root, local.Scope, local.Name.Value),
+            errors
+        );
+        if (postgres is not null)
+        {
+            var bootstrap = BootstrapOptions.Read(local.Root);
+            var dynamic = bootstrap.Dcs;
+            errors.AddRange(
+                await ServerDryRun.CheckAsync(postgres, dynamic, BoottimeTimeProvider.Instance, cancellationToken)
+            );
+            warnings =
+            [
+                .. ServerDryRun.GetWarnings(postgres, dynamic).Distinct().Select(warning => "warning: " + warning),
+            ];
+            warnings = warnings.AddRange(bootstrap.Warnings.Select(warning => "warning: " + warning));
+        }
+
+        if (
+            WatchdogOptions.Read(local.Root) is { Mode: WatchdogMode.Required, Device: var device }
+            && WatchdogDevice.FindAccessError(device) is { } accessError
+        )
+        {
+            warnings = warnings.Add(
+                $"warning: watchdog.mode = 'required': this user cannot use the device, so the node would not lead ({accessError})."
+            );
+        }
+
+        ImmutableArray<string> problems =
+        [
+            .. errors
+                .Where(error => !ConfigurationValidator.IsReported(reported, error))
+                .Where(error => !ignoreListenPort || error.Setting != "postgresql.listen")
+                .Select(error => error.Message)
+                .Distinct(),
+        ];
+        return new(problems, warnings);
+    }
+
+    /// <summary>
+    /// Calls <paramref name="read"/> repeatedly to collect all errors. A reader throws at its first error, so that
+    /// setting is removed before the next attempt.
+    /// </summary>
+    /// <returns>The result without the invalid settings; the default value if one of them is required.</returns>
+    private static T? ReadCollectingErrors<T>(
+        JsonObject root,
+        Func<JsonObject, T> read,
+        List<ConfigurationException> errors
+    )
+    {
+        var remaining = root.DeepClone().AsObject();
+        var removed = new List<string>();
+        while (true)
+        {
+            try
+            {
+                return read(remaining);
+            }
+            catch (ConfigurationException error)
+            {
+                // The setting is missing only because it was removed here, so do not report it.
+                if (
+                    error.Setting is { } missing
+                    && removed.Exists(setting =>
+                        setting == missing || setting.StartsWith(missing + ".", StringComparison.Ordinal)
+                    )
+                )
+                {
+                    return default;
+                }
+
+                errors.Add(error);
+                if (error.Setting is null || !Remove(remaining, error.Setting))
+                {
+                    return default;
+                }
+
+                removed.Add(error.Setting);
+            }
+        }
+    }
+
+    private static bool Remove(JsonObject root, string path)
+    {
+        var keys = path.Split('.');
+        JsonNode? section = root;
+        foreach (var key in keys[..^1])
+        {
+            section = (section as JsonObject)?[key];
+        }
+
+        return (section as JsonObject)?.Remove(keys[^1]) == true;
+    }
+}

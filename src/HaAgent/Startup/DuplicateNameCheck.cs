@@ -1,0 +1,221 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Dcs.Etcd.Locking;
+using HaAgent.Logging;
+using HaAgent.Rest.PeerClient;
+using HaAgent.Rest.Status;
+
+namespace HaAgent.Startup;
+
+/// <summary>
+/// Determines whether the DCS keys with this member's name belong to a previous agent of this node, or to a second
+/// agent with the same name. This agent does not modify the keys until that is known.
+/// </summary>
+/// <remarks>
+/// <see cref="NameEvidence"/> usually decides at once. Otherwise the leases of the keys decide: a live agent renews its
+/// leases, and those of a dead agent expire.
+/// </remarks>
+internal sealed class DuplicateNameCheck(
+    IDcs dcs,
+    INameConflictDcs leases,
+    HttpPeerClient peers,
+    LocalNode node,
+    TimeProvider clock,
+    ILogger logger
+)
+{
+    private static readonly TimeSpan DcsTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>
+    /// If the leases are recorded locally, the probe only has to detect a machine that was cloned with its run
+    /// directory.
+    /// </summary>
+    private static readonly TimeSpan ProbeTimeoutAfterRestart = TimeSpan.FromMilliseconds(300);
+
+    /// <summary>The lease of a local primary may be about to expire, so its agent cannot wait long.</summary>
+    private static readonly TimeSpan TimeoutWithRunningServer = TimeSpan.FromSeconds(1);
+
+    private readonly RenewalDetector _renewals = new();
+    private readonly TaskCompletionSource _undecided = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private Task<bool>? _result;
+
+    /// <summary>Completes if the first probe was inconclusive, so that the check has to monitor the leases.</summary>
+    public Task Undecided => _undecided.Task;
+
+    private NodeName Name => node.Identity.Name;
+
+    /// <summary>Starts the check, or returns the one in progress. Waits indefinitely for the DCS.</summary>
+    /// <returns>
+    /// True if another agent uses the name. The conflict is logged, and this agent must not modify the keys.
+    /// </returns>
+    /// <exception cref="OperationCanceledException"><paramref name="cancellationToken"/> was canceled.</exception>
+    public Task<bool> IsTakenAsync(CancellationToken cancellationToken) => _result ??= DecideAsync(cancellationToken);
+
+    /// <summary>
+    /// Runs the check on a node where PostgreSQL is running. Without the check, the agent would mistake the leader key
+    /// for its own, and promote its server while the other agent's primary still accepts writes.
+    /// </summary>
+    /// <remarks>
+    /// Returns false if the check takes longer than a second. The HA loop then starts, but does not take over the
+    /// leader lock until the check completes; see <see cref="NotifyIfTakenAsync"/>.
+    /// </remarks>
+    public async Task<bool> IsTakenWithRunningServerAsync(CancellationToken cancellationToken)
+    {
+        var result = IsTakenAsync(cancellationToken);
+        return await Task.WhenAny(result, Task.Delay(TimeoutWithRunningServer, clock, cancellationToken)) == result
+            && await result;
+    }
+
+    /// <summary>
+    /// Handles a result that arrives after the HA loop has started. Completes when the check does, or when
+    /// <paramref name="cancellationToken"/> is canceled.
+    /// </summary>
+    /// <param name="onTaken">Called if another agent uses the name.</param>
+    public async Task NotifyIfTakenAsync(Action onTaken, CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (await IsTakenAsync(cancellationToken))
+            {
+                onTaken();
+            }
+        }
+        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
+        {
+            // The agent shut down before the check completed.
+        }
+    }
+
+    private static Uri? ParseUrl(string? url) => Uri.TryCreate(url, UriKind.Absolute, out var parsed) ? parsed : null;
+
+    private async Task<bool> DecideAsync(CancellationToken cancellationToken)
+    {
+        leases.IsNameUnverified = true;
+        var cluster = await ReadClusterAsync(cancellationToken);
+        ReportSharedSlots(cluster);
+        while (true)
+        {
+            var leaseIds = FindLeasesWithOwnName(cluster);
+            var member = cluster.FindMember(Name);
+            var owner =
+                leaseIds.Count == 0
+                    ? NameOwner.ThisNode
+                    : (await CollectEvidenceAsync(member, leaseIds, cancellationToken)).Owner;
+            if (owner == NameOwner.ThisNode)
+            {
+                leases.InheritLeases(leaseIds);
+                return false;
+            }
+
+            var address = ParseUrl(member?.ApiUrl)?.GetLeftPart(UriPartial.Authority) ?? "an unknown address";
+            if (owner == NameOwner.AnotherAgent || await IsAnyRenewedAsync(leaseIds, cancellationToken))
+            {
+                HostLog.NameTaken(logger, Name.Value, address);
+                return true;
+            }
+
+            if (_undecided.TrySetResult())
+            {
+                HostLog.NameUndecided(logger, Name.Value, address);
+            }
+
+            await Task.Delay(PollInterval, clock, cancellationToken);
+            cluster = await ReadClusterAsync(cancellationToken);
+        }
+    }
+
+    private async Task<ClusterState> ReadClusterAsync(CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            if (
+                await dcs.ReadAsync(Instant.Now(clock) + DcsTimeout, cancellationToken) is DcsReading.Available answered
+            )
+            {
+                return answered.Cluster;
+            }
+
+            cancellationToken.ThrowIfCancellationRequested();
+        }
+    }
+
+    /// <summary>
+    /// Returns the lease ids of the leader key and the member key with this name. A key without a lease was written by
+    /// hand, so no running agent relies on it.
+    /// </summary>
+    private HashSet<long> FindLeasesWithOwnName(ClusterState cluster)
+    {
+        var leader = cluster.Leader is { } key && key.Name == Name ? key.LeaseId : 0;
+        HashSet<long> leaseIds = [leader, cluster.FindMember(Name)?.LeaseId ?? 0];
+        leaseIds.Remove(0);
+        return leaseIds;
+    }
+
+    private async Task<NameEvidence> CollectEvidenceAsync(
+        Member? member,
+        HashSet<long> leaseIds,
+        CancellationToken cancellationToken
+    )
+    {
+        var areRecorded = leaseIds.IsSubsetOf(node.RecordedLeases);
+        if (ParseUrl(member?.ApiUrl) is not { Scheme: "http" or "https" } api)
+        {
+            return new NameEvidence { ProbeResult = ApiProbeResult.NoResponse, AreLeasesRecorded = areRecorded };
+        }
+
+        var result = await peers.IdentifyAsync(
+            api,
+            areRecorded ? ProbeTimeoutAfterRestart : ProbeTimeout,
+            cancellationToken
+        );
+        var evidence = new NameEvidence
+        {
+            ProbeResult = result,
+            AreLeasesRecorded = areRecorded,
+            IsConnectAddress = ParseUrl(node.Identity.ApiUrl)?.Authority == api.Authority,
+        };
+        if (areRecorded)
+        {
+            return evidence; // The addresses cannot change the result, and DNS may be slow.
+        }
+
+        return evidence with
+        {
+            IsListenAddress = await node.Api.CoversAsync(api, clock, cancellationToken),
+            IsApiListening = node.IsApiListening(),
+            IsLocalServer =
+                node.IsServerRunning()
+                && await node.Postgres.CoversAsync(ParseUrl(member?.ConnUrl), clock, cancellationToken),
+        };
+    }
+
+    private async Task<bool> IsAnyRenewedAsync(HashSet<long> leaseIds, CancellationToken cancellationToken)
+    {
+        foreach (var lease in leaseIds)
+        {
+            var requestedAt = Instant.Now(clock);
+            if (
+                await leases.ReadTimeToLiveAsync(lease, requestedAt + DcsTimeout, cancellationToken) is { } reading
+                && _renewals.ShowsRenewal(lease, reading, requestedAt, Instant.Now(clock))
+            )
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private void ReportSharedSlots(ClusterState cluster)
+    {
+        foreach (var member in cluster.Members.Where(other => other.Name != Name))
+        {
+            if (member.Name.ToSlotName() == Name.ToSlotName())
+            {
+                HostLog.SlotNameConflict(logger, member.Name.Value, Name.Value, Name.ToSlotName());
+            }
+        }
+    }
+}

@@ -1,0 +1,132 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Core.Settings;
+using HaAgent.Dcs.Etcd;
+using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Dcs.Etcd.V2;
+
+namespace HaAgent.Startup;
+
+/// <summary>
+/// Prevents this agent from bootstrapping a second cluster beside one that is managed through the etcd v2 API. A
+/// section named <c>etcd</c> was written for that API, and v2 keys are not visible through the v3 API.
+/// </summary>
+/// <param name="hasPredecessor">HaAgent has managed this server before.</param>
+/// <remarks>
+/// While the result is unclear, the agent waits and does not touch a running server. That server may be the primary of
+/// the v2 cluster, and managing it would initialize a new cluster from it and acquire that cluster's leader lock.
+/// <para>
+/// The exception is a server that HaAgent started, or whose lease is about to expire. Its cluster uses the v3 API, and
+/// it needs the HA loop at once, because another node may be the leader by now.
+/// </para>
+/// </remarks>
+internal sealed class EtcdV2Check(EtcdDcs dcs, EtcdOptions options, bool hasPredecessor, StartupContext context)
+{
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(5);
+
+    internal enum Verdict
+    {
+        Proceed,
+        Wait,
+        Refuse,
+    }
+
+    /// <summary>Whether the configuration section was written for the v2 API.</summary>
+    public bool IsNeeded => options.SectionName == "etcd";
+
+    /// <param name="cluster">The cluster state read through the v3 API; null if that read failed.</param>
+    internal static Verdict Evaluate(V2KeysResult v2Keys, ClusterState? cluster) =>
+        v2Keys switch
+        {
+            // The cluster has a leader in v3, so v2 keys do not matter.
+            _ when cluster is { IsUnlocked: false } => Verdict.Proceed,
+            V2KeysResult.None => Verdict.Proceed,
+
+            // The v2 keys may be left over from before a migration. Only the v3 state can show that.
+            _ when cluster is null => Verdict.Wait,
+            V2KeysResult.Found => Verdict.Refuse,
+
+            // The cluster was initialized in v3. It must be able to start even if an etcd member is unreachable.
+            V2KeysResult.Unknown when cluster.HasValidInitialize => Verdict.Proceed,
+            _ => Verdict.Wait,
+        };
+
+    /// <summary>Runs the check once.</summary>
+    /// <returns>False if the result is unclear and the caller must retry.</returns>
+    /// <exception cref="ConfigurationException">The cluster uses the v2 API.</exception>
+    public async Task<bool> CanProceedAsync(ClusterState? cluster, CancellationToken cancellationToken)
+    {
+        if (cluster is { IsUnlocked: false })
+        {
+            return true; // Skip the v2 request, so that an agent that rejoins its cluster is not delayed.
+        }
+
+        var v2Keys = await dcs.CheckV2KeysAsync(RequestTimeout, cancellationToken);
+        switch (Evaluate(v2Keys, cluster))
+        {
+            case Verdict.Refuse:
+                throw CreateRefusal(((V2KeysResult.Found)v2Keys).Url);
+            case Verdict.Wait:
+                EtcdV2Log.Waiting(
+                    context.Logger,
+                    v2Keys is V2KeysResult.Unknown { Reason: var reason }
+                        ? reason
+                        : $"the v3 API is unavailable: {dcs.LastFailure}"
+                );
+                return false;
+            default:
+                return true;
+        }
+    }
+
+    /// <summary>
+    /// Repeats the check until the result is clear, on a node where PostgreSQL is running. Does not touch the server.
+    /// </summary>
+    /// <exception cref="ConfigurationException">The cluster uses the v2 API.</exception>
+    public async Task WaitWithRunningServerAsync(CancellationToken cancellationToken)
+    {
+        while (IsNeeded && !hasPredecessor)
+        {
+            var reading = await dcs.ReadAsync(Instant.Now(context.Clock) + RequestTimeout, cancellationToken);
+            if (await CanProceedAsync((reading as DcsReading.Available)?.Cluster, cancellationToken))
+            {
+                return;
+            }
+
+            await WaitBeforeRetryAsync(cancellationToken);
+        }
+    }
+
+    public Task WaitBeforeRetryAsync(CancellationToken cancellationToken)
+    {
+        context.Service.OnCycleCompleted(
+            "waiting: cannot determine whether this cluster uses the etcd v2 API",
+            RetryInterval
+        );
+        return Task.Delay(RetryInterval, context.Clock, cancellationToken);
+    }
+
+    private ConfigurationException CreateRefusal(string url)
+    {
+        var keys = options.Keys.Prefix.TrimEnd('/');
+        return new ConfigurationException(
+            "etcd",
+            null,
+            $"this cluster has keys in the etcd v2 API ({url}). Another agent may be its leader there, and this agent would bootstrap a second cluster. "
+                + "To migrate: pause the cluster, stop all its agents, rename this section to etcd3 in every file, start haagent on the primary and then on the other nodes, and resume. "
+                + $"If the keys are no longer used, remove them: ETCDCTL_API=2 etcdctl rm --recursive {keys}"
+        );
+    }
+}
+
+/// <summary>Log messages of <see cref="EtcdV2Check"/>.</summary>
+internal static partial class EtcdV2Log
+{
+    [LoggerMessage(
+        EventId = 3200,
+        Level = LogLevel.Warning,
+        Message = "waiting: the section is named etcd, and it is unclear whether this cluster uses the etcd v2 API ({Detail}). If it does not, rename the section to etcd3"
+    )]
+    public static partial void Waiting(ILogger logger, string detail);
+}

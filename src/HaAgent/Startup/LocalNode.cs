@@ -1,0 +1,56 @@
+using System.Net;
+using HaAgent.Core.Cluster;
+using HaAgent.Rest.AccessControl;
+
+namespace HaAgent.Startup;
+
+/// <summary>The addresses and leases that identify this node independently of its name.</summary>
+internal sealed record LocalNode(NodeIdentity Identity, ListenAddress Api, ListenAddress Postgres)
+{
+    /// <summary>The last lease ids that previous agents of this data directory used since the host booted.</summary>
+    public IReadOnlyCollection<long> RecordedLeases { get; init; } = [];
+
+    public required Func<bool> IsApiListening { get; init; }
+
+    public required Func<bool> IsServerRunning { get; init; }
+}
+
+/// <summary>A <c>listen</c> setting.</summary>
+/// <param name="Hosts">Names or addresses, separated by commas. Empty or <c>*</c> means all interfaces.</param>
+internal sealed record ListenAddress(string Hosts, int Port)
+{
+    /// <summary>
+    /// Whether a connection to the URL would reach a local socket that is bound according to this setting.
+    /// </summary>
+    /// <returns>Also false if the URL is null or its host cannot be resolved.</returns>
+    public async Task<bool> CoversAsync(Uri? url, TimeProvider clock, CancellationToken cancellationToken)
+    {
+        if (url?.Port != Port)
+        {
+            return false;
+        }
+
+        var targets = await HostAddresses.ResolveAsync(url.Host, clock, cancellationToken);
+        var local = targets.Where(HostAddresses.IsLocalAddress).ToList();
+        if (local.Count == 0)
+        {
+            return false;
+        }
+
+        foreach (var host in Hosts.Split(',', StringSplitOptions.TrimEntries))
+        {
+            var bound = host is "" or "*"
+                ? [IPAddress.Any]
+                : await HostAddresses.ResolveAsync(host, clock, cancellationToken);
+            if (bound.Any(address => IsWildcard(address) || local.Contains(address)))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private static bool IsWildcard(IPAddress address) =>
+        address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
+}

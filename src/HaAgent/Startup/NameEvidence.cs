@@ -1,0 +1,58 @@
+using HaAgent.Rest.Status;
+
+namespace HaAgent.Startup;
+
+/// <summary>The agent that wrote the DCS keys with this member's name.</summary>
+internal enum NameOwner
+{
+    Unknown,
+    ThisNode,
+    AnotherAgent,
+}
+
+/// <summary>
+/// What a starting agent knows about the DCS keys with its name. See "Two agents with one name" in docs/safety.md.
+/// </summary>
+internal sealed record NameEvidence
+{
+    /// <summary>The result of probing the <c>api_url</c> in the member key.</summary>
+    public required ApiProbeResult ProbeResult { get; init; }
+
+    /// <summary>
+    /// A previous agent of this data directory recorded the leases of these keys in the run directory.
+    /// </summary>
+    public bool AreLeasesRecorded { get; init; }
+
+    /// <summary>
+    /// The <c>api_url</c> is the one that this agent would publish. This is also true if the configuration was copied
+    /// from another node.
+    /// </summary>
+    public bool IsConnectAddress { get; init; }
+
+    /// <summary>The <c>api_url</c> is an address of this host that <c>restapi.listen</c> covers.</summary>
+    public bool IsListenAddress { get; init; }
+
+    /// <summary>This agent has bound <c>restapi.listen</c>.</summary>
+    public bool IsApiListening { get; init; }
+
+    /// <summary>The <c>conn_url</c> is an address on which this node's running PostgreSQL listens.</summary>
+    public bool IsLocalServer { get; init; }
+
+    /// <summary>
+    /// The conclusion. A missing response proves nothing, because the other agent may be frozen or behind a firewall.
+    /// </summary>
+    public NameOwner Owner =>
+        ProbeResult switch
+        {
+            ApiProbeResult.ThisProcess => NameOwner.ThisNode,
+            ApiProbeResult.AnotherAgent => NameOwner.AnotherAgent,
+            _ when AreLeasesRecorded => NameOwner.ThisNode,
+            _ when IsListenAddress && IsApiListening => NameOwner.ThisNode,
+            ApiProbeResult.Refused when IsListenAddress || IsLocalServer => NameOwner.ThisNode,
+
+            // At this agent's own connect_address, an unidentified server may be a proxy, or this agent's API rejecting
+            // its own client certificate.
+            ApiProbeResult.Unidentified when !IsConnectAddress => NameOwner.AnotherAgent,
+            _ => NameOwner.Unknown,
+        };
+}

@@ -1,0 +1,40 @@
+namespace HaAgent.Systemd;
+
+/// <summary>
+/// Sends keepalives to the systemd watchdog as long as both the HA loop and the thread pool are working. Not
+/// thread-safe.
+/// </summary>
+/// <param name="queueToThreadPool">Queues an action to the thread pool.</param>
+/// <remarks>
+/// The HA loop fences in time even without the thread pool. But an agent whose pool stays starved cannot reach the DCS,
+/// so systemd must restart it.
+/// </remarks>
+internal sealed class SystemdKeepalive(SdNotify systemd, TimeProvider clock, Action<Action> queueToThreadPool)
+{
+    /// <summary>The pool is considered starved if a queued probe has not run within this time.</summary>
+    private static readonly TimeSpan ThreadPoolTimeout = TimeSpan.FromSeconds(5);
+
+    private long _probeQueuedAt;
+
+    public SystemdKeepalive(SdNotify systemd, TimeProvider clock)
+        : this(systemd, clock, static work =>
+            ThreadPool.UnsafeQueueUserWorkItem(static action => action(), work, preferLocal: false)
+        ) { }
+
+    public void OnCycleCompleted()
+    {
+        var probeQueuedAt = Volatile.Read(ref _probeQueuedAt);
+        if (probeQueuedAt != 0 && clock.GetElapsedTime(probeQueuedAt) > ThreadPoolTimeout)
+        {
+            return;
+        }
+
+        if (probeQueuedAt == 0)
+        {
+            Volatile.Write(ref _probeQueuedAt, clock.GetTimestamp());
+            queueToThreadPool(() => Volatile.Write(ref _probeQueuedAt, 0));
+        }
+
+        systemd.SendWatchdog();
+    }
+}

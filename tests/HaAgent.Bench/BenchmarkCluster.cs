@@ -1,0 +1,108 @@
+using System.Globalization;
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.Bench;
+
+/// <summary>An idle three-node cluster, with its own etcd, that runs one of the agents being compared.</summary>
+internal sealed class BenchmarkCluster : IAsyncDisposable
+{
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(90);
+
+    private readonly TestCluster _cluster;
+    private readonly string _ctl;
+
+    private BenchmarkCluster(string name, TestCluster cluster, string ctl, TestNode leader) =>
+        (Name, _cluster, _ctl, Leader) = (name, cluster, ctl, leader);
+
+    /// <summary>The name and version of the agent.</summary>
+    public string Name { get; }
+
+    /// <summary>The measurements so far, which form this agent's column of the result table.</summary>
+    public List<BenchmarkResult> Results { get; } = [];
+
+    public TestNode Leader { get; }
+
+    public TestNode Replica => _cluster.Nodes.First(node => node != Leader);
+
+    public IReadOnlyList<TestNode> Nodes => _cluster.Nodes;
+
+    /// <summary>Starts the cluster and waits for its leader.</summary>
+    /// <param name="agent">The agent's executable, or null for HaAgent.</param>
+    /// <param name="ctl">The executable of the agent's command-line tool.</param>
+    public static async Task<BenchmarkCluster> StartAsync(
+        string name,
+        string? agent,
+        string ctl,
+        CancellationToken cancellationToken
+    )
+    {
+        var options = new ClusterOptions
+        {
+            Scope = "bench",
+            UseWitness = false,
+            AgentProgram = agent,
+            Password = "bench", // Patroni fails on the non-ASCII default password
+            TtlSeconds = 30,
+            LoopWaitSeconds = 10,
+            RetryTimeoutSeconds = 10,
+        };
+        var cluster = await TestCluster.StartAsync(options, cancellationToken);
+        return new BenchmarkCluster(
+            name,
+            cluster,
+            ctl,
+            await cluster.WaitForLeaderAsync(WaitTimeout, cancellationToken: cancellationToken)
+        );
+    }
+
+    /// <summary>Waits for a few HA cycles. It polls only etcd, so that the agents receive no requests.</summary>
+    public async Task WaitUntilIdleAsync()
+    {
+        const int Renewals = 3;
+        for (var i = 0; i < Renewals; i++)
+        {
+            await _cluster.Etcd.WaitForRenewalAsync(await _cluster.ReadLeaderKeyAsync(), WaitTimeout);
+        }
+    }
+
+    /// <summary>Checks that the cluster is still healthy and has the same leader.</summary>
+    /// <exception cref="InvalidOperationException">The leader has changed, or a replica is not streaming.</exception>
+    public async Task EnsureUnchangedAsync()
+    {
+        if (
+            await _cluster.FindLeaderAsync() != Leader
+            || (await _cluster.GetStreamingReplicasAsync()).Count != Nodes.Count - 1
+        )
+        {
+            throw new InvalidOperationException(
+                $"The {Name} cluster changed its leader or lost a replica, so the measurements are invalid.\n{_cluster.FormatLogs()}"
+            );
+        }
+    }
+
+    public Task<EtcdCallCounts> ReadEtcdCallsAsync() => EtcdCallCounts.ReadAsync(_cluster.Etcd);
+
+    /// <summary>
+    /// Returns the PID of the agent, followed by that of its lease guard. Patroni has no lease guard.
+    /// </summary>
+    public static IReadOnlyList<int> GetAgentPids(TestNode node) =>
+        [
+            node.Agent.Pid,
+            .. LinuxProcesses
+                .GetAll()
+                .Where(p => p.Title.Contains($" guard {node.Configuration.RunDirectory}/", StringComparison.Ordinal))
+                .Select(p => p.Pid),
+        ];
+
+    public string GetLeaderUrl(string path) =>
+        string.Create(CultureInfo.InvariantCulture, $"http://127.0.0.1:{Leader.Configuration.RestPort}{path}");
+
+    /// <summary>Runs the <c>list</c> command and returns the time from its start to its exit.</summary>
+    public async Task<TimeSpan> MeasureListCommandAsync() =>
+        (await CommandRunner.RunAsync(_ctl, ["-c", Leader.ConfigurationFile, "list"], WaitTimeout))
+            .EnsureSuccess()
+            .Duration;
+
+    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
+}

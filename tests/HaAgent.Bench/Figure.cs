@@ -1,6 +1,0 @@
-namespace HaAgent.Bench;
-
-/// <summary>One measurement of one agent, which is a cell of the result table.</summary>
-/// <param name="What">The row label. Results of different agents are matched by it.</param>
-/// <param name="Format">The .NET number format, including the unit: <c>0.0 MB</c>.</param>
-internal sealed record Figure(string What, double Value, string Format);

@@ -1,0 +1,105 @@
+using System.Globalization;
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Postgres;
+
+namespace HaAgent.Bench;
+
+/// <summary>
+/// Measures the resource usage of idle agents and their response times, and adds the results to each cluster.
+/// </summary>
+/// <param name="clusters">The clusters to measure. The first one runs HaAgent.</param>
+internal sealed class FootprintBenchmark(IReadOnlyList<BenchmarkCluster> clusters, CancellationToken cancellationToken)
+{
+    private const int ListRuns = 10;
+
+    private readonly List<string> _notes =
+    [
+        $"Each cluster has three nodes on this machine, PostgreSQL {PostgresInstallation.Major} and a single etcd member, with loop_wait=10 and ttl=30.",
+        "The lease guard is a second process that HaAgent runs on each node. Patroni has no such process.",
+        "An etcd call is a unary gRPC call or one message on a gRPC stream, such as a lease renewal.",
+    ];
+
+    /// <summary>Runs all measurements.</summary>
+    /// <param name="idleTime">How long to measure the idle clusters.</param>
+    /// <returns>The notes to print below the result table.</returns>
+    public async Task<IReadOnlyList<string>> MeasureAsync(TimeSpan idleTime)
+    {
+        Console.WriteLine("Waiting about 30 s for the clusters to become idle.");
+        await Task.WhenAll(clusters.Select(cluster => cluster.WaitUntilIdleAsync())).WaitAsync(cancellationToken);
+        Console.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"Measuring idle resource usage for {idleTime.TotalMinutes} min."
+            )
+        );
+        await MeasureIdleUsageAsync(idleTime);
+        Console.WriteLine("Measuring response times.");
+        _notes.AddRange(await RestBenchmark.MeasureAsync(clusters, cancellationToken));
+        await MeasureListCommandAsync();
+        clusters[0].Results.AddRange([MeasureSize(AgentBinaries.Agent), MeasureSize(AgentBinaries.Ctl)]);
+        await EnsureUnchangedAsync();
+        return _notes;
+    }
+
+    /// <summary>
+    /// Measures all clusters at the same time, so that other load on the machine affects them equally.
+    /// </summary>
+    private async Task MeasureIdleUsageAsync(TimeSpan idleTime)
+    {
+        var machine = MachineLoad.Read();
+        var periods = await Task.WhenAll(clusters.Select(IdlePeriod.BeginAsync));
+        await Task.Delay(idleTime, cancellationToken);
+        var calls = await Task.WhenAll(periods.Select(period => period.EndAsync()));
+        var busy = MachineLoad.Read().GetUtilizationSince(machine);
+        _notes.Add(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"During the idle measurement, this machine's {Environment.ProcessorCount} CPUs were {busy * 100:0}% busy. The results are reliable only if this value is low."
+            )
+        );
+        _notes.AddRange(
+            clusters.Zip(calls, (cluster, methods) => $"etcd calls per minute by {cluster.Name}: {methods}.")
+        );
+        await EnsureUnchangedAsync();
+    }
+
+    private async Task MeasureListCommandAsync()
+    {
+        var times = clusters.ToDictionary(cluster => cluster, _ => new List<double>());
+        for (var run = 0; run < ListRuns * clusters.Count; run++)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            var cluster = clusters[run % clusters.Count];
+            times[cluster].Add((await cluster.MeasureListCommandAsync()).TotalSeconds);
+        }
+
+        foreach (var (cluster, seconds) in times)
+        {
+            cluster.Results.Add(
+                new BenchmarkResult(
+                    "Run time of haagentctl list or patronictl list",
+                    Median.Compute(seconds),
+                    "0.000 s"
+                )
+            );
+        }
+    }
+
+    private async Task EnsureUnchangedAsync()
+    {
+        foreach (var cluster in clusters)
+        {
+            await cluster.EnsureUnchangedAsync();
+        }
+    }
+
+    private static BenchmarkResult MeasureSize(string program)
+    {
+        const double Mebibyte = 1 << 20;
+        return new BenchmarkResult(
+            $"Size of {Path.GetFileName(program)}",
+            AgentBinaries.GetProgramFiles(program).Sum(file => new FileInfo(file).Length) / Mebibyte,
+            "0.0 MB"
+        );
+    }
+}

@@ -1,0 +1,104 @@
+using System.Text.Json.Nodes;
+using HaAgent.Configuration.Validation;
+using HaAgent.Configuration.Yaml;
+
+namespace HaAgent.Configuration.Tests.Validation;
+
+public class UnsupportedFeatureCheckTests
+{
+    [Theory]
+    [InlineData(
+        "citus: {group: 0, database: x}",
+        "citus: this version does not support Citus clusters. Remove the section, or keep Patroni on these nodes."
+    )]
+    [InlineData(
+        "zookeeper: {hosts: [a]}",
+        "zookeeper: this version supports only etcd as the DCS. Replace the section with etcd3."
+    )]
+    [InlineData(
+        "exhibitor: {hosts: [a]}",
+        "exhibitor: this version supports only etcd as the DCS. Replace the section with etcd3."
+    )]
+    [InlineData(
+        "kubernetes: {labels: {a: b}}",
+        "kubernetes: this version supports only etcd as the DCS. Replace the section with etcd3."
+    )]
+    [InlineData(
+        "raft: {self_addr: 'a:1'}",
+        "raft: this version supports only etcd as the DCS. Replace the section with etcd3."
+    )]
+    [InlineData(
+        "consul: {host: a}",
+        "consul: Consul is planned, but not supported in this version. Replace the section with etcd3."
+    )]
+    [InlineData(
+        "bootstrap: {dcs: {postgresql: {pre_promote: 'ask \"me'}}}",
+        "bootstrap.dcs.postgresql.pre_promote = '(a command that cannot be run as it is written)': this version cannot apply this setting. Remove it."
+    )]
+    public void RejectsSetting_WhenIgnoringItIsUnsafe(string yaml, string message)
+    {
+        var report = Check(yaml);
+        Assert.Equal([message], report.Errors.Select(error => error.Message));
+        Assert.Empty(report.Notices);
+    }
+
+    [Theory]
+    [InlineData(
+        "bootstrap: {users: {admin: {password: x}}}",
+        "bootstrap.users: User creation is not be supported starting from v4.0.0. Please use \"bootstrap.post_bootstrap\" script to create users."
+    )]
+    [InlineData(
+        "watchdog: {mode: sometimes}",
+        "watchdog.mode = 'sometimes': expected off, automatic or required; off is used."
+    )]
+    [InlineData(
+        "etcd: {host: 'a:2379'}",
+        "etcd: this section is accessed through etcd's v3 API, as if it were named etcd3. Rename it to etcd3."
+    )]
+    public void Warns_WhenIgnoringSettingIsSafe(string yaml, string message)
+    {
+        var report = Check(yaml);
+        Assert.Equal([message], report.Notices);
+        Assert.Empty(report.Errors);
+    }
+
+    [Theory]
+    [
+        InlineData("watchdog: {mode: off}"),
+        InlineData("watchdog: {}"),
+        InlineData("citus: {}"),
+        InlineData("raft:"),
+        InlineData("postgresql: {callbacks: {on_start: x}, pre_promote: x, before_stop: x}")
+    ]
+    [
+        InlineData("bootstrap: {method: initdb}"),
+        InlineData("bootstrap: {method: nothing_there, dcs: {synchronous_mode: off}}"),
+        InlineData("restapi: {verify_client: none}")
+    ]
+    [InlineData("restapi: {certfile: /x.pem, verify_client: required}")]
+    public void AcceptsDisabledEmptyAndSupportedSettings(string yaml)
+    {
+        var report = Check(yaml);
+        Assert.Empty(report.Errors);
+        Assert.Empty(report.Notices);
+    }
+
+    [Fact]
+    public void AcceptsTypicalConfiguration()
+    {
+        var report = Check(SampleConfiguration.Yaml);
+        Assert.Empty(report.Errors);
+        Assert.Empty(report.Notices);
+    }
+
+    [Fact]
+    public void Warns_WhenBothEtcdSectionsArePresent()
+    {
+        var report = Check("etcd: {host: 'a:2379'}\netcd3: {host: 'b:2379'}\n");
+        Assert.Equal(2, report.Notices.Length);
+        Assert.StartsWith("etcd3: is ignored, because the etcd section", report.Notices[1], StringComparison.Ordinal);
+    }
+
+    private static UnsupportedFeatureReport Check(string yaml) =>
+        UnsupportedFeatureCheck.Check((JsonObject)Yaml11.Parse(yaml, "test")!);
+}

@@ -1,0 +1,145 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Tests.Fakes;
+
+namespace HaAgent.Core.Tests.Cluster;
+
+public class DcsRollbackTests
+{
+    private static readonly Dictionary<string, Func<ClusterState, ClusterState>> Rollbacks = new()
+    {
+        ["wiped"] = Wiped,
+        ["lower revision"] = c => c with { Mark = c.Mark with { Revision = 90 } },
+        ["another cluster ID"] = c => c with { Mark = new(ClusterId: 8, Revision: 200) },
+        ["lower Raft term"] = c => c with { Epoch = 1 },
+        ["older leader key"] = c => c with { Leader = new(new("c"), new(5), 66, 5) },
+    };
+
+    public static TheoryData<string> Kinds => [.. Rollbacks.Keys];
+
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public void PrimaryReclaimsTheLock_WithinItsOldLease(string kind)
+    {
+        var node = new ObservedNode(Given.Primary());
+        var deadline = node.View.Authority.GuardAt;
+
+        Assert.IsType<Decision.ReclaimLock>(node.WithDcs(Rollbacks[kind]).Decision);
+        Assert.Equal(deadline, node.View.Authority.GuardAt);
+        Assert.IsType<Decision.Fence>(node.Observe(given => given, seconds: 28).Decision);
+    }
+
+    [Fact]
+    public void PrimaryReclaimsTheLock_WhenTheRefusedRenewalArrivesFirst()
+    {
+        var node = new ObservedNode(Given.Primary()).Observe(given =>
+            given
+                .WithCluster(Wiped)
+                .WithState(state =>
+                    StateAfter.LeaseRequest(
+                        state,
+                        given.Build().Settings,
+                        DcsRequest.Renewing,
+                        LeaseResult.NotHeld("gone"),
+                        Given.Now
+                    )
+                )
+        );
+        Assert.IsType<Decision.ReclaimLock>(node.Decision);
+    }
+
+    [Fact]
+    public void PrimaryIsFenced_WhenAnotherWasPromotedSinceTheRollback()
+    {
+        var node = new ObservedNode(Given.Primary()).WithDcs(c =>
+            Wiped(c) with
+            {
+                Leader = new(new("b"), new(3), 66, 3),
+                Members = [Given.CreateMember("b", "primary") with { Timeline = new(2) }],
+            }
+        );
+        Assert.IsType<Decision.Fence>(node.Decision);
+    }
+
+    [Fact]
+    public void PrimaryIsFenced_WhenOnlyTheLeaderKeyIsDeleted() =>
+        Assert.IsType<Decision.Fence>(
+            new ObservedNode(Given.Primary()).WithDcs(c => c with { Leader = null }).Decision
+        );
+
+    [Fact]
+    public void RestartedAgentNoticesTheRollback_UntilALeaderHasRepairedIt()
+    {
+        var node = new ObservedNode(Given.Replica()).RestartAgent(given =>
+            given.WithCluster(Rollbacks["lower revision"])
+        );
+        Assert.NotNull(node.RestartAgent(given => given).View.State.Dcs.Rollback);
+
+        node.WithDcs(c => c with { Leader = c.Leader! with { Version = new(91), LeaseId = 0 } });
+        Assert.Null(node.RestartAgent(given => given).View.State.Dcs.Rollback);
+    }
+
+    [Fact]
+    public void RestoredRequestDoesNotForceAFailover()
+    {
+        var node = new ObservedNode(Given.Replica()).Observe(given =>
+            given.WithCluster(Rollbacks["lower revision"]).WithoutLeader().WithFailoverRequest("", "b")
+        );
+        Assert.False(Eligibility.IsManualFailoverCandidate(node.View));
+        Assert.IsNotType<Decision.AcquireLock>(node.Decision);
+    }
+
+    [Fact]
+    public void RestoredSyncDoesNotElectAStandbyThatHasLeftIt()
+    {
+        var node = new ObservedNode(Given.Replica().WithSyncStandbys(0, "c")).Observe(given =>
+            given.WithCluster(Rollbacks["lower revision"]).WithSyncStandbys(0, "b").WithoutLeader()
+        );
+        Assert.Equal(1, SyncElection.CountMissingVotes(node.View));
+        Assert.False(SyncElection.MayLackCommits(node.View, new("c")));
+    }
+
+    [Fact]
+    public void RestartedAgentDoesNotElectItselfByAnOutdatedSync()
+    {
+        var node = new ObservedNode(Given.Replica().WithSyncStandbys(0, "b")).RestartAgent(given =>
+            given.WithCluster(Rollbacks["another cluster ID"]).WithSyncStandbys(0, "c").WithoutLeader()
+        );
+        Assert.Equal(1, SyncElection.CountMissingVotes(node.View));
+        Assert.Equal(1, SyncElection.CountMissingVotes(node.WithDcs(c => c with { Sync = SyncState.Off }).View));
+    }
+
+    [Fact]
+    public void MemberThatCannotLeadKeepsOlderDataFromBeingElected()
+    {
+        var witness = Given.CreateMember("c", "replica") with { ReportsDcsRollback = true, ClusterTimeline = new(2) };
+        var node = new ObservedNode(Given.Replica().WithLeaderLost()).WithDcs(c => c with { Members = [witness] });
+        Assert.Equal(ReasonId.NewerTimelineKnown, node.Decision.Reason.Id);
+    }
+
+    [Fact]
+    public void RestoredConfigurationIsRejected_UntilItIsReplaced()
+    {
+        var node = new ObservedNode(Given.Replica()).WithDcs(c => c with { ConfigVersion = new(50) });
+        var restored = Rollbacks["lower revision"](node.View.Cluster!) with
+        {
+            Config = new("""{"ttl":60}""", new(40)),
+            ConfigVersion = new(40),
+        };
+        Assert.True(Rejects(restored));
+        node.WithDcs(_ => restored);
+        Assert.True(Rejects(restored));
+        Assert.False(Rejects(restored with { ConfigVersion = new(91) }));
+
+        bool Rejects(ClusterState cluster) => node.View.State.RejectsConfigOf(cluster, node.View.Self, node.View.At);
+    }
+
+    private static ClusterState Wiped(ClusterState cluster) =>
+        ClusterState.Empty with
+        {
+            Mark = cluster.Mark with { Revision = 0 },
+        };
+}

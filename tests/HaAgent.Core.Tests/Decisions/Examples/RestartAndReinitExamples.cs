@@ -1,0 +1,101 @@
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Operations;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Server;
+using static HaAgent.Core.Tests.Decisions.Examples.RuleExample;
+
+namespace HaAgent.Core.Tests.Decisions.Examples;
+
+/// <summary>Rule examples for restarts and reinitializations that have been admitted.</summary>
+internal static class RestartAndReinitExamples
+{
+    public static readonly RuleExample[] All =
+    [
+        Expect<Decision.ResolveScheduledRestart>(
+            ReasonId.ScheduledRestartDropped,
+            "A scheduled restart is overdue",
+            WithScheduledRestart(Given.Replica(), secondsAgo: 60)
+        ),
+        Expect<Decision.ResolveScheduledRestart>(
+            ReasonId.ScheduledRestartDue,
+            "A scheduled restart is due",
+            WithScheduledRestart(Given.Primary(), secondsAgo: 1)
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.WaitingForSyncRelease,
+            "A restart of a synchronous standby has been admitted",
+            Restarting(Given.Replica().WithSyncStandbys(quorum: 0, "b"), asPrimary: false, stopped: false)
+                .WithState(s => s.With(new() { StopPlannedSince = Given.Now }))
+        ),
+        Expect<JobSpec.StopForRestart>(
+            ReasonId.RestartStopping,
+            "A restart of the leader has been admitted",
+            Restarting(Given.Primary(), asPrimary: true, stopped: false)
+        ),
+        Expect<JobSpec.StartPrimary>(
+            ReasonId.RestartStarting,
+            "During a pause, the leader has been stopped for a restart",
+            Restarting(StoppedLeaderInPause(TimeSpan.Zero), asPrimary: true).WithAllPeersPolled()
+        ),
+        Expect<JobSpec.StartPrimary>(
+            ReasonId.RestartStarting,
+            "During a pause, the leader has been stopped for a restart, and no lease guard is running",
+            Restarting(StoppedLeaderInPause(TimeSpan.Zero), asPrimary: true)
+                .WithAllPeersPolled()
+                .WithGuard(g => g with { MissingSince = Given.Now - TimeSpan.FromMinutes(1) })
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.LeaseTooShortToStart,
+            "During a pause, the leader has been stopped for a restart, and its lease is about to expire",
+            Restarting(StoppedLeaderInPause(TimeSpan.FromSeconds(27)), asPrimary: true)
+                .WithState(s => s.With(new() { PendingDcsRequest = DcsRequest.None }))
+        ),
+        Expect<JobSpec.StartReplica>(
+            ReasonId.RestartStarting,
+            "During a pause, a replica has been stopped for a restart",
+            Restarting(Given.Stopped().Paused(), asPrimary: false)
+        ),
+        Expect<JobSpec.Stop>(
+            ReasonId.ReinitStopping,
+            "A reinitialization has been admitted, and the replica is running",
+            Reinitializing(Given.Replica())
+        ),
+        Expect<JobSpec.Discard>(
+            ReasonId.ReinitRemovingData,
+            "A reinitialization has been admitted, and the replica is stopped",
+            Reinitializing(Given.Stopped())
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.ReinitAwaitsLeader,
+            "A reinitialization has been admitted, and the leader is not a primary yet",
+            Reinitializing(Given.Stopped())
+                .WithCluster(c => c with { Members = [.. c.Members.Select(m => m with { Role = "replica" })] })
+        ),
+        Expect<JobSpec.BaseBackup>(
+            ReasonId.CloneFromLeader,
+            "During a pause, a reinitialization has removed the data directory",
+            Reinitializing(Given.EmptyDirectory().Paused())
+        ),
+    ];
+
+    private static Given WithScheduledRestart(Given given, double secondsAgo) =>
+        given.WithState(s =>
+            s.With(
+                new() { ScheduledRestart = new(Given.Today - TimeSpan.FromSeconds(secondsAgo), default, null, "{}") }
+            )
+        );
+
+    private static Given Restarting(Given given, bool asPrimary, bool stopped = true) =>
+        given.WithState(s => s.With(new() { Operation = new Restart(1, asPrimary, null).WithStopped(stopped) }));
+
+    private static Given StoppedLeaderInPause(TimeSpan renewedAgo) =>
+        Given
+            .Stopped("a")
+            .Paused()
+            .WithLease(renewedAgo)
+            .WithState(s => s.With(new() { RenewAt = Model.Instant.Never }));
+
+    private static Given Reinitializing(Given given) =>
+        given.WithState(s => s.With(new() { Operation = new Reinitialization(FromLeader: false) }));
+}

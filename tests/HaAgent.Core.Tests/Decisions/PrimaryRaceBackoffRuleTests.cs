@@ -1,0 +1,88 @@
+using HaAgent.Core.Loop;
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Core.Tests.Decisions;
+
+/// <summary>
+/// Tests <c>primary_race_backoff</c>, which delays the election when the lock has expired but the primary may still be
+/// writing.
+/// </summary>
+public class PrimaryRaceBackoffRuleTests
+{
+    private static readonly TimeSpan Backoff = TimeSpan.FromSeconds(25);
+
+    [Theory]
+    [InlineData(0, false, true)] // It is too early to know whether WAL arrives.
+    [InlineData(9, false, true)]
+    [InlineData(10, false, false)]
+    [InlineData(10, true, true)]
+    [InlineData(24, true, true)]
+    [InlineData(25, true, false)]
+    public void WaitsOneLoopWait_ThenOnlyWhileWalArrives(int secondsSinceLoss, bool hasMoved, bool waits) =>
+        Assert.Equal(waits, IsWaiting(AfterLeaderLoss(secondsSinceLoss, hasMoved)));
+
+    [Fact]
+    public void DoesNotWait_WhenBackoffIsZero() =>
+        Assert.False(
+            IsWaiting(
+                AfterLeaderLoss(0, hasMoved: true).WithSettings(s => s with { PrimaryRaceBackoff = TimeSpan.Zero })
+            )
+        );
+
+    [Fact]
+    public void DoesNotWait_WhenReplicaIsNotStreaming() =>
+        Assert.False(
+            IsWaiting(
+                AfterLeaderLoss(0, hasMoved: true)
+                    .With(view =>
+                        view with
+                        {
+                            Postgres = view.Postgres with
+                            {
+                                Sql = (SqlReading.Answered)view.Postgres.Sql with { ReplicationState = null },
+                            },
+                        }
+                    )
+            )
+        );
+
+    [Fact]
+    public void DoesNotWait_WhenLeaderReleasedTheLock() =>
+        Assert.False(IsWaiting(AfterLeaderLoss(0, hasMoved: true, byExpiry: false)));
+
+    [Fact]
+    public void DoesNotWait_WhenRequestNamesACandidate() =>
+        Assert.False(IsWaiting(AfterLeaderLoss(0, hasMoved: true).WithFailoverRequest("", "b")));
+
+    [Fact]
+    public void DetectsWalMovement_AfterOneLoopWait()
+    {
+        var state = StateAfter.Readings(Given.Replica());
+        Assert.False(state.Wal!.HasMoved);
+        Assert.False(ObserveLater(state, seconds: 5, position: 0x5000100).Wal!.HasMoved);
+        Assert.True(ObserveLater(state, seconds: 10, position: 0x5000100).Wal!.HasMoved);
+        Assert.False(ObserveLater(state, seconds: 10, position: 0x5000000).Wal!.HasMoved);
+    }
+
+    private static NodeState ObserveLater(NodeState state, int seconds, ulong position) =>
+        StateAfter.Readings(
+            Given
+                .Replica()
+                .With(view => view with { At = view.At + TimeSpan.FromSeconds(seconds) })
+                .Running(inRecovery: true, position)
+                .WithState(_ => state)
+        );
+
+    private static Given AfterLeaderLoss(int secondsSinceLoss, bool hasMoved, bool? byExpiry = true) =>
+        Given
+            .Replica()
+            .WithLeaderLost(byExpiry)
+            .WithSettings(s => s with { PrimaryRaceBackoff = Backoff })
+            .WithState(s => s.With(new() { Wal = new(Given.Now, Given.DefaultLsn, hasMoved) }))
+            .With(view => view with { At = view.At + TimeSpan.FromSeconds(secondsSinceLoss) });
+
+    private static bool IsWaiting(Given given) =>
+        Decider.Decide(given).Decision.Reason.Id == ReasonId.PrimaryRaceBackoff;
+}

@@ -1,0 +1,195 @@
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Election;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Core.Tests.Decisions;
+
+public class ReplicaRuleTests
+{
+    private const ulong DefaultLsn = 0x5000000;
+
+    /// <summary>
+    /// The outcome of the release is unknown, and the key expires with its lease at the latest. Renewing it would lead
+    /// to a promotion without an election.
+    /// </summary>
+    [Fact]
+    public void DoesNotRenewLock_WhenJustReleased()
+    {
+        var lockHolder = Given.Replica("a").WithLeader("a").WithState(s => s.With(new() { RenewAt = default }));
+        lockHolder.AssertDecision<Decision.RenewLease>(ReasonId.RenewalDue);
+        lockHolder
+            .WithState(s => s.With(new() { AbstainUntil = Given.Now + TimeSpan.FromSeconds(1) }))
+            .AssertDecisionType<Decision.Wait>();
+    }
+
+    [Fact]
+    public void PollsAllMembers_BeforeElection() =>
+        Assert.Equal(
+            ["a", "c"],
+            Given
+                .Replica()
+                .WithLeaderLost()
+                .AssertDecision<Decision.PollPeers>(ReasonId.PollingPeers)
+                .Peers.Select(peer => peer.Name.Value)
+        );
+
+    [Fact]
+    public void PollsOnlyOldLeader_WhenLeaseExpiredEarly() =>
+        Assert.Equal(
+            "a",
+            Assert
+                .Single(
+                    Given
+                        .Replica()
+                        .WithLeaderLost(early: true)
+                        .AssertDecision<Decision.PollPeers>(ReasonId.LeaseExpiredEarly)
+                        .Peers
+                )
+                .Name.Value
+        );
+
+    [Fact]
+    public void WaitsLongerForReplicaThanForOldLeader()
+    {
+        PollingFor(Given.Replica().WithLeaderLost().WithPeer("c", DefaultLsn), 999)
+            .AssertDecision<Decision.Wait>(ReasonId.WaitingForPeers);
+        PollingFor(Given.Replica().WithLeaderLost().WithPeer("c", DefaultLsn), 1000)
+            .AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsBestCandidate);
+        PollingFor(Given.Replica().WithLeaderLost().WithUnreachablePeer("a"), 1900)
+            .AssertDecision<Decision.Wait>(ReasonId.WaitingForPeers);
+
+        static Given PollingFor(Given given, int milliseconds) =>
+            given.WithState(s => s.With(new() { PollingSince = Given.Now - TimeSpan.FromMilliseconds(milliseconds) }));
+    }
+
+    [Fact]
+    // Otherwise an unreachable peer would block the election.
+    public void AcceptsResponsesAsOldAsPollTimeout() =>
+        Given
+            .Replica()
+            .WithLeaderLost()
+            .WithUnreachablePeer("a")
+            .WithPeer("c", DefaultLsn)
+            .With(view => view with { At = Given.Now + TimeSpan.FromSeconds(2) })
+            .AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsBestCandidate);
+
+    /// <summary>It yields to a replaying peer at the same LSN, but for at most one <c>ttl</c> (invariant L1).</summary>
+    [Fact]
+    public void YieldsToReplayingPeer_WhenOwnReplayIsPaused()
+    {
+        var paused = Given.Replica().ReplayPaused().WithLeaderLost().WithUnreachablePeer("a");
+        paused.Copy().WithPeer("c", DefaultLsn).AssertDecision<Decision.Wait>(ReasonId.ReplayPaused);
+        paused
+            .Copy()
+            .WithPeer("c", DefaultLsn, paused: true)
+            .AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsBestCandidate);
+        paused
+            .Copy()
+            .WithPeer("c", DefaultLsn - 1)
+            .AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsBestCandidate);
+        paused
+            .Copy()
+            .WithPeer("c", DefaultLsn)
+            .WithState(s => s.With(new() { Loss = s.Dcs.Loss! with { At = Given.Now - TimeSpan.FromSeconds(30) } }))
+            .AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsBestCandidate);
+    }
+
+    [Fact]
+    public void IgnoresPriority_WhenPeerReplayIsPaused() =>
+        Given
+            .Replica()
+            .WithLeaderLost()
+            .WithUnreachablePeer("a")
+            .WithPeer("c", DefaultLsn, tags: t => t with { FailoverPriority = 2 }, paused: true)
+            .AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsBestCandidate);
+
+    [Fact]
+    public void WaitsOneTtlForUnreachablePeers_WhenBehindReleasedLeader()
+    {
+        var behind = Given
+            .Replica("c")
+            .Running(inRecovery: true, DefaultLsn - 1)
+            .WithLeaderLost(byExpiry: false)
+            .WithPeer("b", DefaultLsn - 2);
+        behind.WithUnreachablePeer("a").AssertDecision<Decision.Wait>(ReasonId.BehindReleasedLeader);
+        behind
+            .WithUnreachablePeer("a", PeerFailure.NoPosition)
+            .AssertDecision<Decision.Wait>(ReasonId.BehindReleasedLeader);
+        // Now every peer has reported a position that is not ahead.
+        behind
+            .Copy()
+            .WithPeer("a", DefaultLsn - 1)
+            .AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsBestCandidate);
+        var ttl = behind.Build().Settings.Ttl;
+        behind
+            .WithState(s => s.With(new() { Loss = s.Dcs.Loss! with { At = Given.Now - ttl } }))
+            .AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsBestCandidate);
+    }
+
+    /// <summary>
+    /// If all certificates expire together, a lagging replica cannot poll the members that are ahead of it.
+    /// </summary>
+    [Fact]
+    public void WaitsOneTtl_WhenPeerHasTlsError()
+    {
+        var given = Given
+            .Replica()
+            .WithLeaderLost()
+            .WithUnreachablePeer("a")
+            .WithUnreachablePeer("c", PeerFailure.TlsFailed);
+        var wait = given.AssertDecision<Decision.Wait>(ReasonId.PeerTlsFailed);
+        Assert.Equal(
+            ("c", Given.Now + given.Build().Settings.Ttl),
+            (wait.Reason.Facts.Node.Value, wait.Reason.Facts.Deadline)
+        );
+
+        // Repeated polls do not extend the wait.
+        var ttl = given.Build().Settings.Ttl;
+        given
+            .WithState(s => s.With(new() { TlsFailedSince = Given.Now - ttl }))
+            .WithUnreachablePeer("c", PeerFailure.TlsFailed)
+            .AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsBestCandidate);
+    }
+
+    /// <summary>
+    /// Otherwise both would wait: a candidate within the lag limit can still be behind, and yields to this node.
+    /// </summary>
+    [Fact]
+    public void OldLeaderYieldsOnlyToPeerWithAsMuchWal()
+    {
+        var given = Given
+            .Replica("a")
+            .WithFailoverRequest("a", "")
+            .WithLeaderLost(byExpiry: true)
+            .WithUnreachablePeer("c")
+            .WithState(s => s.With(new() { RenewAt = default }));
+        given.WithPeer("b", DefaultLsn).AssertDecision<Decision.Wait>(ReasonId.YieldingToRequestedCandidate);
+        given.WithPeer("b", DefaultLsn - 1).AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsBestCandidate);
+    }
+
+    [Fact]
+    public void ChecksTimeline_OnlyWithCheckTimeline()
+    {
+        var behind = Given
+            .Replica()
+            .WithLeaderLost()
+            .WithUnreachablePeer("a")
+            .WithUnreachablePeer("c")
+            .WithCluster(c => c with { History = [new(new(4), new(1), "", null, null)] });
+        behind.AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsBestCandidate);
+        behind
+            .WithSettings(s => s with { CheckTimeline = true })
+            .AssertDecision<Decision.Wait>(ReasonId.TimelineBehind);
+    }
+
+    [Fact]
+    public void LimitsPromotionToFencingDeadline() // Invariant S3
+    {
+        var given = Given.Replica().WithLeader("b").WithLease(TimeSpan.Zero).WithReservedTimeline();
+        Assert.Equal(
+            given.Build().Authority.FenceAt,
+            given.AssertStartsJob<JobSpec.Promote>(ReasonId.Promoting).Deadline
+        );
+    }
+}

@@ -1,0 +1,47 @@
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Core.Tests.Decisions;
+
+/// <summary>
+/// Tests a replica whose leader has a different timeline with the same ID. PostgreSQL connects, fails to apply the WAL,
+/// disconnects, and tries again.
+/// </summary>
+public class StalledReplayTests
+{
+    private const ulong DefaultLsn = 0x5000000;
+
+    [Theory]
+    [InlineData(0ul, RewindState.CheckDue)] // Replay makes no progress.
+    [InlineData(8ul, RewindState.Idle)] // Replay progresses, so only the network is unreliable.
+    public void SchedulesDivergenceCheck_WhenReplayStalls(ulong bytesPerSecond, RewindState expected)
+    {
+        NodeView view = Given.Replica();
+        var state = view.State;
+        for (var second = 0; second < 30; second += 3)
+        {
+            var replayed = new Lsn(DefaultLsn + (bytesPerSecond * (ulong)second));
+            state = StateAfter.Readings(
+                view with
+                {
+                    At = view.At + TimeSpan.FromSeconds(second),
+                    State = state,
+                    Postgres = view.Postgres with
+                    {
+                        Sql = (SqlReading.Answered)view.Postgres.Sql with
+                        {
+                            QueriedAt = view.At + TimeSpan.FromSeconds(second),
+                            Replayed = replayed,
+                            Received = new(DefaultLsn + 0x1000),
+                            LatestEnd = new(DefaultLsn + 0x1000),
+                            ReplicationState = second % 2 == 0 ? null : "streaming",
+                        },
+                    },
+                }
+            );
+        }
+
+        Assert.Equal(expected, state.Divergence.State);
+    }
+}

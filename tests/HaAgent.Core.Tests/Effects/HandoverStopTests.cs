@@ -1,0 +1,183 @@
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Effects;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Operations;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+using HaAgent.Core.Status;
+using HaAgent.Core.Tests.Decisions;
+using HaAgent.Core.Tests.Fakes;
+
+namespace HaAgent.Core.Tests.Effects;
+
+public class HandoverStopTests
+{
+    private static readonly JobSpec.StopForHandover ForSwitchover = new(
+        new("b"),
+        ForShutdown: false,
+        Manual: false,
+        new(99)
+    );
+    private static readonly JobResult.Failed NotClean = new("was shut down in immediate mode");
+
+    [Fact]
+    public async Task ReportsProgressEveryTenSeconds()
+    {
+        var server = new HandoverStopFixture(shutsDownAfter: 35);
+        Assert.IsType<JobResult.ShutDown>(await server.StopAsync(ForSwitchover));
+        Assert.Equal([10, 20, 30], server.Reports.Select(report => report.Seconds));
+        Assert.All(server.Reports, report => Assert.Equal("the shutdown checkpoint", report.WaitsFor));
+    }
+
+    [Fact]
+    public async Task NeverEscalates_WithoutTimeout()
+    {
+        var server = new HandoverStopFixture(shutsDownAfter: 3600);
+        Assert.IsType<JobResult.ShutDown>(await server.StopAsync(ForSwitchover));
+        Assert.Equal([StopMode.Fast], server.Signals);
+    }
+
+    /// <summary>
+    /// When the agent shuts down, a replica takes over even if it lacks WAL, so its WAL sender must keep running.
+    /// </summary>
+    [Theory]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    public async Task TerminatesHungWalSenders_OnlyInSwitchover(bool forShutdown, bool terminates)
+    {
+        var server = new HandoverStopFixture(shutsDownAfter: 35);
+        Assert.IsType<JobResult.ShutDown>(await server.StopAsync(ForSwitchover with { ForShutdown = forShutdown }));
+        Assert.Equal(terminates, server.HasTerminatedWalSenders);
+    }
+
+    [Fact]
+    public async Task EscalatesAndFails_AfterTimeout()
+    {
+        var server = new HandoverStopFixture(shutsDownAfter: null);
+        Assert.IsType<JobResult.Failed>(
+            await server.StopAsync(ForSwitchover with { Timeout = TimeSpan.FromSeconds(25) })
+        );
+        Assert.Equal([StopMode.Fast, StopMode.Immediate], server.Signals);
+        Assert.Equal(TimeSpan.FromSeconds(25.2), server.Elapsed); // includes the final check for a clean shutdown
+    }
+
+    [Fact]
+    public async Task Succeeds_WhenShutdownEndsWithinTimeout()
+    {
+        var server = new HandoverStopFixture(shutsDownAfter: 24);
+        Assert.IsType<JobResult.ShutDown>(
+            await server.StopAsync(ForSwitchover with { Timeout = TimeSpan.FromSeconds(25) })
+        );
+        Assert.Equal([StopMode.Fast], server.Signals);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(25)]
+    public void UsesPrimaryStopTimeout_WhenSet(int seconds)
+    {
+        var limit = Assert
+            .IsType<JobSpec.StopForHandover>(
+                Given
+                    .Primary()
+                    .WithSettings(s => s with { PrimaryStopTimeout = TimeSpan.FromSeconds(seconds) })
+                    .WithFailoverRequest("a", "b")
+                    .WithPeer("b", Given.DefaultLsn.Value)
+                    .AssertDecisionType<Decision.StartJob>()
+                    .Job
+            )
+            .Timeout;
+        Assert.Equal(seconds > 0 ? TimeSpan.FromSeconds(seconds) : null, limit);
+    }
+
+    [Fact]
+    public void PublishesStoppingState() =>
+        Assert.Equal(
+            PostgresState.Stopping,
+            PublishedState.GetState(
+                Given
+                    .Primary()
+                    .WithJob(ForSwitchover)
+                    .With(view => view with { Job = view.Job! with { Phase = "stopping" } })
+            )
+        );
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void RestartsPrimaryAndKeepsLock_AfterUncleanShutdown(bool paused)
+    {
+        var given = Stopped(ForSwitchover)
+            .WithSettings(s => s with { PrimaryStartTimeout = TimeSpan.Zero, Pause = paused })
+            .WithAllPeersPolled();
+        Assert.IsType<JobSpec.StartPrimary>(given.AssertDecisionType<Decision.StartJob>().Job);
+    }
+
+    [Fact]
+    public void ReleasesLock_AfterUncleanShutdownOnAgentExit() =>
+        Stopped(ForSwitchover with { ForShutdown = true })
+            .WithState(s => s.With(new() { IsShutdownRequested = true }))
+            .AssertDecisionType<Decision.ReleaseLock>();
+
+    [Fact]
+    public void StartsReplica_WhenLeaseExpiredDuringUncleanShutdown()
+    {
+        var given = Stopped(ForSwitchover).WithLease(TimeSpan.FromSeconds(30)).WithoutLeader();
+        var started = given.WithState(_ => StateAfter.Readings(given)).AssertDecisionType<Decision.StartJob>().Job;
+        Assert.IsType<JobSpec.StartReplica>(started);
+    }
+
+    /// <summary>Returns the old primary after an unclean shutdown, with a lease that was just renewed.</summary>
+    private static Given Stopped(JobSpec.StopForHandover stop) =>
+        Given
+            .Stopped("a")
+            .WithLease(TimeSpan.Zero)
+            .WithDirectory(
+                new DataDirectory.Initialized(
+                    Given.SystemId,
+                    ControlState.InProduction,
+                    new(new(1), Given.DefaultLsn),
+                    HasStandbySignal: false,
+                    HasBackupLabel: false,
+                    IsUnfinished: false
+                )
+                {
+                    WalEnd = new(new(1), Given.DefaultLsn),
+                }
+            )
+            .WithState(s =>
+                StateAfter.Job(
+                    s.After(new OperationStarted(new Switchover(stop.Candidate, stop.ForShutdown))),
+                    HaSettings.Default,
+                    stop,
+                    NotClean,
+                    Given.Now
+                )
+            );
+
+    private sealed class HandoverStopFixture(int? shutsDownAfter)
+    {
+        private readonly FakeStoppingServer _server = new(shutsDownAfter is { } s ? TimeSpan.FromSeconds(s) : null);
+
+        public List<(int Seconds, string WaitsFor)> Reports { get; } = [];
+
+        public List<StopMode> Signals => _server.Signals;
+
+        public bool HasTerminatedWalSenders => _server.HasTerminatedWalSenders;
+
+        public TimeSpan Elapsed => Instant.Now(_server) - Given.Now;
+
+        public Task<JobResult> StopAsync(JobSpec.StopForHandover stop) =>
+            new JobSteps(
+                _server,
+                new BeforeStopScript(_server, new RecordingScripts(), new FixedSettings(HaSettings.Default)),
+                _server
+            ).StopForHandoverAsync(
+                stop,
+                _ => { },
+                (took, waitsFor) => Reports.Add(((int)took.TotalSeconds, waitsFor)),
+                CancellationToken.None
+            );
+    }
+}

@@ -1,0 +1,58 @@
+using HaAgent.Core.Effects;
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+using HaAgent.Core.Tests.Fakes;
+
+namespace HaAgent.Core.Tests.Effects;
+
+/// <summary>
+/// The server has written its shutdown checkpoint, but the archiver or a WAL sender keeps the postmaster running.
+/// </summary>
+public class LingeringShutdownTests
+{
+    private static readonly JobSpec.Stop StopLingering = new("", IsDown: true);
+
+    [Fact]
+    public async Task StopsWithinSeconds_ForRestart()
+    {
+        var server = new FakeStoppingServer(shutsDownAfter: TimeSpan.FromSeconds(1));
+        Assert.IsType<JobResult.Done>(
+            await Steps(server)
+                .StopForRestartAsync(new(Checkpoint: true), _ => { }, (_, _) => { }, CancellationToken.None)
+        );
+        Assert.Equal([StopMode.Fast, StopMode.Immediate], server.Signals);
+        Assert.Equal(TimeSpan.FromSeconds(6), GetElapsed(server));
+    }
+
+    [Fact]
+    public async Task StopsImmediately_AfterOneMinuteWithoutProgress()
+    {
+        var server = new FakeStoppingServer(shutsDownAfter: TimeSpan.Zero);
+        Assert.IsType<JobResult.Done>(await Steps(server).StopAsync(StopLingering, _ => { }, CancellationToken.None));
+        Assert.Equal([StopMode.Immediate], server.Signals);
+        Assert.Equal(TimeSpan.FromMinutes(1), GetElapsed(server));
+    }
+
+    [Fact]
+    public async Task Waits_WhileArchiverMakesProgress()
+    {
+        var server = new FakeStoppingServer(shutsDownAfter: TimeSpan.Zero);
+        for (var file = 0; file < 100; file++)
+        {
+            server.WaitsFor.Enqueue($"archiving {file}");
+        }
+
+        await Steps(server).StopAsync(StopLingering, _ => { }, CancellationToken.None);
+        Assert.Equal(TimeSpan.FromSeconds((101 * 10) + 60), GetElapsed(server));
+    }
+
+    private static TimeSpan GetElapsed(FakeStoppingServer server) => Instant.Now(server) - Given.Now;
+
+    private static JobSteps Steps(FakeStoppingServer server) =>
+        new(
+            server,
+            new BeforeStopScript(server, new RecordingScripts(), new FixedSettings(HaSettings.Default)),
+            server
+        );
+}

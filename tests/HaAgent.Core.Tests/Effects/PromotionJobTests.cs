@@ -1,0 +1,68 @@
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Effects;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+using HaAgent.Core.Tests.Decisions;
+using HaAgent.Core.Tests.Fakes;
+
+namespace HaAgent.Core.Tests.Effects;
+
+public class PromotionJobTests
+{
+    [Fact]
+    public async Task StopsServerAndFails_WhenReplayIsStuck()
+    {
+        var server = new FakeStoppingServer(null) { IsStuckStandby = true };
+        var steps = new JobSteps(
+            server,
+            new BeforeStopScript(server, new RecordingScripts(), new FixedSettings(HaSettings.Default)),
+            server
+        );
+        var result = await steps.PromoteAsync(new(default, Instant.Never), _ => { }, CancellationToken.None);
+        Assert.Contains("replay was paused", Assert.IsType<JobResult.Failed>(result).Detail, StringComparison.Ordinal);
+        Assert.Equal([StopMode.Immediate], server.Signals);
+    }
+
+    /// <summary>Otherwise the new primary could acknowledge commits that no standby has.</summary>
+    [Fact]
+    public async Task DoesNotPromote_WhenSyncStandbyNamesCannotBeSet()
+    {
+        var server = new FakeStoppingServer(null);
+        var steps = new JobSteps(
+            server,
+            new BeforeStopScript(server, new RecordingScripts(), new FixedSettings(HaSettings.Default)),
+            server
+        );
+        var result = await steps.PromoteAsync(
+            new(default, Instant.Never, "ANY 1 (a,b)"),
+            _ => { },
+            CancellationToken.None
+        );
+        Assert.Equal(new JobResult.Failed("not in effect"), result);
+    }
+
+    [Fact]
+    public void ReleasesLockAndStartsReplica_AfterFailedPromotion()
+    {
+        var ended = Given
+            .Stopped()
+            .WithLeader("b")
+            .WithLease(TimeSpan.Zero)
+            .WithState(s =>
+                StateAfter.Job(
+                    s,
+                    HaSettings.Default,
+                    new JobSpec.Promote(default, Instant.Never),
+                    new JobResult.Failed("halted"),
+                    Given.Now
+                )
+            );
+        ended.AssertDecision<Decision.ReleaseLock>(ReasonId.PromotionFailed);
+        Assert.IsType<JobSpec.StartReplica>(
+            ended.WithoutLeader().WithAuthority(new WriteAuthority.None()).AssertDecisionType<Decision.StartJob>().Job
+        );
+    }
+}

@@ -1,0 +1,92 @@
+using HaAgent.Core.Effects;
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+using HaAgent.Core.Tests.Fakes;
+using static HaAgent.Core.Server.SourceHostState;
+
+namespace HaAgent.Core.Tests.Effects;
+
+/// <summary>The local server is at <see cref="Given.DefaultLsn"/>, and receives nothing more.</summary>
+public class SourceCatchUpTests
+{
+    private static readonly Upstream Source = new(new("10.9.9.9:5432"), "postgres://10.9.9.9:5432");
+
+    [Theory]
+    [InlineData(Standby)]
+    [InlineData(Stopped)]
+    [InlineData(Standby, Unreachable)]
+    [InlineData(Stopped, Stopped)]
+    [InlineData]
+    public void SucceedsAtOnce_WhenWalEndsWithShutdown(params SourceHostState[] hosts) =>
+        Assert.Equal((new JobResult.Done(), 0), Receive(() => Survey(endsWithShutdown: true, hosts)));
+
+    [Theory]
+    [InlineData("still accepts writes", 0, true, Primary)]
+    [InlineData("still accepts writes", 0, true, Standby, Primary)]
+    [InlineData("is a standby whose primary may have more commits", 0, false, Standby)]
+    [InlineData("is unreachable, so a loss cannot be ruled out", 10, false, Stopped)]
+    [InlineData("cannot be queried", 10, true, Unreachable)]
+    [InlineData("cannot be queried", 10, true, Stopped, Unreachable)]
+    [InlineData("cannot be queried", 10, true, Standby, Rejected)]
+    [InlineData("has no host to query", 0, false)]
+    public void Fails_WhenLossCannotBeRuledOut(
+        string reason,
+        int expectedSeconds,
+        bool endsWithShutdown,
+        params SourceHostState[] hosts
+    )
+    {
+        var (result, seconds) = Receive(() => Survey(endsWithShutdown, hosts));
+
+        Assert.Contains(reason, Assert.IsType<JobResult.Failed>(result).Detail, StringComparison.Ordinal);
+        Assert.Equal(expectedSeconds, seconds);
+    }
+
+    [Fact]
+    public void ReportsMissingBytes_WhenTransferStalls()
+    {
+        var ahead = new SourceHost(Source, Standby, new(Given.DefaultLsn.Value + 79));
+
+        var (result, seconds) = Receive(() => new([ahead], Given.DefaultLsn, EndsWithShutdown: true));
+
+        Assert.Contains("79 bytes ahead", Assert.IsType<JobResult.Failed>(result).Detail, StringComparison.Ordinal);
+        Assert.Equal(10, seconds);
+    }
+
+    [Fact]
+    public void Fails_WhenLocalPositionIsUnknown() =>
+        Assert.IsType<JobResult.Failed>(
+            Receive(() => Survey(endsWithShutdown: true, Stopped) with { Received = Lsn.Unknown }).Result
+        );
+
+    [Fact]
+    public void Succeeds_WhenDemotedSourceFinishesStarting()
+    {
+        var surveys = 0;
+
+        var (result, _) = Receive(() => Survey(endsWithShutdown: true, ++surveys < 3 ? Rejected : Standby));
+
+        Assert.IsType<JobResult.Done>(result);
+    }
+
+    private static SourceSurvey Survey(bool endsWithShutdown, params SourceHostState[] hosts) =>
+        new(
+            [.. hosts.Select(state => new SourceHost(Source, state, Given.DefaultLsn))],
+            Given.DefaultLsn,
+            endsWithShutdown
+        );
+
+    private static (JobResult Result, int Seconds) Receive(Func<SourceSurvey> survey)
+    {
+        using var time = new VirtualClock();
+        var began = time.Now;
+        (JobResult, int)? ended = null;
+        time.Run(TimeSpan.FromMinutes(1), async () =>
+        {
+            var records = new SourceCatchUp(new FakeRunningPrimary(time) { Survey = survey }, time);
+            var result = await records.ReceiveAsync(Source, CancellationToken.None);
+            ended = (result, (int)(time.Now - began).TotalSeconds);
+        });
+        return ended!.Value; // a minute is enough
+    }
+}

@@ -1,0 +1,51 @@
+using HaAgent.Core.Effects;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+using HaAgent.Core.Tests.Fakes;
+using HaAgent.Core.Threading;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace HaAgent.Core.Tests.Effects;
+
+/// <summary>The job runner keeps a standby cluster read-only, whatever the rules decide.</summary>
+public class StandbyClusterJobTests
+{
+    public static TheoryData<JobSpec> WritableJobs =>
+        [
+            new JobSpec.Promote(new(2), Instant.Never),
+            new JobSpec.StartPrimary(Instant.Never, TimeSpan.Zero, "restart"),
+            new JobSpec.Bootstrap(),
+        ];
+
+    [Theory]
+    [MemberData(nameof(WritableJobs))]
+    public void RejectsJobsThatMakeServerWritable(JobSpec job)
+    {
+        using var time = new VirtualClock();
+        var server = new FakeRunningPrimary(time); // throws if it is promoted or initialized
+        var settings = new FixedSettings(HaSettings.Default with { Standby = new("10.9.9.9:5432", null) });
+        var wake = new WakeUp();
+        var node = new NodeContext(new(VirtualNode.Self, "demo", "", "", ProxyUrl: null), wake);
+        var background = new BackgroundTasks(wake, new FaultBarrier(time, NullLogger.Instance));
+        var loop = new LoopServices(node, background, time, NullLogger.Instance);
+        using var runner = new JobRunner(
+            server,
+            new RecordingScripts(),
+            settings,
+            new DeadlineRecordingGuard(inheritedDeadline: null),
+            loop
+        )
+        {
+            GetGuardOrder = () => new GuardOrder.Disarm(),
+        };
+        JobResult? ended = null;
+        runner.Ended += (_, result, _) => ended = result;
+
+        time.Run(TimeSpan.FromSeconds(1), () => runner.Start(job));
+
+        Assert.Contains("standby_cluster is set", JobSteps.Describe(ended!), StringComparison.Ordinal);
+    }
+}

@@ -1,0 +1,70 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Election;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
+
+namespace HaAgent.Core.Tests.Fakes;
+
+/// <summary>Fake members that respond to failsafe requests. They are unreachable in elections.</summary>
+internal sealed class FakeFailsafePeers(VirtualClock time) : IPeers
+{
+    private readonly UnreachablePeers _unreachable = new();
+
+    /// <summary>The duration that each member promises, by name. A member without an entry does not respond.</summary>
+    public Dictionary<string, TimeSpan> Promises { get; } = [];
+
+    /// <summary>The response time of each member.</summary>
+    public TimeSpan Latency { get; set; } = TimeSpan.FromMilliseconds(5);
+
+    /// <summary>The time and the recipients of each round of requests.</summary>
+    public List<(Instant At, string Recipients)> Requests { get; } = [];
+
+    public Task<ImmutableArray<PeerReading>> PollAsync(
+        ImmutableArray<PeerAddress> peers,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => _unreachable.PollAsync(peers, timeout, cancellationToken);
+
+    public async Task<ImmutableArray<FailsafeResponse>> RequestFailsafeAsync(
+        ImmutableArray<PeerAddress> peers,
+        string body,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        Requests.Add((time.Now, string.Join(",", peers.Select(peer => peer.Name))));
+        await Task.Delay(Latency < timeout ? Latency : timeout, time, cancellationToken);
+        return
+        [
+            .. peers.Select(peer =>
+                Latency < timeout && Promises.TryGetValue(peer.Name.Value, out var length)
+                    ? new FailsafeResponse(peer.Name, length, "")
+                    : new FailsafeResponse(peer.Name, PromisedFor: null, "no answer in time")
+            ),
+        ];
+    }
+
+    public void WarmUp(ImmutableArray<PeerAddress> peers) { }
+}
+
+/// <summary>An in-memory promise file that can simulate a full disk.</summary>
+internal sealed class InMemoryPromiseFile : IPromiseFile
+{
+    public FailsafePromise? Saved { get; set; }
+
+    public bool IsFull { get; set; }
+
+    public FailsafePromise? Read() => Saved;
+
+    public Task<bool> SaveAsync(FailsafePromise promise, CancellationToken cancellationToken)
+    {
+        Saved = IsFull ? Saved : promise;
+        return Task.FromResult(!IsFull);
+    }
+
+    public Task DeleteAsync(FailsafePromise promise, CancellationToken cancellationToken)
+    {
+        Saved = Saved == promise ? null : Saved;
+        return Task.CompletedTask;
+    }
+}

@@ -1,0 +1,140 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Core.Tests.Fakes;
+
+/// <summary>A fake primary that runs until it is signaled.</summary>
+internal sealed class FakeRunningPrimary(TimeProvider clock) : IPostgresServer
+{
+    private static readonly PostgresReading Running = Given.Primary().Build().Postgres;
+
+    /// <summary>When the server was first signaled; null if it is still running.</summary>
+    public Instant? StoppedAt { get; private set; }
+
+    public PostgresReading Latest => StoppedAt is null ? Running : Running with { Process = new ServerProcess.None() };
+
+    public event Action? Changed;
+
+    public bool Signal(StopMode mode)
+    {
+        StoppedAt ??= Instant.Now(clock);
+        Changed?.Invoke();
+        return true;
+    }
+
+    public void Kill() => Signal(StopMode.Immediate);
+
+    public Task<bool> WaitForExitAsync(Instant deadline, CancellationToken cancellationToken) =>
+        Task.FromResult(StoppedAt is not null);
+
+    /// <summary>The deadline that was passed to the first probe.</summary>
+    public Instant? FirstProbeDeadline { get; private set; }
+
+    public Task<PostgresReading> ProbeAsync(Instant deadline, CancellationToken cancellationToken)
+    {
+        FirstProbeDeadline ??= deadline;
+        return Task.FromResult(Latest);
+    }
+
+    public void RequestProbe() { }
+
+    /// <summary>Whether applying a configuration never completes.</summary>
+    public bool HangsOnApply { get; init; }
+
+    public async Task<ApplyResult> ApplyAsync(ApplyPlan plan, CancellationToken cancellationToken)
+    {
+        await Task.Delay(HangsOnApply ? Timeout.InfiniteTimeSpan : TimeSpan.Zero, clock, cancellationToken);
+        return new ApplyResult(Succeeded: true, Reloaded: false, PendingRestart: [], Detail: "");
+    }
+
+    public Task<StepResult> ChangeSlotsAsync(ImmutableArray<SlotChange> changes, CancellationToken cancellationToken) =>
+        Task.FromResult(StepResult.Ok(TimeSpan.Zero));
+
+    /// <summary>Always fails, so that a fenced server stays down and the loop's shutdown has nothing to stop.</summary>
+    public Task<StartResult> StartAsync(
+        StartPlan plan,
+        Instant deadline,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => Task.FromResult(new StartResult(StartOutcome.Failed, "stays down"));
+
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+
+    public Task<bool> WaitForNoClientBackendsAsync(Instant deadline, CancellationToken cancellationToken) =>
+        Task.FromResult(StoppedAt is not null);
+
+    public Task<bool> WaitForControlStateAsync(
+        ImmutableArray<ControlState> states,
+        Instant deadline,
+        CancellationToken cancellationToken
+    ) => throw Unexpected();
+
+    public Task<string> DescribeShutdownWaitAsync(Instant deadline, CancellationToken cancellationToken) =>
+        throw Unexpected();
+
+    public Task TerminateHungWalSendersAsync(CancellationToken cancellationToken) => throw Unexpected();
+
+    public Task<ControlFacts?> ReadControlAsync(CancellationToken cancellationToken) => throw Unexpected();
+
+    public Task<StepResult> InitializeAsync(CancellationToken cancellationToken) => throw Unexpected();
+
+    public Task<StepResult> FinishInitializeAsync(CancellationToken cancellationToken) => throw Unexpected();
+
+    public Task<StepResult> PromoteAsync(Timeline next, Instant deadline, CancellationToken cancellationToken) =>
+        throw Unexpected();
+
+    public Task<StepResult> CheckpointAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
+        throw Unexpected();
+
+    public Task<StepResult> CreateReplicaAsync(ReplicaCreationPlan plan, CancellationToken cancellationToken) =>
+        throw Unexpected();
+
+    public Task<DivergenceFacts> CollectDivergenceFactsAsync(Upstream leader, CancellationToken cancellationToken) =>
+        throw Unexpected();
+
+    /// <summary>Produces each survey of the source of a standby cluster.</summary>
+    public Func<SourceSurvey>? Survey { get; init; }
+
+    public Task<SourceSurvey> SurveySourceAsync(Upstream source, CancellationToken cancellationToken) =>
+        Task.FromResult(Survey?.Invoke() ?? throw Unexpected());
+
+    public Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, CancellationToken cancellationToken) =>
+        throw Unexpected();
+
+    public Task<RewindResult?> PrepareRewindAsync(CancellationToken cancellationToken) => throw Unexpected();
+
+    public Task<RewindResult> RewindAsync(Upstream leader, CancellationToken cancellationToken) => throw Unexpected();
+
+    public Task<StepResult> DiscardDataDirectoryAsync(DiscardReason reason, CancellationToken cancellationToken) =>
+        throw Unexpected();
+
+    public Task<StepResult> SetSyncStandbyNamesAsync(string names, CancellationToken cancellationToken) =>
+        throw Unexpected();
+
+    public Task<LeaderSlots> QueryLeaderSlotsAsync(
+        Upstream leader,
+        string physicalSlot,
+        ImmutableArray<PermanentSlot> slots,
+        CancellationToken cancellationToken
+    ) => throw Unexpected();
+
+    public Task<SlotWalFetch> FetchSlotWalAsync(Upstream leader, string slot, CancellationToken cancellationToken) =>
+        throw Unexpected();
+
+    public Task<StepResult> CopySlotsAsync(
+        Upstream leader,
+        ImmutableArray<PermanentSlot> slots,
+        CancellationToken cancellationToken
+    ) => throw Unexpected();
+
+    public Task<ByteCount?> GetFreeWalSpaceAsync(CancellationToken cancellationToken) => throw Unexpected();
+
+    public Task<StepResult> ResumeReplayAsync(CancellationToken cancellationToken) => throw Unexpected();
+
+    public Task<HistoryFile?> ReadHistoryAsync(Timeline timeline, CancellationToken cancellationToken) =>
+        throw Unexpected();
+
+    private static NotSupportedException Unexpected() => new("The fake primary does not support this method.");
+}

@@ -1,0 +1,184 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Core.Tests.Fakes;
+
+/// <summary>
+/// A fake server for shutdown tests. It is also a clock, which advances only while a caller waits for the server.
+/// </summary>
+/// <param name="shutsDownAfter">How long a fast shutdown takes; null if it never finishes.</param>
+internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : TimeProvider, IPostgresServer
+{
+    private Instant _now = Given.Now;
+    private Instant _stopBegan = Instant.Never;
+    private readonly TaskCompletionSource<bool> _exit = new();
+    private bool _hasExited;
+
+    public List<StopMode> Signals { get; } = [];
+
+    /// <summary>
+    /// Simulates a standby whose replay PostgreSQL has paused. It accepts a promotion, but never completes it.
+    /// </summary>
+    public bool IsStuckStandby { get; init; }
+
+    public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+
+    public PostgresReading Latest =>
+        (IsStuckStandby ? Given.Replica().ReplayPaused() : Given.Primary()).Build().Postgres;
+
+    public event Action? Changed
+    {
+        add { }
+        remove { }
+    }
+
+    public override long GetTimestamp() => _now.Ticks;
+
+    public bool Signal(StopMode mode)
+    {
+        Signals.Add(mode);
+        _stopBegan = Instant.Min(_stopBegan, _now);
+        _hasExited |= mode == StopMode.Immediate;
+        return true;
+    }
+
+    public void Kill() => throw Unexpected();
+
+    public void Exit()
+    {
+        _hasExited = true;
+        _exit.SetResult(true);
+    }
+
+    public Task<bool> WaitForExitAsync(Instant deadline, CancellationToken cancellationToken)
+    {
+        if (deadline == Instant.Never)
+        {
+            return _exit.Task.WaitAsync(cancellationToken);
+        }
+
+        _now = _hasExited ? _now : Instant.Max(_now, deadline);
+        return Task.FromResult(_hasExited);
+    }
+
+    public Task<bool> WaitForControlStateAsync(
+        ImmutableArray<ControlState> states,
+        Instant deadline,
+        CancellationToken cancellationToken
+    )
+    {
+        var downAt = shutsDownAfter is { } duration ? _stopBegan + duration : Instant.Never;
+        _now = Instant.Max(_now, Instant.Min(downAt, deadline));
+        Assert.True(_now < Given.Now + TimeSpan.FromDays(1), "the job has waited for more than a day");
+        return Task.FromResult(states.Contains(ControlState.ShutDown) && downAt <= _now);
+    }
+
+    /// <summary>The successive descriptions of what the shutdown is waiting for. The last one repeats.</summary>
+    public Queue<string> WaitsFor { get; } = new(["the shutdown checkpoint"]);
+
+    public Task<string> DescribeShutdownWaitAsync(Instant deadline, CancellationToken cancellationToken) =>
+        Task.FromResult(WaitsFor.Count > 1 ? WaitsFor.Dequeue() : WaitsFor.Peek());
+
+    /// <summary>Whether the hung WAL senders were terminated.</summary>
+    public bool HasTerminatedWalSenders { get; private set; }
+
+    public Task TerminateHungWalSendersAsync(CancellationToken cancellationToken)
+    {
+        HasTerminatedWalSenders = true;
+        return Task.CompletedTask;
+    }
+
+    public Task<ControlFacts?> ReadControlAsync(CancellationToken cancellationToken) =>
+        Task.FromResult<ControlFacts?>(
+            new(
+                Given.SystemId,
+                ControlState.ShutDown,
+                new(new(1), Given.DefaultLsn),
+                Given.DefaultLsn,
+                default,
+                Given.DefaultLsn,
+                false
+            )
+        );
+
+    public Task<PostgresReading> ProbeAsync(Instant deadline, CancellationToken cancellationToken) =>
+        Task.FromResult(Latest);
+
+    public Task<StepResult> CheckpointAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
+        Task.FromResult(StepResult.Ok(TimeSpan.Zero));
+
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+
+    public void RequestProbe() { }
+
+    public Task<StepResult> InitializeAsync(CancellationToken cancellationToken) => throw Unexpected();
+
+    public Task<StepResult> FinishInitializeAsync(CancellationToken cancellationToken) => throw Unexpected();
+
+    public Task<StartResult> StartAsync(
+        StartPlan plan,
+        Instant deadline,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => throw Unexpected();
+
+    public Task<bool> WaitForNoClientBackendsAsync(Instant deadline, CancellationToken cancellationToken) =>
+        throw Unexpected();
+
+    public Task<StepResult> PromoteAsync(Timeline next, Instant deadline, CancellationToken cancellationToken) =>
+        IsStuckStandby ? Task.FromResult(StepResult.Ok(TimeSpan.Zero)) : throw Unexpected();
+
+    public Task<StepResult> CreateReplicaAsync(ReplicaCreationPlan plan, CancellationToken cancellationToken) =>
+        throw Unexpected();
+
+    public Task<DivergenceFacts> CollectDivergenceFactsAsync(Upstream leader, CancellationToken cancellationToken) =>
+        throw Unexpected();
+
+    public Task<SourceSurvey> SurveySourceAsync(Upstream source, CancellationToken cancellationToken) =>
+        throw Unexpected();
+
+    public Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, CancellationToken cancellationToken) =>
+        throw Unexpected();
+
+    public Task<RewindResult?> PrepareRewindAsync(CancellationToken cancellationToken) => throw Unexpected();
+
+    public Task<RewindResult> RewindAsync(Upstream leader, CancellationToken cancellationToken) => throw Unexpected();
+
+    public Task<StepResult> DiscardDataDirectoryAsync(DiscardReason reason, CancellationToken cancellationToken) =>
+        throw Unexpected();
+
+    public Task<ApplyResult> ApplyAsync(ApplyPlan plan, CancellationToken cancellationToken) => throw Unexpected();
+
+    public Task<StepResult> ChangeSlotsAsync(ImmutableArray<SlotChange> changes, CancellationToken cancellationToken) =>
+        throw Unexpected();
+
+    public Task<StepResult> SetSyncStandbyNamesAsync(string names, CancellationToken cancellationToken) =>
+        Task.FromResult(StepResult.Failed("not in effect"));
+
+    public Task<LeaderSlots> QueryLeaderSlotsAsync(
+        Upstream leader,
+        string physicalSlot,
+        ImmutableArray<PermanentSlot> slots,
+        CancellationToken cancellationToken
+    ) => throw Unexpected();
+
+    public Task<SlotWalFetch> FetchSlotWalAsync(Upstream leader, string slot, CancellationToken cancellationToken) =>
+        throw Unexpected();
+
+    public Task<StepResult> CopySlotsAsync(
+        Upstream leader,
+        ImmutableArray<PermanentSlot> slots,
+        CancellationToken cancellationToken
+    ) => throw Unexpected();
+
+    public Task<ByteCount?> GetFreeWalSpaceAsync(CancellationToken cancellationToken) => throw Unexpected();
+
+    public Task<StepResult> ResumeReplayAsync(CancellationToken cancellationToken) => throw Unexpected();
+
+    public Task<HistoryFile?> ReadHistoryAsync(Timeline timeline, CancellationToken cancellationToken) =>
+        throw Unexpected();
+
+    private static NotSupportedException Unexpected() => new("A shutdown job is not expected to call this method.");
+}

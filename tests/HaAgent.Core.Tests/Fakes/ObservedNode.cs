@@ -1,0 +1,80 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Loop;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Core.Tests.Fakes;
+
+/// <summary>A node whose state follows from a series of readings, one second apart.</summary>
+internal sealed class ObservedNode
+{
+    /// <summary>An LSN at the end of a record. <see cref="Given.DefaultLsn"/> is at a page boundary.</summary>
+    public const ulong Start = 0x5000100;
+
+    public ObservedNode(Given given)
+    {
+        View = given.WithCluster(c => c with { Mark = new(ClusterId: 7, Revision: 100) });
+        WithDirectory(d => d with { CopyId = "first" });
+    }
+
+    public NodeView View { get; private set; }
+
+    public NodeRecord Record => View.State.Data.Record;
+
+    public Decision Decision => Decider.Decide(View).Decision;
+
+    public ObservedNode Observe(Func<Given, Given> change, int seconds = 1)
+    {
+        NodeView view = change(Given.From(View with { At = View.At + TimeSpan.FromSeconds(seconds) }));
+        View = view with { State = StateAfter.Readings(view) };
+        return this;
+    }
+
+    public ObservedNode WithDcs(Func<ClusterState, ClusterState> change) => Observe(given => given.WithCluster(change));
+
+    public ObservedNode WithDirectory(Func<DataDirectory.Initialized, DataDirectory.Initialized> change) =>
+        Observe(given => given.WithDirectory(change(given.Build().Directory()!)), seconds: 0);
+
+    /// <summary>Applies a new probe of the running server.</summary>
+    public ObservedNode Probe(Func<SqlReading.Answered, SqlReading.Answered> change, int seconds = 1) =>
+        Observe(
+            given =>
+                given.With(current =>
+                    current with
+                    {
+                        Postgres = current.Postgres with
+                        {
+                            Sql = change(current.Sql()! with { QueriedAt = current.At }),
+                        },
+                    }
+                ),
+            seconds
+        );
+
+    public ObservedNode ReplayTo(ulong lsn) => Probe(sql => sql with { Received = new(lsn), Replayed = new(lsn) });
+
+    public ObservedNode FlushTo(ulong lsn) => Probe(sql => sql with { Flushed = new(lsn) });
+
+    /// <summary>Stops the server, with its WAL ending at the given position.</summary>
+    public ObservedNode StopAt(ulong lsn, uint timeline = 1) =>
+        Observe(given =>
+            given.With(current =>
+                current with
+                {
+                    Postgres = current.Postgres with
+                    {
+                        Process = new ServerProcess.None(current.At),
+                        Directory = current.Directory()! with { WalEnd = new WalPosition(new(timeline), new(lsn)) },
+                    },
+                }
+            )
+        );
+
+    /// <summary>Restarts the agent with the node record that it saved.</summary>
+    public ObservedNode RestartAgent(Func<Given, Given> meanwhile) =>
+        Observe(given =>
+            meanwhile(given).WithState(state => new NodeState().After(new RecordLoaded(state.Data.Record)))
+        );
+}

@@ -1,0 +1,34 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Core.Tests.Fakes;
+
+/// <summary>Records the callbacks and scripts that the agent runs.</summary>
+internal sealed class RecordingScripts : IOperatorScripts
+{
+    public List<string> Callbacks { get; } = [];
+
+    public List<string> Commands { get; } = [];
+
+    public void EnqueueCallback(Callback callback, ImmutableArray<string> command, TimeSpan timeout)
+    {
+        Callbacks.Add(callback.ToString());
+        Commands.AddRange(command.IsEmpty ? [] : [string.Join('|', command)]);
+    }
+
+    /// <summary>Produces the result of a script that the caller awaits.</summary>
+    public Func<CancellationToken, Task<StepResult>> OnRun { get; set; } =
+        _ => Task.FromResult(StepResult.Ok(TimeSpan.Zero));
+
+    public Task<StepResult> RunAsync(
+        string name,
+        ImmutableArray<string> command,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
+    {
+        Commands.Add(name);
+        return OnRun(cancellationToken);
+    }
+}

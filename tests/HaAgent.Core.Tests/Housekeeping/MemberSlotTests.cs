@@ -1,0 +1,276 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Cluster.Records;
+using HaAgent.Core.Housekeeping;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Core.Tests.Housekeeping;
+
+/// <summary>Member slots retain WAL for every member that may need it, and no more than that.</summary>
+public class MemberSlotTests
+{
+    private static readonly Lsn Old = new(0x3000000);
+
+    [Fact]
+    public void CreatesSlotForEveryOtherMember() =>
+        Assert.Equal(
+            [new SlotChange.CreatePhysical("a"), new SlotChange.CreatePhysical("c")],
+            Changes(Given.Replica())
+        );
+
+    [Fact]
+    public void AdvancesSlotsOnReplica_ToPositionsInStatus() =>
+        Assert.Equal(
+            [new SlotChange.Advance("a", Given.DefaultLsn), new SlotChange.Advance("c", new(0x4000000))],
+            Changes(WithStatusSlots(Given.Replica(), ("a", 0x5000000), ("c", 0x4000000)), Slot("a"), Slot("c"))
+        );
+
+    /// <summary>
+    /// Under constant writes the leader is always ahead, so waiting for its position would never advance the slot.
+    /// </summary>
+    [Fact]
+    public void AdvancesSlotsOnlyUpToReplayLsn() =>
+        Assert.Equal(
+            [new SlotChange.Advance("a", Given.DefaultLsn)],
+            Changes(WithStatusSlots(Given.Replica(), ("a", 0x9000000), ("c", 0x3000000)), Slot("a"), Slot("c"))
+        );
+
+    /// <summary>Older Patroni leaders write no slot positions to <c>/status</c>.</summary>
+    [Fact]
+    public void UsesMemberRecords_WhenStatusHasNoSlots() =>
+        Assert.Equal(
+            [new SlotChange.Advance("c", Given.DefaultLsn)],
+            Changes(Given.Replica(), Slot("a", Given.DefaultLsn), Slot("c"))
+        );
+
+    [Fact]
+    public void AdvancesSlotOnPrimary_ForCascadingReplica() =>
+        Assert.Equal(
+            [new SlotChange.Advance("c", Given.DefaultLsn)],
+            Changes(Cascading(WithStatusSlots(Given.Primary(), ("c", Old.Value))), Slot("b"), Slot("c"))
+        );
+
+    [Fact]
+    public void DoesNotAdvanceSlots_OfMembersStreamingFromThisServer()
+    {
+        Assert.Empty(
+            Changes(
+                WithStatusSlots(Given.Primary(), ("b", 0x5000000), ("c", 0x5000000)),
+                Slot("b"),
+                Slot("c") with
+                {
+                    HasXmin = true,
+                }
+            )
+        );
+        Assert.Empty(
+            Changes(
+                Cascading(WithStatusSlots(Given.Replica(), ("a", Old.Value), ("c", 0x5000000))),
+                Slot("a"),
+                Slot("c") with
+                {
+                    HasXmin = true,
+                }
+            )
+        );
+    }
+
+    /// <summary>
+    /// With <c>hot_standby_feedback</c>, a leftover <c>xmin</c> would block VACUUM in the whole cluster forever.
+    /// </summary>
+    [Fact]
+    public void RecreatesSlotWithXmin_WhenMemberStreamsFromAnotherServer()
+    {
+        SlotChange[] recreate = [new SlotChange.Drop("c"), new SlotChange.CreatePhysical("c")];
+        Assert.Equal(
+            recreate,
+            Changes(Given.Replica(), Slot("a", Given.DefaultLsn), Slot("c") with { HasXmin = true })
+        );
+        Assert.Equal(
+            recreate,
+            Changes(Given.Replica().Paused(), Slot("a", Given.DefaultLsn), Slot("c") with { HasXmin = true })
+        );
+        Assert.Equal(recreate, Changes(Cascading(Given.Primary()), Slot("b"), Slot("c") with { HasXmin = true }));
+
+        // Without a leader, the replication topology is unknown.
+        Assert.Empty(
+            Changes(Given.Replica().WithoutLeader(), Slot("a", Given.DefaultLsn), Slot("c") with { HasXmin = true })
+        );
+        Assert.Empty(
+            Changes(Given.Replica(), Slot("a", Given.DefaultLsn), Slot("c") with { HasXmin = true, Active = true })
+        );
+    }
+
+    [Fact]
+    public void KeepsSlotOfAbsentMember_WhileLeaderRetainsIt()
+    {
+        var view = Given
+            .Replica()
+            .WithCluster(c => c with { Status = c.Status with { RetainSlots = ["a", "b", "gone"] } });
+        SlotReading[] present = [Slot("a", Given.DefaultLsn), Slot("c", Given.DefaultLsn)];
+        Assert.Empty(Changes(view, [.. present, Slot("gone")]));
+        Assert.Equal([new SlotChange.CreatePhysical("gone")], Changes(view, present)); // in case of a promotion
+        Assert.Equal([new SlotChange.Drop("gone")], Changes(Given.Replica(), [.. present, Slot("gone")]));
+    }
+
+    /// <summary>Only the leader maintains the list. A former leader's copy would never be updated.</summary>
+    [Fact]
+    public void ForgetsRetainedSlots_OnFormerLeader()
+    {
+        var names = new Dictionary<string, Instant> { ["gone"] = Given.Now };
+        var former = Given
+            .Replica()
+            .WithState(s => s.With(new() { RetainedSlots = s.Housekeeping.RetainedSlots.AddRange(names) }));
+        Assert.Empty(SlotsTask.GetRetainedSlots(former));
+        Assert.Equal(
+            ["a", "b", "c", "gone"],
+            SlotsTask
+                .GetRetainedSlots(
+                    Given
+                        .Primary()
+                        .WithState(s => s.With(new() { RetainedSlots = s.Housekeeping.RetainedSlots.AddRange(names) }))
+                )
+                .Keys
+        );
+    }
+
+    [Fact]
+    public void TakesOverRetainedSlots_OnNewLeader() =>
+        Assert.Equal(
+            ["a", "b", "c", "gone"],
+            SlotsTask
+                .GetRetainedSlots(
+                    Given.Primary().WithCluster(c => c with { Status = c.Status with { RetainSlots = ["gone"] } })
+                )
+                .Keys
+        );
+
+    [Fact]
+    public void DoesNotDropIgnoredSlots()
+    {
+        IgnoredSlot[] ignored = [new("backup"), new("barman", Type: "physical")];
+        var view = Given.Replica().WithSettings(s => s with { IgnoredSlots = [.. ignored] });
+        Assert.Equal(
+            [new SlotChange.Drop("forgotten")],
+            Changes(
+                view,
+                Slot("a", Given.DefaultLsn),
+                Slot("c", Given.DefaultLsn),
+                Slot("backup"),
+                Slot("barman"),
+                Slot("forgotten"),
+                Slot("cdc") with
+                {
+                    IsPhysical = false,
+                    IsLost = true,
+                }
+            )
+        );
+    }
+
+    [Fact]
+    public void DoesNotDropSlots_WhenPausedOrWithoutLeader()
+    {
+        SlotReading[] present = [Slot("a", Given.DefaultLsn), Slot("c", Given.DefaultLsn), Slot("forgotten")];
+        Assert.Empty(Changes(Given.Replica().Paused(), present));
+        Assert.Empty(Changes(Given.Replica().WithoutLeader(), present));
+    }
+
+    /// <summary>
+    /// A DCS outage may last for hours, and slots that do not advance would fill the disks of all members.
+    /// </summary>
+    [Fact]
+    public void AdvancesSlotsFromFailsafePositions_DuringDcsOutage()
+    {
+        var positions = new SlotPositionsReceived(
+            ImmutableDictionary.CreateRange([
+                KeyValuePair.Create("a", new Lsn(0x9000000)),
+                KeyValuePair.Create("c", new Lsn(0x4000000)),
+                KeyValuePair.Create("barman", Given.DefaultLsn),
+            ])
+        );
+        SlotReading[] present = [Slot("a"), Slot("c"), Slot("barman")]; // barman is not managed by the agent
+        var replica = Given.Replica().WithDcsUnavailable().WithSlots(present);
+        Assert.Null(SlotsTask.GetIfDue(replica));
+        Assert.Equal(
+            [new SlotChange.Advance("a", Given.DefaultLsn), new SlotChange.Advance("c", new(0x4000000))],
+            Assert
+                .IsType<HousekeepingTask.ChangeSlots>(SlotsTask.GetIfDue(replica.WithState(s => s.After(positions))))
+                .Changes
+        );
+        Assert.Null(
+            SlotsTask.GetIfDue(
+                replica.Copy().WithSlots(Slot("a") with { Active = true }, Slot("c") with { HasXmin = true })
+            )
+        );
+
+        // Only the leader is cut off. This node can read the DCS, but the positions there are stale.
+        var promise = new FailsafePromise(new("a"), Given.Now, Given.Now + TimeSpan.FromSeconds(20));
+        var witness = Given
+            .Replica()
+            .WithoutLeader()
+            .WithSlots(present)
+            .WithState(s => s.After(new PromiseGiven(promise)).After(positions));
+        Assert.Equal(2, Assert.IsType<HousekeepingTask.ChangeSlots>(SlotsTask.GetIfDue(witness)).Changes.Length);
+    }
+
+    [Fact]
+    public void PublishesSlotPositionsInStatus()
+    {
+        var view = Given
+            .Primary()
+            .WithState(s => s.With(new() { RetainedSlots = SlotsTask.GetRetainedSlots(Given.Primary()) }))
+            .WithSlots(Slot("b"), Slot("c"));
+        var written = Assert.IsType<HousekeepingTask.WriteStatus>(StatusRecordTask.GetIfDue(view));
+        Assert.Equal(
+            StatusRecordWriter.Write(
+                Given.DefaultLsn,
+                [new("b", Old), new("c", Old), new("a", Given.DefaultLsn)],
+                ["a", "b", "c"],
+                new(1)
+            ),
+            written.Json
+        );
+    }
+
+    private static Given WithStatusSlots(Given given, params (string Name, ulong Position)[] slots) =>
+        given.WithCluster(c =>
+            c with
+            {
+                Status = c.Status with
+                {
+                    Slots = c.Status.Slots.AddRange(
+                        slots.Select(slot => KeyValuePair.Create(slot.Name, new Lsn(slot.Position)))
+                    ),
+                },
+            }
+        );
+
+    /// <summary>Member c streams from b.</summary>
+    private static Given Cascading(Given given) =>
+        given.WithCluster(c =>
+            c with
+            {
+                Members =
+                [
+                    .. c.Members.Select(m =>
+                        m.Name.Value == "c" ? m with { Tags = new() { ReplicateFrom = new("b") } } : m
+                    ),
+                ],
+            }
+        );
+
+    private static SlotReading Slot(string name) => Slot(name, Old);
+
+    private static SlotReading Slot(string name, Lsn restart) =>
+        new(name, IsPhysical: true, Active: false, restart, default, HasXmin: false, null, null, IsLost: false);
+
+    private static IEnumerable<SlotChange> Changes(Given given, params SlotReading[] present)
+    {
+        NodeView view = given.Copy().WithSlots(present);
+        return SlotsTask.GetChanges(view, (SqlReading.Answered)view.Postgres.Sql, view.Cluster!);
+    }
+}

@@ -1,0 +1,191 @@
+using HaAgent.Core.Housekeeping;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Operations;
+using HaAgent.Core.Server;
+using HaAgent.Core.Status;
+
+namespace HaAgent.Core.Tests.Housekeeping;
+
+public class NodeProblemTests
+{
+    private static readonly JobSpec.BaseBackup Copy = new(new(new("a"), "postgres://a"), IsSourceLeader: true);
+
+    /// <summary>The member record is public, and a command's output may contain a password.</summary>
+    [Fact]
+    public void OmitsCommandOutput()
+    {
+        Assert.Contains(
+            "\"trouble\":\"replica creation failed after 2 attempts; see the member's log\"",
+            MemberRecordTask.BuildJson(Failing(2), new(new("b"), "demo", "postgres://b", "http://b", null)),
+            StringComparison.Ordinal
+        );
+        var stopped = Given
+            .Stopped()
+            .WithState(s => s.With(new() { LastStartFailure = new(Given.Now, AsPrimary: false, "password=secret") }));
+        Assert.Equal("PostgreSQL does not start; see the member's log", NodeProblem.Describe(stopped));
+        Assert.Null(NodeProblem.Describe(Given.Replica()));
+        Assert.Null(NodeProblem.Describe(Given.EmptyDirectory()));
+    }
+
+    [Fact]
+    public void ReportsRewindThatCannotStart() =>
+        Assert.StartsWith(
+            "the data directory could not be rewound",
+            NodeProblem.Describe(
+                Given
+                    .Stopped()
+                    .WithSettings(s => s with { UsePgRewind = true })
+                    .WithState(s => s.With(new() { Rewind = RewindState.Needed, RepairFailedAt = Given.Now }))
+            ),
+            StringComparison.Ordinal
+        );
+
+    [Fact]
+    public void ReportsDivergence_WhenRepairIsDisabled()
+    {
+        var diverged = Given.Replica().WithState(s => s.With(new() { Rewind = RewindState.Needed }));
+        Assert.StartsWith(
+            "the timeline has diverged from the leader",
+            NodeProblem.Describe(diverged.Copy().WithSettings(s => s with { UsePgRewind = false })),
+            StringComparison.Ordinal
+        );
+        Assert.Null(NodeProblem.Describe(diverged.WithSettings(s => s with { UsePgRewind = true })));
+    }
+
+    [Fact]
+    public void ReportsFailedRewind_UntilServerFollowsAnotherTimeline()
+    {
+        var failed = Given
+            .Replica()
+            .WithState(s => s.With(new() { Rewind = RewindState.Failed }))
+            .WithSettings(s => s with { UsePgRewind = true });
+        Assert.StartsWith("pg_rewind failed", NodeProblem.Describe(failed), StringComparison.Ordinal);
+        Assert.Equal(PostgresState.Diverged, PublishedState.GetState(failed));
+
+        var proven = new DivergenceState()
+            .AfterCheck(new(new("a"), new(2), new(2)), hasDiverged: true)
+            .AfterRepairFailed();
+        Assert.Equal(RewindState.Failed, proven.WithStreaming(shared: null).State);
+        Assert.Equal(RewindState.CheckDue, proven.WithStreaming((new("c"), new(3))).State);
+        Assert.Equal(
+            RewindState.CheckDue,
+            new DivergenceState().WithCheckDue().AfterRepairFailed().WithStreaming(shared: null).State
+        );
+    }
+
+    [Fact]
+    public void KeepsUnreplicatedWalFlag_UntilLeaderTimelineIsReached()
+    {
+        var former = new DivergenceState().WithPrimaryTimeline(new(1));
+        Assert.True(former.WithStreaming(shared: null).MayHaveUnreplicatedWal);
+        Assert.False(former.WithStreaming((new("a"), new(2))).MayHaveUnreplicatedWal);
+        Assert.False(former.AfterCheck(new(new("a"), new(2), new(2)), hasDiverged: false).MayHaveUnreplicatedWal);
+    }
+
+    [Fact]
+    public void RefusesReadersOnFormerPrimary_OnlyWhileAnotherNodeLeads()
+    {
+        var former = Given
+            .Replica()
+            .WithLeader("c")
+            .WithState(s => s.With(new() { Rewind = RewindState.CheckDue, MayHaveUnreplicatedWal = true }));
+        Assert.True(PublishedState.IsUnsafeForReads(former));
+        Assert.Equal(PostgresState.Running, PublishedState.GetState(former));
+        Assert.False(PublishedState.IsUnsafeForReads(former.Copy().WithoutLeader()));
+        Assert.False(PublishedState.IsUnsafeForReads(former.Copy().Paused()));
+        Assert.False(PublishedState.IsUnsafeForReads(former.Copy().InStandbyCluster()));
+        Assert.False(
+            PublishedState.IsUnsafeForReads(
+                Given.Replica().WithLeader("c").WithState(s => s.With(new() { Rewind = RewindState.CheckDue }))
+            )
+        );
+    }
+
+    [Fact]
+    public void DoublesReplicaCreationBackoff_UpToTenMinutes()
+    {
+        var waits = Enumerable.Range(1, 9).Select(count => ReplicaPlanner.GetRetryTime(Failing(count)) - Given.Now);
+        Assert.Equal([10, 20, 40, 80, 160, 320, 600, 600, 600], waits.Select(wait => wait!.Value.TotalSeconds));
+    }
+
+    [Theory]
+    [InlineData(0, 10)]
+    [InlineData(5, 50)]
+    public void RetriesSoon_WhenLastAttemptWasShort(int tookSeconds, int waitSeconds) =>
+        Assert.Equal(
+            Given.Now + TimeSpan.FromSeconds(waitSeconds),
+            ReplicaPlanner.GetRetryTime(Failing(7, tookSeconds))
+        );
+
+    /// <summary>Scenario: a disk was full for a while, and then the source crashed during a base backup.</summary>
+    [Fact]
+    public void DoesNotGrowBackoff_ForAttemptsThatFailedImmediately() =>
+        Assert.Equal(
+            Given.Now + TimeSpan.FromSeconds(20),
+            ReplicaPlanner.GetRetryTime(FailingAfter([0, 0, 0, 0, 0, 0, 0, 19]))
+        );
+
+    /// <summary>Scenario: each base backup crashes the source, so the next attempt fails immediately.</summary>
+    [Fact]
+    public void KeepsBackoff_AfterAttemptThatFailedImmediately() =>
+        Assert.Equal(
+            Given.Now + TimeSpan.FromSeconds(80),
+            ReplicaPlanner.GetRetryTime(FailingAfter([3600, 0, 3600, 0, 3600, 0, 3600]))
+        );
+
+    [Fact]
+    public void WaitsAtLeastCurrentLoopWait() =>
+        Assert.Equal(
+            TimeSpan.FromSeconds(60),
+            Failing(2).State.Server.CreationBackoff.GetDelay(new("a"), TimeSpan.FromSeconds(60))
+        );
+
+    [Fact]
+    public void RetriesSoon_WhenLeaderChanges() =>
+        Assert.Equal(
+            Given.Now + TimeSpan.FromSeconds(10),
+            ReplicaPlanner.GetRetryTime(Given.From(Failing(7)).WithLeader("c"))
+        );
+
+    [Fact]
+    public void ResetsBackoff_AfterReinitializeOrSuccess()
+    {
+        var state = Failing(3).State;
+        Assert.Equal(
+            0,
+            state.After(new OperationStarted(new Reinitialization(FromLeader: false))).Server.CreationBackoff.Count
+        );
+        Assert.Equal(
+            0,
+            state.After(Ended(new JobResult.Started(StartOutcome.Running, ""))).Server.CreationBackoff.Count
+        );
+        Assert.Equal(3, state.After(Ended(new JobResult.Canceled())).Server.CreationBackoff.Count);
+        var again = Given.EmptyDirectory().WithState(_ => StateAfter.Readings(Given.EmptyDirectory())).Build().State;
+        Assert.Equal(
+            new ReplicaCreationBackoff(2, new("a"), TimeSpan.FromSeconds(20), TimeSpan.FromSeconds(20)),
+            again
+                .After(Ended(new JobResult.Failed("why")))
+                .After(Ended(new JobResult.Failed("why")))
+                .Server.CreationBackoff
+        );
+    }
+
+    private static NodeView Failing(int count, int afterSeconds = 3600) =>
+        FailingAfter(Enumerable.Repeat(afterSeconds, count));
+
+    /// <summary>Returns the view after failed attempts with the given durations.</summary>
+    private static NodeView FailingAfter(IEnumerable<int> seconds)
+    {
+        var loopWait = Given.EmptyDirectory().Build().Settings.LoopWait;
+        var copies = seconds.Aggregate(default(ReplicaCreationBackoff), (before, took) =>
+            before.AfterFailure(new("a"), TimeSpan.FromSeconds(took), loopWait)
+        );
+        return Given
+            .EmptyDirectory()
+            .WithState(s => s.With(new() { RepairFailedAt = Given.Now, CreationBackoff = copies }));
+    }
+
+    private static JobEnded Ended(JobResult result) =>
+        new(Copy, result, Given.EmptyDirectory().Build().Settings, Given.Now, TimeSpan.FromSeconds(3));
+}

@@ -1,0 +1,255 @@
+using HaAgent.Core.Cluster.Records;
+using HaAgent.Core.Housekeeping;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Core.Tests.Housekeeping;
+
+/// <summary>The slots in the <c>slots</c> setting must exist whichever member is the leader.</summary>
+public class PermanentSlotTests
+{
+    private static readonly Lsn Old = new(0x3000000);
+    private static readonly PermanentSlot Backup = new("backup");
+    private static readonly PermanentSlot Cdc = new("cdc", "app", "pgoutput");
+
+    [Fact]
+    public void CreatesAllSlotsOnPrimaryAndPhysicalSlotsOnReplicas()
+    {
+        Assert.Contains(new SlotChange.CreatePhysical("backup"), Changes(WithPermanentSlots(Given.Primary())));
+        Assert.Contains(new SlotChange.CreatePhysical("backup"), Changes(WithPermanentSlots(Given.Replica())));
+        Assert.Equal(
+            [new SlotChange.CreateLogical("cdc", "app", "pgoutput")],
+            Logical(WithPermanentSlots(Given.Primary()))
+        );
+        Assert.Empty(Logical(WithPermanentSlots(Given.Replica()))); // a replica needs a copy of the primary's slot
+    }
+
+    [Fact]
+    public void AdvancesSlotsOnReplica_UpToReplayLsn()
+    {
+        var replica = WithPermanentSlots(Given.Replica())
+            .WithCluster(c =>
+                c with
+                {
+                    Status = c.Status with
+                    {
+                        Slots = c.Status.Slots.Add("backup", new(0x4000000)).Add("cdc", new(0x9000000)),
+                    },
+                }
+            );
+        Assert.Contains(
+            new SlotChange.Advance("backup", new(0x4000000)),
+            Changes(replica, Physical("backup"), Logical("cdc"))
+        );
+        Assert.Equal(
+            [new SlotChange.AdvanceLogical("cdc", "app", Given.DefaultLsn)],
+            Logical(replica, Physical("backup"), Logical("cdc"))
+        );
+        Assert.Empty(Logical(replica, Logical("cdc") with { Active = true }));
+        Assert.Empty(Logical(replica, Logical("cdc") with { ConfirmedFlush = Given.DefaultLsn }));
+    }
+
+    [Fact]
+    public void DoesNotAdvanceSlots_OnPrimary()
+    {
+        var primary = WithPermanentSlots(Given.Primary())
+            .WithCluster(c =>
+                c with
+                {
+                    Status = c.Status with
+                    {
+                        Slots = c.Status.Slots.Add("backup", Given.DefaultLsn).Add("cdc", Given.DefaultLsn),
+                    },
+                }
+            );
+        Assert.DoesNotContain(Changes(primary, Physical("backup"), Logical("cdc")), change =>
+            change is SlotChange.Advance
+        );
+        Assert.Empty(Logical(primary, Logical("cdc")));
+    }
+
+    /// <summary>
+    /// The slot with this node's own name is not created, because a node does not stream from itself.
+    /// </summary>
+    [Fact]
+    public void TreatsSlotAsMemberSlot_WhenNamesMatch()
+    {
+        var replica = Given
+            .Replica()
+            .WithSettings(s => s with { PermanentSlots = [new("b"), new("c"), new("a", "app", "pgoutput")] });
+        Assert.Equal([new SlotChange.CreatePhysical("a"), new SlotChange.CreatePhysical("c")], Changes(replica));
+        Assert.Empty(
+            Logical(Given.Primary("b").WithSettings(s => s with { PermanentSlots = [new("c", "app", "pgoutput")] }))
+        );
+    }
+
+    [Fact]
+    public void DropsSlot_WhenInvalidatedOrDifferentFromConfiguration()
+    {
+        var primary = WithPermanentSlots(Given.Primary());
+        Assert.Contains(new SlotChange.Drop("backup"), Changes(primary, Physical("backup") with { IsLost = true }));
+        Assert.Contains(new SlotChange.Drop("cdc"), Changes(primary, Logical("cdc") with { IsLost = true }));
+        Assert.Contains(new SlotChange.Drop("cdc"), Changes(primary, Logical("cdc") with { Plugin = "wal2json" }));
+        Assert.Contains(new SlotChange.Drop("cdc"), Changes(primary, Logical("cdc") with { Database = "other" }));
+        Assert.Contains(new SlotChange.Drop("cdc"), Changes(primary, Physical("cdc")));
+        Assert.Contains(new SlotChange.Drop("backup"), Changes(primary, Logical("backup")));
+        Assert.DoesNotContain(new SlotChange.Drop("cdc"), Changes(primary, Logical("cdc")));
+    }
+
+    [Fact]
+    public void DropsUnlistedLogicalSlots_WhenAnyIsConfigured()
+    {
+        Assert.Contains(new SlotChange.Drop("old"), Changes(WithPermanentSlots(Given.Primary()), Logical("old")));
+        Assert.DoesNotContain(
+            new SlotChange.Drop("old"),
+            Changes(WithPermanentSlots(Given.Primary()), Logical("old") with { Active = true })
+        );
+        Assert.DoesNotContain(
+            new SlotChange.Drop("old"),
+            Changes(WithPermanentSlots(Given.Primary()).Paused(), Logical("old"))
+        );
+        Assert.DoesNotContain(
+            new SlotChange.Drop("old"),
+            Changes(
+                WithPermanentSlots(Given.Primary()).WithSettings(s => s with { IgnoredSlots = [new(null, "logical")] }),
+                Logical("old")
+            )
+        );
+        Assert.DoesNotContain(
+            new SlotChange.Drop("old"),
+            Changes(Given.Primary().WithSettings(s => s with { PermanentSlots = [Backup] }), Logical("old"))
+        );
+    }
+
+    [Fact]
+    public void DropsSlots_OnReplicaWithNofailoverTag()
+    {
+        var noFailover = WithPermanentSlots(Given.Replica()).WithTags(t => t with { NoFailover = true });
+        Assert.Equal(
+            [new SlotChange.Drop("cdc"), new SlotChange.Drop("backup")],
+            Changes(noFailover, Physical("backup"), Logical("cdc"))
+        );
+
+        // A primary whose tags were changed still has its subscribers.
+        var primary = WithPermanentSlots(Given.Primary()).WithTags(t => t with { NoFailover = true });
+        Assert.DoesNotContain(Changes(primary, Physical("backup"), Logical("cdc")), change =>
+            change is SlotChange.Drop { Name: "backup" or "cdc" }
+        );
+    }
+
+    /// <summary>
+    /// The replica can become leader again after a rewind or a corrected setting, and subscribers then need their
+    /// slots.
+    /// </summary>
+    [Fact]
+    public void KeepsSlots_OnTemporarilyIneligibleReplica()
+    {
+        var ineligible = WithPermanentSlots(Given.Replica())
+            .WithTags(t => t with { NoFailover = true })
+            .WithSettings(s => s with { Unsupported = [new("postgresql.pre_promote", "", EndangersCommits: true)] });
+        Assert.DoesNotContain(Changes(ineligible, Physical("backup"), Logical("cdc")), change =>
+            change is SlotChange.Drop
+        );
+    }
+
+    [Fact]
+    public void ReportsProblem_UntilSlotExistsOrIsUnconfigured()
+    {
+        var refused = WithPermanentSlots(Given.Replica()).WithState(s => s.After(new SlotCreationFailed(["cdc"])));
+        Assert.Null(NodeProblem.Describe(WithPermanentSlots(Given.Replica())));
+        Assert.StartsWith(
+            "the logical slot cdc cannot be created on this member",
+            NodeProblem.Describe(refused),
+            StringComparison.Ordinal
+        );
+        Assert.Null(NodeProblem.Describe(refused.Copy().WithSlots(Logical("cdc"))));
+        Assert.Null(NodeProblem.Describe(refused.Copy().WithSettings(s => s with { PermanentSlots = [] })));
+    }
+
+    [Fact]
+    public void LeavesFailoverSlotsToPostgres()
+    {
+        var synced = Logical("cdc") with { IsFailover = true };
+        Assert.DoesNotContain(Changes(WithPermanentSlots(Given.Replica()), synced with { IsLost = true }), change =>
+            change is SlotChange.Drop
+        );
+        Assert.Empty(
+            Logical(
+                WithPermanentSlots(Given.Replica())
+                    .WithCluster(c =>
+                        c with
+                        {
+                            Status = c.Status with { Slots = c.Status.Slots.Add("cdc", Given.DefaultLsn) },
+                        }
+                    ),
+                synced
+            )
+        );
+        Assert.Empty(Logical(WithPermanentSlots(Given.Primary()), synced));
+
+        // A slot left from the server's time as primary blocks PostgreSQL's slot synchronization.
+        Assert.Contains(
+            new SlotChange.Drop("cdc"),
+            Changes(Given.Replica(), synced with { BlocksSynchronization = true })
+        );
+    }
+
+    [Fact]
+    public void PublishesSlotPositionsInStatus()
+    {
+        SlotReading[] present =
+        [
+            Logical("cdc"),
+            Physical("backup"),
+            Logical("foreign"),
+            Physical("b"),
+            Logical("native") with
+            {
+                IsFailover = true,
+            },
+        ];
+        NodeView view = WithPermanentSlots(Given.Primary()).WithSlots(present);
+        KeyValuePair<string, Lsn>[] slots =
+        [
+            new("cdc", Old),
+            new("backup", Old),
+            new("b", Old),
+            new("a", Given.DefaultLsn),
+        ];
+        Assert.Equal(StatusRecordWriter.Write(Given.DefaultLsn, slots, [], new(1)), Status(view));
+        Assert.Equal(
+            StatusRecordWriter.Write(Given.DefaultLsn, [new("cdc", Old), new("backup", Old)], [], new(1)),
+            Status(
+                WithPermanentSlots(Given.Primary())
+                    .WithSettings(s => s with { MemberSlotsTtl = TimeSpan.Zero })
+                    .WithSlots(present)
+            )
+        );
+    }
+
+    private static string Status(NodeView view) =>
+        Assert.IsType<HousekeepingTask.WriteStatus>(StatusRecordTask.GetIfDue(view)).Json;
+
+    private static Given WithPermanentSlots(Given given) =>
+        given.WithSettings(s => s with { PermanentSlots = [Backup, Cdc] });
+
+    private static SlotReading Physical(string name) =>
+        new(name, IsPhysical: true, Active: false, Old, default, HasXmin: false, null, null, IsLost: false);
+
+    private static SlotReading Logical(string name) =>
+        new(name, IsPhysical: false, Active: false, Old, Old, HasXmin: false, "app", "pgoutput", IsLost: false);
+
+    private static IEnumerable<SlotChange> Changes(Given given, params SlotReading[] present)
+    {
+        NodeView view = given.Copy().WithSlots(present);
+        return SlotsTask.GetChanges(view, (SqlReading.Answered)view.Postgres.Sql, view.Cluster!);
+    }
+
+    private static IEnumerable<SlotChange> Logical(Given given, params SlotReading[] present)
+    {
+        NodeView view = given.Copy().WithSlots(present);
+        return LogicalSlotManager.GetChanges(view, (SqlReading.Answered)view.Postgres.Sql, view.Cluster!);
+    }
+}

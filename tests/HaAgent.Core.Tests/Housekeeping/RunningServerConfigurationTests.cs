@@ -1,0 +1,118 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Housekeeping;
+using HaAgent.Core.Node;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+using HaAgent.Core.Tests.Fakes;
+using HaAgent.Core.Threading;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace HaAgent.Core.Tests.Housekeeping;
+
+public class RunningServerConfigurationTests
+{
+    [Fact]
+    public void ForcesReload_WhenOperatorRequestsOne()
+    {
+        Assert.True(Due(Applied().WithSettings(Reloaded))!.Plan.Force);
+        Assert.True(Due(Given.Primary().WithSettings(Reloaded))!.Plan.Force);
+    }
+
+    [Fact]
+    public void DoesNotForceReload_WhenDynamicConfigurationChanges() =>
+        Assert.False(Due(Applied().WithSettings(s => s with { Serial = s.Serial + 1 }))!.Plan.Force);
+
+    [Fact]
+    public void DoesNotForceReload_AfterStart() => Assert.False(Due(Given.Primary())!.Plan.Force);
+
+    /// <summary>The previous agent may have been killed between writing the files and reloading the server.</summary>
+    [Fact]
+    public void ForcesReload_WhenServerWasFoundRunning() =>
+        Assert.True(Due(Given.Primary().WithState(s => s.With(new() { AppliedReloadCount = null })))!.Plan.Force);
+
+    [Fact]
+    public void CountsEarlierReloadsAsApplied_WhenServerIsStopped()
+    {
+        var stopped = Given
+            .Stopped()
+            .WithSettings(s => s with { ReloadCount = 3 })
+            .WithState(s => s.With(new() { AppliedReloadCount = null }));
+        Assert.Equal(3, StateAfter.Readings(stopped).Server.AppliedReloadCount);
+    }
+
+    /// <summary>
+    /// In the second of two consecutive switchovers, the candidate has only just started and must still catch up.
+    /// </summary>
+    [Fact]
+    public void SetsUpstream_ForCandidateThatHasJustStarted()
+    {
+        var candidate = Given.Replica().WithFailoverRequest("a", "b");
+        Assert.Null(((NodeView)candidate).State.Server.Applied);
+        Assert.Equal(new("a"), Due(candidate)!.Plan.Follow?.Name);
+    }
+
+    [Fact]
+    public void ClearsPendingRestart_AfterRestart()
+    {
+        var running = Given
+            .Primary()
+            .WithState(s =>
+                s.With(
+                    new()
+                    {
+                        PendingRestart = [new("shared_buffers", "16MB", "1GB")],
+                        LastPostmaster = (4711, new FileIdentity(1, 2)),
+                    }
+                )
+            );
+        Assert.Single(StateAfter.Readings(running).Server.PendingRestart);
+        Assert.Empty(
+            StateAfter
+                .Readings(running.WithState(s => s.With(new() { LastPostmaster = (4710, new FileIdentity(1, 2)) })))
+                .Server.PendingRestart
+        );
+    }
+
+    /// <summary>The member's session is renewed in the same housekeeping round as the configuration.</summary>
+    [Fact]
+    public void RenewsSession_WhenApplyingConfigurationHangs()
+    {
+        using var time = new VirtualClock();
+        var wake = new WakeUp();
+        var identity = new NodeIdentity(new("b"), "demo", "postgres://b:5432/postgres", "http://b:8008/patroni", null);
+        var node = new NodeContext(identity, wake);
+        var runner = new HousekeepingRunner(
+            new RefusingDcs(isUnavailable: false),
+            new FakeRunningPrimary(time) { HangsOnApply = true },
+            new UnreachablePeers(),
+            new CallbackDispatcher(new RecordingScripts(), new FixedSettings(HaSettings.Default), node),
+            new LoopServices(
+                node,
+                new BackgroundTasks(wake, new FaultBarrier(time, NullLogger.Instance)),
+                time,
+                NullLogger.Instance
+            )
+        );
+        NodeView view = Given.Replica();
+
+        time.Run(view.Settings.Ttl - view.Settings.LoopWait, () =>
+            runner.Start(view, [Due(Given.Primary())!, new HousekeepingTask.RenewSession()])
+        );
+
+        Assert.NotNull(node.State.Housekeeping.SessionRenewedAt);
+        Assert.True(HousekeepingRunner.GetTaskTimeout(view.Settings) * 2 + view.Settings.LoopWait <= view.Settings.Ttl);
+    }
+
+    private static HaSettings Reloaded(HaSettings settings) =>
+        settings with
+        {
+            Serial = settings.Serial + 1,
+            ReloadCount = settings.ReloadCount + 1,
+        };
+
+    private static Given Applied() =>
+        Given.Primary().WithState(s => s.With(new() { Applied = Due(Given.Primary())!.Applied }));
+
+    private static HousekeepingTask.ApplyConfiguration? Due(NodeView view) =>
+        (HousekeepingTask.ApplyConfiguration?)ConfigurationTask.GetIfDue(view);
+}

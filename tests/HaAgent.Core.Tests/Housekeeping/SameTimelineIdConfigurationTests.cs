@@ -1,0 +1,63 @@
+using HaAgent.Core.Housekeeping;
+using HaAgent.Core.Node;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Core.Tests.Housekeeping;
+
+/// <summary>
+/// A replica and its leader have the same timeline ID, but may have different timelines. Streaming would overwrite the
+/// WAL that is needed to detect that.
+/// </summary>
+public class SameTimelineIdConfigurationTests
+{
+    [Fact]
+    public void DoesNotFollowLeader_BeforeDivergenceCheck()
+    {
+        Assert.Null(ConfigurationTask.GetIfDue(Replica()));
+        Assert.Equal("a", GetUpstreamName(Replica().WithState(s => s.With(new() { Rewind = RewindState.Idle }))));
+    }
+
+    /// <summary>The leader may reject the login permanently, and most replicas have not diverged.</summary>
+    [Fact]
+    public void FollowsLeader_WhenDivergenceCheckFailed() =>
+        Assert.Equal("a", GetUpstreamName(Replica().WithState(s => s.With(new() { RepairFailedAt = Given.Now }))));
+
+    [Fact]
+    public void StopsStreaming_AfterTimelineCollision()
+    {
+        var collided = Replica()
+            .WithState(s =>
+                s.With(
+                    new()
+                    {
+                        Rewind = RewindState.Failed,
+                        HasTimelineCollision = true,
+                        Applied = new(4711, AsPrimary: false, new Upstream(new("a"), "postgres://a:5432/postgres"), 0),
+                    }
+                )
+            );
+        Assert.Null(GetUpstreamName(collided));
+    }
+
+    private static Given Replica() =>
+        Given
+            .Replica()
+            .With(current =>
+                current with
+                {
+                    Postgres = current.Postgres with
+                    {
+                        Sql = (SqlReading.Answered)current.Postgres.Sql with
+                        {
+                            Timeline = new(2),
+                            ReplicationState = null,
+                        },
+                    },
+                }
+            )
+            .WithCluster(c => c with { Members = [.. c.Members.Select(m => m with { Timeline = new(2) })] })
+            .WithState(s => s.With(new() { Rewind = RewindState.CheckDue }));
+
+    private static string? GetUpstreamName(NodeView view) =>
+        Assert.IsType<HousekeepingTask.ApplyConfiguration>(ConfigurationTask.GetIfDue(view)).Plan.Follow?.Name.Value;
+}

@@ -1,0 +1,70 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Housekeeping;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Settings;
+using HaAgent.Core.Status;
+
+namespace HaAgent.Core.Tests.Housekeeping;
+
+/// <summary>A standby leader runs in recovery, and is the source of WAL for the other members.</summary>
+public class StandbyLeaderHousekeepingTests
+{
+    [Fact]
+    public void StreamsFromSource_WhileReplicasStreamFromIt()
+    {
+        var reported = ((HousekeepingTask.ApplyConfiguration)ConfigurationTask.GetIfDue(Leader())!).Plan.Follow!;
+        Assert.Equal(("postgres://10.9.9.9:5432", "10.9.9.9:5432"), (reported.ConnUrl, reported.Remote?.Address));
+        Assert.Equal(
+            new("a"),
+            ((HousekeepingTask.ApplyConfiguration)ConfigurationTask.GetIfDue(Given.Replica().InStandbyCluster())!)
+                .Plan
+                .Follow!
+                .Name
+        );
+    }
+
+    [Fact]
+    public void PublishesPositionAndKeepsMemberSlots()
+    {
+        NodeView view = Leader().With(current => current with { IsTick = true });
+        Assert.Contains(
+            $"\"optime\":{Given.DefaultLsn.Value}",
+            ((HousekeepingTask.WriteStatus)StatusRecordTask.GetIfDue(view)!).Json,
+            StringComparison.Ordinal
+        );
+        Assert.All(WantedSlots.GetPhysical(view, view.Sql()!, view.Cluster!).Values, slot =>
+            Assert.True(slot.IsUsedHere)
+        );
+        Assert.Equal(PostgresRole.StandbyLeader, PublishedState.GetRole(view));
+    }
+
+    /// <summary>
+    /// After a later promotion, a stale <c>/sync</c> would restrict elections to members that have no more WAL than the
+    /// others.
+    /// </summary>
+    [Fact]
+    public void DeletesSyncKey()
+    {
+        var after = Leader().WithCluster(c => c with { Sync = new(new("a"), 0, ["b"], new(98)) });
+        Assert.Equal(new SyncPolicy.SyncChange.ClearSyncKey(new DcsVersion(98)), SyncPolicy.GetNextChange(after));
+        Assert.Null(SyncPolicy.GetNextChange(Leader()));
+    }
+
+    [Fact]
+    public void ReportsStandbyLeaderRoleToCallbacks_EvenDuringDcsOutage()
+    {
+        var (reported, callback) = CallbackPlanner.Plan(
+            Leader().WithState(s => s.After(new CallbackStateChanged(new(PostgresRole.Primary, 4710))))
+        );
+        Assert.Equal(new Callback(CallbackKind.OnRoleChange, PostgresRole.StandbyLeader), callback);
+        Assert.Null(
+            CallbackPlanner
+                .Plan(Leader().WithDcsUnavailable().WithState(s => s.After(new CallbackStateChanged(reported!))))
+                .News
+        );
+    }
+
+    private static Given Leader() => Given.Replica("a").WithLease(TimeSpan.Zero).InStandbyCluster();
+}

@@ -1,0 +1,148 @@
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Core.Tests.Leadership;
+
+/// <summary>Tests the conditions of docs/safety.md with sample constants. HaAgent.Tests checks the real ones.</summary>
+public class SafetyProofTests
+{
+    private static readonly SafetyConstants Constants = new()
+    {
+        MaxKillLatency = TimeSpan.FromMilliseconds(50),
+        GuardShutdownDivisor = 4,
+        GuardMinMargin = TimeSpan.FromMilliseconds(500),
+        MaxTimerDelay = TimeSpan.FromSeconds(1),
+    };
+
+    private static readonly Timing Shortest = TimingLimits.Minimums;
+
+    /// <summary>Changes that break the proof for the shortest timing, by the name that the error must report.</summary>
+    private static readonly Dictionary<string, Func<SafetyConstants, SafetyConstants>[]> Edits = new()
+    {
+        [nameof(LeaseTimes)] =
+        [
+            c =>
+                c with
+                {
+                    ComputeLeaseTimes = (sent, length) =>
+                        LeaseTimes.From(sent, length) with
+                        {
+                            FenceAt = sent + length,
+                        },
+                },
+            c =>
+                c with
+                {
+                    ComputeLeaseTimes = (sent, length) =>
+                        LeaseTimes.From(sent, length) with
+                        {
+                            GuardAt = sent + length,
+                        },
+                },
+            // The lease is counted from after the request was sent.
+            c => c with { ComputeLeaseTimes = (sent, length) => LeaseTimes.From(sent + Ms(1), length) },
+        ],
+        [nameof(LeaseTimes.ClockRateError)] =
+        [
+            c =>
+                c with
+                {
+                    ComputeLeaseTimes = (sent, length) =>
+                        LeaseTimes.From(sent, length) with
+                        {
+                            LeaseEnd = sent + length,
+                        },
+                },
+        ],
+        [nameof(LeaseTimes.GetRenewalInterval)] =
+        [
+            c =>
+                c with
+                {
+                    ComputeLeaseTimes = (sent, length) =>
+                        LeaseTimes.From(sent, length) with
+                        {
+                            FenceAt = sent + Ms(1000),
+                        },
+                },
+        ],
+        [nameof(SafetyConstants.MinFastShutdownTime)] = [c => c with { MinFastShutdownTime = Ms(900) }],
+        [nameof(SafetyConstants.ImmediateShutdownGrace)] = [c => c with { ImmediateShutdownGrace = Ms(450) }],
+        [nameof(SafetyConstants.KillInterval)] =
+        [
+            c => c with { KillInterval = Ms(400) },
+            c => c with { MaxKillLatency = Ms(200) },
+        ],
+        [nameof(SafetyConstants.MaxTimerDelay)] = [c => c with { MaxTimerDelay = Ms(1100) }],
+        [nameof(SafetyConstants.GuardMinMargin)] = [c => c with { GuardMinMargin = Ms(600) }],
+        [nameof(SafetyConstants.GuardShutdownDivisor)] =
+        [
+            c => c with { GuardShutdownDivisor = 1 },
+            c => c with { GuardShutdownDivisor = 0 },
+        ],
+        [nameof(SafetyConstants.ProvisionalMargin)] =
+        [
+            c => c with { ProvisionalMargin = Ms(200) },
+            c => c with { ProvisionalMargin = Ms(1000) },
+        ],
+        [nameof(SafetyConstants.ExpiryTolerance)] = [c => c with { ExpiryTolerance = Ms(5000) }],
+    };
+
+    public static TheoryData<string> Names => [.. Edits.Keys];
+
+    [Fact]
+    public void Holds_ForAllValidTimingSettings()
+    {
+        for (var ttl = 5; ttl <= 120; ttl++)
+        {
+            for (var retry = 1; retry <= (ttl - 1) / 2; retry++)
+            {
+                foreach (
+                    var loopWait in new[] { 1, (ttl - (2 * retry)) / 2, ttl - (2 * retry) }.Where(wait => wait >= 1)
+                )
+                {
+                    Assert.Null(SafetyProof.FindViolation(CreateTiming(ttl, loopWait, retry), Constants));
+                }
+            }
+        }
+    }
+
+    [Theory]
+    [MemberData(nameof(Names))]
+    public void NamesConstant_WhenItsChangeBreaksProof(string name) =>
+        Assert.All(Edits[name], edit =>
+            Assert.StartsWith(
+                $"With ttl=5, loop_wait=1, retry_timeout=1, a safety condition of this build fails ({name}: ",
+                SafetyProof.FindViolation(Shortest, edit(Constants)),
+                StringComparison.Ordinal
+            )
+        );
+
+    [Theory]
+    [InlineData(20, 1, 10)]
+    [InlineData(20, 0, 3)]
+    [InlineData(20, 1, 0)]
+    public void Fails_WhenTimingViolatesLimits(int ttl, int loopWait, int retry) =>
+        Assert.Contains(
+            "(TimingLimits: ",
+            SafetyProof.FindViolation(CreateTiming(ttl, loopWait, retry), Constants),
+            StringComparison.Ordinal
+        );
+
+    [Fact]
+    public void Fails_WhenTtlLeavesNoMargin() =>
+        Assert.NotNull(SafetyProof.FindViolation(CreateTiming(3, 1, 1), Constants));
+
+    [Fact]
+    public void ChecksShortTimingToo()
+    {
+        var slow = Constants with { MaxTimerDelay = Ms(1100) };
+        Assert.Null(SafetyProof.FindViolation(HaSettings.Default, slow));
+        Assert.NotNull(SafetyProof.FindViolation(HaSettings.Default with { ShortTiming = Shortest }, slow));
+    }
+
+    private static TimeSpan Ms(int milliseconds) => TimeSpan.FromMilliseconds(milliseconds);
+
+    private static Timing CreateTiming(int ttl, int loopWait, int retry) =>
+        new(TimeSpan.FromSeconds(ttl), TimeSpan.FromSeconds(loopWait), TimeSpan.FromSeconds(retry));
+}

@@ -1,0 +1,26 @@
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Tests.Fakes;
+
+namespace HaAgent.Core.Tests.Loop;
+
+public class GuardFiringLogTests
+{
+    private const int GuardFired = 2013;
+    private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
+
+    [Fact]
+    public void LogsOneErrorPerFiring()
+    {
+        using var node = new VirtualNode("""{"ttl": 30, "loop_wait": 10, "retry_timeout": 10}""").Started();
+        Assert.Empty(node.Log.WithEventId(GuardFired));
+        node.Guard.Latest = GuardReading.Watching with { HasFired = true };
+        node.Time.Run(Minute);
+        Assert.StartsWith("Error", Assert.Single(node.Log.WithEventId(GuardFired)), StringComparison.Ordinal);
+
+        node.Guard.Latest = GuardReading.Watching;
+        node.Time.Run(Minute);
+        node.Guard.Latest = GuardReading.Watching with { HasFired = true };
+        node.Time.Run(Minute);
+        Assert.Equal(2, node.Log.WithEventId(GuardFired).Count);
+    }
+}

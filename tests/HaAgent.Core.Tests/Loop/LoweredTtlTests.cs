@@ -1,0 +1,70 @@
+using HaAgent.Core.Tests.Fakes;
+
+namespace HaAgent.Core.Tests.Loop;
+
+/// <summary>
+/// Lowering <c>ttl</c> moves the leader key to a shorter lease. The agent must fence in time even if it never gets the
+/// response.
+/// </summary>
+public class LoweredTtlTests
+{
+    private const string Long = """{"ttl":120,"loop_wait":10,"retry_timeout":10}""";
+    private const string Shorter = """{"ttl":30,"loop_wait":10,"retry_timeout":10}""";
+
+    [Fact]
+    public void MovesKeyToShorterLeaseImmediately()
+    {
+        using var node = new VirtualNode(Long).Started();
+        node.Time.Run(TimeSpan.FromSeconds(1), () => node.Dcs.WriteConfig(Shorter));
+        Assert.Equal(30, node.Dcs.LockTtl.TotalSeconds);
+        Assert.InRange(node.Dcs.LockExpiresAt - node.Time.Now, TimeSpan.FromSeconds(28), TimeSpan.FromSeconds(30));
+        Assert.Null(node.Server.StoppedAt);
+    }
+
+    [Fact]
+    public void FencesBeforeNewLeaseEnds_WhenResponseIsLost()
+    {
+        using var node = new VirtualNode(Long).Started();
+        node.Time.Run(TimeSpan.FromSeconds(1), () =>
+        {
+            node.Dcs.NetworkState = NetworkState.RepliesAreLost;
+            node.Dcs.WriteConfig(Shorter);
+        });
+        Assert.Equal(30, node.Dcs.LockTtl.TotalSeconds);
+        node.Dcs.NetworkState = NetworkState.CutOff;
+        node.Time.Run(TimeSpan.FromMinutes(3));
+        Assert.True(
+            node.Server.StoppedAt < node.Dcs.LockExpiresAt,
+            $"stopped at {node.Server.StoppedAt}, but the lease ended at {node.Dcs.LockExpiresAt}"
+        );
+    }
+
+    [Fact]
+    public void ArmsGuardBeforeKeyCanMove() // the agent may freeze at any point
+    {
+        using var node = new VirtualNode(Long).Started();
+
+        // After 1 ms, no request has reached the DCS yet.
+        node.Time.Run(TimeSpan.FromMilliseconds(1), () => node.Dcs.WriteConfig(Shorter));
+        Assert.Equal(120, node.Dcs.LockTtl.TotalSeconds);
+        Assert.True(
+            node.Guard.FiresAt < node.Time.Now + TimeSpan.FromSeconds(30),
+            $"the guard fires at {node.Guard.FiresAt}"
+        );
+    }
+
+    [Fact]
+    public void KeepsPrimary_WhenDcsRecoversInTime()
+    {
+        using var node = new VirtualNode(Long).Started();
+        node.Time.Run(TimeSpan.FromSeconds(5), () =>
+        {
+            node.Dcs.NetworkState = NetworkState.RepliesAreLost;
+            node.Dcs.WriteConfig(Shorter);
+        });
+        node.Dcs.NetworkState = NetworkState.Healthy;
+        node.Time.Run(TimeSpan.FromMinutes(10));
+        Assert.Null(node.Server.StoppedAt);
+        Assert.True(node.Dcs.LockExpiresAt > node.Time.Now);
+    }
+}

@@ -1,0 +1,20 @@
+using System.Runtime.CompilerServices;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+
+namespace HaAgent.Core.Tests.Loop;
+
+public class NodeEventTests
+{
+    public static TheoryData<Type> All =>
+        [.. typeof(NodeEvent).Assembly.GetTypes().Where(type => type.IsSubclassOf(typeof(NodeEvent)))];
+
+    /// <summary>An unhandled event type would crash the agent of a primary.</summary>
+    [Theory]
+    [MemberData(nameof(All))]
+    public void HandlesEveryEventType(Type type)
+    {
+        var nodeEvent = (NodeEvent)RuntimeHelpers.GetUninitializedObject(type); // the content does not matter
+        Assert.IsNotType<ArgumentException>(Record.Exception(() => new NodeState().After(nodeEvent)));
+    }
+}

@@ -1,0 +1,96 @@
+using HaAgent.Core.Loop;
+using HaAgent.Core.Model;
+using HaAgent.Core.Requests;
+using HaAgent.Core.Settings;
+using HaAgent.Core.Status;
+using HaAgent.Core.Tests.Fakes;
+using HaAgent.Core.Threading;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace HaAgent.Core.Tests.Loop;
+
+/// <summary>Runs the HA loop with a primary that the previous agent process left running.</summary>
+public class RestartedAgentTests
+{
+    private static readonly TimeProvider Clock = TimeProvider.System;
+    private static readonly TimeSpan Short = TimeSpan.FromSeconds(1);
+
+    /// <summary>A timeout so long that a fence which waited for it would not happen during the test.</summary>
+    private static readonly TimeSpan Long = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan DefaultTimeLimit = TimeSpan.FromMinutes(1);
+
+    /// <summary>A fast shutdown begins this long before the lease guard's deadline.</summary>
+    private static readonly TimeSpan Margin = TimeSpan.FromMilliseconds(500);
+
+    [Fact]
+    public void FencesAfterRetryTimeout_WithoutInheritedDeadline()
+    {
+        var startedAt = Instant.Now(Clock);
+        var fencedAt = Run(isDcsDown: true, inheritedDeadline: null, retryTimeout: Short);
+        Assert.True(fencedAt >= startedAt + Short - Margin, $"fenced {fencedAt - startedAt} after the start");
+    }
+
+    [Fact]
+    public void FencesAtInheritedDeadline()
+    {
+        var deadline = Instant.Now(Clock) + Short;
+        var fencedAt = Run(isDcsDown: true, deadline, retryTimeout: Long);
+        Assert.True(fencedAt >= deadline - Margin, $"fenced {deadline - fencedAt} before its deadline");
+    }
+
+    [Fact]
+    public void FencesImmediately_WhenInheritedDeadlineHasPassed() =>
+        Assert.NotNull(Run(isDcsDown: true, Instant.Now(Clock) - Short, retryTimeout: Long));
+
+    [Fact]
+    public void FencesImmediately_WhenDcsRefusesLease() =>
+        Assert.NotNull(Run(isDcsDown: false, inheritedDeadline: null, retryTimeout: Long));
+
+    [Fact]
+    public void KeepsPrimaryUntilDeadline() =>
+        Assert.Null(Run(isDcsDown: true, inheritedDeadline: null, retryTimeout: Long, timeLimit: Short));
+
+    /// <summary>Runs the loop until the server is fenced.</summary>
+    /// <returns>When the server was signaled; null if that did not happen within the time limit.</returns>
+    private static Instant? Run(
+        bool isDcsDown,
+        Instant? inheritedDeadline,
+        TimeSpan retryTimeout,
+        TimeSpan? timeLimit = null
+    )
+    {
+        var server = new FakeRunningPrimary(Clock);
+        using var loop = new HaLoop(
+            new HaLoopDependencies
+            {
+                Identity = new(new("a"), "demo", "postgres://a:5432/postgres", "http://a:8008/patroni", null),
+                Dcs = new RefusingDcs(isDcsDown),
+                Postgres = server,
+                Peers = new UnreachablePeers(),
+                Guard = new InheritedDeadlineGuard(inheritedDeadline),
+                PromiseFile = new InMemoryPromiseFile(),
+                NodeRecordFile = new InMemoryNodeRecordFile(),
+                Scripts = new RecordingScripts(),
+                Settings = new FixedSettings(HaSettings.Default with { RetryTimeout = retryTimeout }),
+                StatusCache = new StatusCache(),
+                Requests = new RequestQueue(Clock),
+                Clock = Clock,
+                AlarmClock = Clock,
+                Random = new Random(1),
+                Loggers = NullLoggerFactory.Instance,
+            }
+        );
+        server.Changed += loop.RequestShutdown;
+        using var eventLoop = new LoopContext();
+        Instant? fencedAt = null;
+        eventLoop.Run(async () =>
+        {
+            var ended = loop.RunAsync();
+            await Task.WhenAny(ended, Task.Delay(timeLimit ?? DefaultTimeLimit, Clock));
+            fencedAt = server.StoppedAt;
+            loop.RequestShutdown(); // also stops a server that is still running
+            await ended;
+        });
+        return fencedAt;
+    }
+}

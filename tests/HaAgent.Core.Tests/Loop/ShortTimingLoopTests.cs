@@ -1,0 +1,158 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Settings;
+using HaAgent.Core.Tests.Fakes;
+
+namespace HaAgent.Core.Tests.Loop;
+
+/// <summary>Runs the HA loop in virtual time as the leader of a cluster configured with short timing.</summary>
+public class ShortTimingLoopTests
+{
+    private const string Config = """{"ttl":5,"loop_wait":1,"retry_timeout":1}""";
+    private static readonly Timing Short = new(
+        TimeSpan.FromSeconds(5),
+        TimeSpan.FromSeconds(1),
+        TimeSpan.FromSeconds(1)
+    );
+    private static readonly Timing Raised = new(
+        TimeSpan.FromSeconds(20),
+        TimeSpan.FromSeconds(1),
+        TimeSpan.FromSeconds(3)
+    );
+    private static readonly TimeSpan Wait = TimeSpan.FromSeconds(200);
+    private static readonly Member Peer = Given.CreateMember("p", "replica");
+
+    [Fact]
+    public void UsesPatroniMinimumsFirstAndShortTimingAfterTenTtls()
+    {
+        using var node = new VirtualNode(Config).Started();
+        Assert.Equal((Raised, 20), (node.EffectiveTiming, node.Dcs.LockTtl.TotalSeconds));
+        node.Time.Run(Wait - TimeSpan.FromSeconds(3));
+        Assert.Equal((Raised, 20), (node.EffectiveTiming, node.Dcs.LockTtl.TotalSeconds));
+        node.Time.Run(TimeSpan.FromSeconds(5));
+        Assert.Equal((Short, 5), (node.EffectiveTiming, node.Dcs.LockTtl.TotalSeconds));
+        Assert.Null(node.Server.StoppedAt);
+    }
+
+    [Fact]
+    public void LogsWaitingPeriodAndActivation()
+    {
+        using var node = StartWithShortTiming();
+        Assert.Contains("for 200 s", Assert.Single(node.Log.WithEventId(1021)), StringComparison.Ordinal);
+        Assert.Contains(
+            "ttl=5, loop_wait=1, retry_timeout=1 is now in effect",
+            Assert.Single(node.Log.WithEventId(1023)),
+            StringComparison.Ordinal
+        );
+        Assert.Empty(node.Log.WithEventId(1020));
+    }
+
+    [Fact]
+    public void PublishesShortTtl_OnlyOnceLeaseIsShort()
+    {
+        using var node = new VirtualNode(Config).Started();
+        Assert.Equal(
+            """{"version":"0.0.0","features":["short-ttl"]}""",
+            node.Dcs.OwnMemberRecord!["haagent"]!.ToJsonString()
+        );
+        node.Time.RunUntil(
+            () => node.Dcs.OwnMemberRecord["haagent"]!["ttl"] is not null,
+            Wait + TimeSpan.FromSeconds(5)
+        );
+        Assert.Equal(
+            ("""{"version":"0.0.0","features":["short-ttl"],"ttl":5}""", 5),
+            (node.Dcs.OwnMemberRecord["haagent"]!.ToJsonString(), node.Dcs.LockTtl.TotalSeconds)
+        );
+    }
+
+    [Fact]
+    public void RaisesTiming_WhenMemberWithoutSupportJoins()
+    {
+        using var node = StartWithShortTiming();
+        node.Time.Run(TimeSpan.FromMilliseconds(100), () => node.Dcs.Join(Peer));
+        Assert.Equal((Raised, 20), (node.EffectiveTiming, node.Dcs.LockTtl.TotalSeconds));
+        Assert.Null(node.Dcs.OwnMemberRecord!["haagent"]!["ttl"]);
+        Assert.Null(node.Server.StoppedAt);
+    }
+
+    [Fact]
+    public void LogsBlockingMemberOnce()
+    {
+        using var node = StartWithShortTiming();
+        node.Time.Run(TimeSpan.FromMinutes(10), () => node.Dcs.Join(Peer));
+        var line = Assert.Single(node.Log.WithEventId(1020));
+        Assert.StartsWith(
+            "Warning 1020: Cannot use ttl=5, loop_wait=1, retry_timeout=1,",
+            line,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(" p ", line, StringComparison.Ordinal);
+        Assert.EndsWith("Using ttl=20, loop_wait=1, retry_timeout=3", line, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void LowersTimingAgain_AnHourAndTenTtlsAfterMemberLeft()
+    {
+        var (configured, raised) = (
+            new Timing(TimeSpan.FromSeconds(15), TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(1)),
+            TimeSpan.FromSeconds(20)
+        );
+
+        // A long loop_wait keeps the number of iterations in the simulated hour small.
+        using var node = new VirtualNode("""{"ttl":15,"loop_wait":10,"retry_timeout":1}""").Started();
+        node.Time.RunUntil(() => node.EffectiveTiming == configured, Wait + TimeSpan.FromSeconds(15));
+        node.Time.Run(TimeSpan.FromMinutes(1), () => node.Dcs.Join(Peer));
+        node.Time.Run(TimeSpan.FromHours(1) + Wait - TimeSpan.FromSeconds(15), () => node.Dcs.Leave(Peer.Name));
+        Assert.Equal(raised, node.EffectiveTiming.Ttl);
+        node.Time.Run(TimeSpan.FromSeconds(30));
+        Assert.Equal(configured, node.EffectiveTiming);
+    }
+
+    [Fact]
+    public void FencesBeforeShortLeaseEnds_DuringDcsOutage()
+    {
+        using var node = StartWithShortTiming();
+        node.Dcs.NetworkState = NetworkState.CutOff;
+        node.Time.Run(TimeSpan.FromSeconds(20));
+        Assert.InRange(
+            node.Dcs.LockExpiresAt - node.Server.StoppedAt!.Value,
+            TimeSpan.FromSeconds(1.3),
+            TimeSpan.FromSeconds(1.4)
+        ); // the fence starts 3.7 s into the 5 s lease
+    }
+
+    [Fact]
+    public void FencesInTime_WhenResponseForFirstShortLeaseIsLost()
+    {
+        using var node = new VirtualNode(Config).Started();
+        node.Time.RunUntil(() => node.EffectiveTiming == Short, Wait + TimeSpan.FromSeconds(5));
+        node.Dcs.NetworkState = NetworkState.RepliesAreLost; // the request is in flight
+        node.Time.Run(TimeSpan.FromMilliseconds(100));
+        Assert.Equal(5, node.Dcs.LockTtl.TotalSeconds);
+        node.Dcs.NetworkState = NetworkState.CutOff;
+        node.Time.Run(TimeSpan.FromMinutes(1));
+        Assert.True(
+            node.Server.StoppedAt < node.Dcs.LockExpiresAt,
+            $"stopped at {node.Server.StoppedAt}, but the lease ended at {node.Dcs.LockExpiresAt}"
+        );
+    }
+
+    [Theory]
+    [InlineData(4, 2)]
+    [InlineData(28, 3)]
+    [InlineData(null, 3)]
+    public void LimitsFirstProbeToHalfOfInheritedLease(int? secondsLeft, double atMost)
+    {
+        using var node = new VirtualNode(Config, secondsLeft is { } left ? TimeSpan.FromSeconds(left) : null);
+        var startedAt = node.Time.Now;
+        node.Start();
+        Assert.Equal(atMost, (node.Server.FirstProbeDeadline!.Value - startedAt).TotalSeconds);
+    }
+
+    private static VirtualNode StartWithShortTiming()
+    {
+        var node = new VirtualNode(Config).Started();
+        node.Time.Run(Wait + TimeSpan.FromSeconds(2));
+        Assert.Equal(Short, node.EffectiveTiming);
+        return node;
+    }
+}

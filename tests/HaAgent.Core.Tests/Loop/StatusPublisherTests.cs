@@ -1,0 +1,94 @@
+using HaAgent.Core.Loop;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Server;
+using HaAgent.Core.Status;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace HaAgent.Core.Tests.Loop;
+
+public class StatusPublisherTests
+{
+    private readonly StatusCache _statusCache = new();
+    private readonly StatusPublisher _publisher;
+
+    public StatusPublisherTests() =>
+        _publisher = new(
+            _statusCache,
+            new(new("b"), "demo", "postgres://b:5432/postgres", "http://b:8008/patroni", null),
+            new(NullLogger.Instance),
+            new(),
+            new(TimeProvider.System, NullLogger.Instance),
+            TimeProvider.System
+        );
+
+    [Fact]
+    public void KeepsLastSnapshotForOneTtl_DuringDcsOutage()
+    {
+        Publish(Given.Replica());
+        var status = Publish(
+            Given
+                .Replica()
+                .WithDcsUnavailable()
+                .With(current => current with { At = Given.Now + TimeSpan.FromSeconds(20) })
+        );
+        Assert.Null(status.Cluster); // there is no current snapshot
+        Assert.Equal("a", status.GetRecentCluster(Given.Now + TimeSpan.FromSeconds(29.9))?.LeaderName.Value);
+        Assert.Null(status.GetRecentCluster(Given.Now + TimeSpan.FromSeconds(30)));
+    }
+
+    [Fact]
+    public void KeepsLastReplicationState_WhenReplicaHangs()
+    {
+        Assert.Equal("streaming", Publish(Given.Replica()).LastReplicationState);
+        Assert.Equal("streaming", Publish(Given.Replica().NotResponding()).LastReplicationState);
+        Assert.Null(
+            Publish(
+                Given.Replica().NotResponding().WithState(s => s.With(new() { PromoteIssued = true }))
+            ).LastReplicationState
+        );
+        Assert.Null(
+            Publish(
+                Given
+                    .Replica()
+                    .NotResponding()
+                    .With(current =>
+                        current with
+                        {
+                            Postgres = current.Postgres with { Process = new ServerProcess.Running(4712, current.At) },
+                        }
+                    )
+            ).LastReplicationState
+        );
+    }
+
+    [Theory]
+    [InlineData(ControlState.ShutDown, PostgresState.Stopped)]
+    [InlineData(ControlState.ShutDownInRecovery, PostgresState.Stopped)]
+    [InlineData(ControlState.InProduction, PostgresState.Crashed)]
+    [InlineData(ControlState.InArchiveRecovery, PostgresState.Crashed)]
+    [InlineData(ControlState.ShuttingDown, PostgresState.Crashed)]
+    public void DerivesStateFromControlFile_WhenServerWasStoppedExternally(ControlState found, PostgresState expected)
+    {
+        var ended = Given
+            .Stopped()
+            .Paused()
+            .WithState(s => s.With(new() { RoleEstablished = true }))
+            .With(current =>
+                current with
+                {
+                    Postgres = current.Postgres with
+                    {
+                        Directory = (DataDirectory.Initialized)current.Postgres.Directory with { State = found },
+                    },
+                }
+            );
+        Assert.Equal(expected, Publish(ended).State);
+    }
+
+    private NodeStatus Publish(NodeView view)
+    {
+        _publisher.Publish(view, Decider.Decide(view), nextRun: default);
+        return _statusCache.Latest!;
+    }
+}

@@ -1,0 +1,132 @@
+using HaAgent.Core.Node;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Core.Tests.Replication;
+
+public class StandbyClusterTransitionTests
+{
+    /// <summary>
+    /// Otherwise a member without some acknowledged commits could become leader, and be promoted if the operator
+    /// cancels the transition.
+    /// </summary>
+    [Fact]
+    public void ElectsOnlySyncStandby_UntilSyncKeyIsDeleted()
+    {
+        var view = Given
+            .Replica("c")
+            .WithoutLeader()
+            .WithSyncStandbys(0, "b")
+            .InStandbyCluster()
+            .WithSettings(s => s with { Sync = Core.Settings.SyncSettings.Off });
+        Assert.True(SyncElection.MayLackCommits(view));
+        Assert.False(SyncElection.MayLackCommits(view.WithCluster(c => c with { Sync = Core.Cluster.SyncState.Off })));
+    }
+
+    /// <summary>The last leader was rewound, but its position is still in <c>/status</c>.</summary>
+    [Fact]
+    public void IgnoresLagBehindLastLeader()
+    {
+        var view = Given
+            .Replica()
+            .WithoutLeader()
+            .WithCluster(c => c with { Status = c.Status with { Optime = new(ulong.MaxValue / 2) } });
+        Assert.Equal(ReasonId.LagTooLarge, Eligibility.CheckAutomaticFailover(view)?.Id);
+        Assert.Null(Eligibility.CheckAutomaticFailover(view.InStandbyCluster()));
+    }
+
+    [Fact]
+    public void ChecksDivergenceOncePerSource()
+    {
+        var first = StateAfter.Readings(Given.Replica().InStandbyCluster());
+        Assert.Equal(RewindState.CheckDue, first.Divergence.State);
+        var diverged = first.With(new() { Rewind = RewindState.Needed });
+        Assert.Equal(
+            RewindState.Needed,
+            StateAfter.Readings(Given.Replica().InStandbyCluster().WithState(_ => diverged)).Divergence.State
+        );
+        Assert.Equal(
+            RewindState.CheckDue,
+            StateAfter
+                .Readings(Given.Replica().InStandbyCluster("10.8.8.8:5432").WithState(_ => diverged))
+                .Divergence.State
+        );
+        Assert.Equal(
+            RewindState.CheckDue,
+            StateAfter.Readings(Given.Replica().WithState(_ => diverged)).Divergence.State
+        );
+    }
+
+    [Fact]
+    public void ReceivesRemainingWalOnce_BeforePromotion()
+    {
+        var followed = StateAfter.Readings(Leader().InStandbyCluster());
+        Assert.Null(followed.FormerRemote);
+
+        var promoting = StateAfter.Readings(Leader().WithState(_ => followed));
+        Assert.Equal("10.9.9.9:5432", promoting.FormerRemote?.Name.ToString());
+        Assert.Equal(promoting.FormerRemote, StateAfter.Readings(Leader().WithState(_ => promoting)).FormerRemote);
+
+        Assert.Null(
+            StateAfter
+                .Job(
+                    promoting,
+                    new JobSpec.ReceiveRemainingWal(promoting.FormerRemote!),
+                    new JobResult.Failed("nothing arrives")
+                )
+                .FormerRemote
+        );
+        // another member is the primary
+        Assert.Null(StateAfter.Readings(Given.Replica().WithState(_ => promoting)).FormerRemote);
+    }
+
+    [Fact]
+    public void RemembersSource_UntilRemainingWalWasReceived()
+    {
+        var followed = StateAfter.Readings(Leader().InStandbyCluster());
+        var promoting = StateAfter.Readings(Leader().NotResponding().WithState(_ => followed));
+        Assert.NotNull(promoting.FormerRemote);
+        Assert.NotNull(
+            StateAfter
+                .Job(promoting, new JobSpec.ReceiveRemainingWal(promoting.FormerRemote), new JobResult.Canceled())
+                .FormerRemote
+        );
+
+        // Member c may fail before its promotion.
+        Assert.NotNull(StateAfter.Readings(Given.Replica().WithLeader("c").WithState(_ => promoting)).FormerRemote);
+    }
+
+    /// <summary>The source's address may have pointed to an old primary for a while.</summary>
+    [Fact]
+    public void RechecksDivergedMember_WhenWalArrives()
+    {
+        var diverged = StateAfter
+            .Readings(Given.Replica().InStandbyCluster())
+            .With(new() { Rewind = RewindState.Needed });
+        Assert.Equal((RewindState.Needed, RewindState.CheckDue), (Later(arrived: 0), Later(arrived: 100)));
+
+        RewindState Later(ulong arrived) =>
+            StateAfter
+                .Readings(
+                    Given
+                        .Replica()
+                        .InStandbyCluster()
+                        .With(view => view with { At = view.At + view.Settings.LoopWait })
+                        .Running(inRecovery: true, Given.DefaultLsn.Value + arrived)
+                        .With(view =>
+                            view with
+                            {
+                                State = diverged,
+                                Postgres = view.Postgres with
+                                {
+                                    Sql = view.Sql()! with { QueriedAt = view.At, ReplicationState = "streaming" },
+                                },
+                            }
+                        )
+                )
+                .Divergence.State;
+    }
+
+    private static Given Leader() => Given.Replica("a").WithLease(TimeSpan.Zero).WithLeader("a");
+}

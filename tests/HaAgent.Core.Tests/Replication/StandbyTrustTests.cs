@@ -1,0 +1,103 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Replication;
+using HaAgent.Core.Server;
+using HaAgent.Core.Tests.Fakes;
+
+namespace HaAgent.Core.Tests.Replication;
+
+public class StandbyTrustTests
+{
+    private static readonly WalSender Member = new(
+        1,
+        "replicator",
+        "b",
+        "10.0.0.2",
+        "streaming",
+        "sync",
+        1,
+        Given.DefaultLsn
+    )
+    {
+        Replayed = Given.DefaultLsn,
+        Slot = "b",
+    };
+
+    private static readonly Dictionary<string, WalSender[]> Impostors = new()
+    {
+        ["a second connection"] = [Member, Member with { Pid = 2, ApplicationName = "B", Slot = null }],
+        ["pg_receivewal"] = [Member with { Replayed = default }],
+        ["a standby without the slot"] = [Member with { Slot = null }],
+        ["a subscription"] = [Member with { Slot = "orders" }],
+    };
+
+    public static TheoryData<string> Kinds => [.. Impostors.Keys];
+
+    [Fact]
+    public void KeepsTheMembersOwnConnection() => Assert.Null(SyncPolicy.GetNextChange(StrictPrimary().View));
+
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public void EmptiesSync_WhenAnotherClientUsedTheName(string kind)
+    {
+        var node = StrictPrimary().Probe(sql => sql with { WalSenders = [.. Impostors[kind]] });
+        Assert.Contains("application_name b", node.View.State.Replication.Distrusted.Problem, StringComparison.Ordinal);
+
+        // The other client may have acknowledged commits, even though it has disconnected.
+        AssertEmptiesSync(node.Probe(sql => sql with { WalSenders = [Member] }));
+    }
+
+    [Fact]
+    public void EmptiesSync_WhenTheMemberKeepsDenyingThatItStreams()
+    {
+        var node = StrictPrimary()
+            .WithDcs(c => WithB(c, b => b with { SupportsShortTiming = true, ReplicationState = null }));
+        Assert.Null(node.Probe(sql => sql, seconds: 10).View.State.Replication.Distrusted.Problem);
+        AssertEmptiesSync(node.Probe(sql => sql, seconds: 10));
+    }
+
+    [Theory]
+    [InlineData("creating replica", false)]
+    [InlineData("running", true)]
+    public void EmptiesSyncInStrictMode_WhenStandbyDataIsUnverified(string state, bool isUnverified) =>
+        AssertEmptiesSync(
+            StrictPrimary().WithDcs(c => WithB(c, b => b with { State = state, IsDataUnverified = isUnverified }))
+        );
+
+    private static void AssertEmptiesSync(ObservedNode node) =>
+        Assert.Empty(Assert.IsType<SyncPolicy.SyncChange.WriteSyncKey>(SyncPolicy.GetNextChange(node.View)).Standbys);
+
+    private static ClusterState WithB(ClusterState cluster, Func<Member, Member> change) =>
+        cluster with
+        {
+            Members = cluster.Members.SetItem(1, change(cluster.Members[1])),
+        };
+
+    /// <summary>Returns primary <c>a</c> in a steady state, with <c>b</c> as its synchronous standby.</summary>
+    private static ObservedNode StrictPrimary()
+    {
+        var given = Given
+            .Primary()
+            .WithSyncStandbys(0, "b")
+            .WithSettings(s => s with { Sync = s.Sync with { IsStrict = true } })
+            .WithSlots(
+                new SlotReading(
+                    "b",
+                    IsPhysical: true,
+                    Active: true,
+                    Given.DefaultLsn,
+                    default,
+                    false,
+                    null,
+                    null,
+                    false
+                )
+            )
+            .WithState(s =>
+                s.After(new SyncStepStarted(null, "b")).After(new SyncStepEnded(IsWritten: false, Given.Now))
+            );
+        return new ObservedNode(given)
+            .Probe(sql => sql with { SynchronousStandbyNames = "b", IsCheckpointerIdle = true, WalSenders = [Member] })
+            .Probe(sql => sql);
+    }
+}

@@ -1,0 +1,96 @@
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Replication;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Core.Tests.Replication;
+
+/// <summary>In these tests, primary <c>a</c> chooses between standbys <c>b</c> and <c>c</c>.</summary>
+public class SyncCandidatesTests
+{
+    private static readonly SyncSettings One = new(SyncMode.On, IsStrict: false, NodeCount: 1, MaximumLag: null);
+    private static readonly SyncSettings Quorum = One with { Mode = SyncMode.Quorum };
+
+    [Fact]
+    public void ChoosesStandbyWithMostWal() =>
+        Assert.Equal("b", Choose(One, tags => tags, Sender("b"), Sender("c", behind: 1)));
+
+    [Fact]
+    public void KeepsCurrentSynchronousStandby() =>
+        Assert.Equal("c", Choose(One, tags => tags, Sender("b"), Sender("c", behind: 1, "sync")));
+
+    [Fact]
+    public void SkipsMemberWithNosyncTag()
+    {
+        Assert.Equal(
+            "c",
+            Choose(One, tags => tags with { NoSync = true }, Sender("b", state: "sync"), Sender("c", behind: 1))
+        );
+        Assert.Equal("c", Choose(Quorum, tags => tags with { NoSync = true }, Sender("b"), Sender("c")));
+    }
+
+    [Fact]
+    public void PrefersHigherSyncPriority()
+    {
+        Assert.Equal(
+            "b",
+            Choose(One, tags => tags with { SyncPriority = 2 }, Sender("b", behind: 1), Sender("c", state: "sync"))
+        );
+        Assert.Equal("", Choose(One, tags => tags with { SyncPriority = 0 }, Sender("b")));
+    }
+
+    [Theory]
+    [InlineData(100, "b")]
+    [InlineData(101, "c")]
+    public void ReplacesStandby_WhenLagExceedsMaximum(ulong behind, string chosen) =>
+        Assert.Equal(
+            chosen,
+            Choose(
+                One with
+                {
+                    MaximumLag = new ByteCount(100),
+                },
+                tags => tags,
+                Sender("b", 1000 + behind, "sync"),
+                Sender("c", 1000)
+            )
+        );
+
+    [Theory]
+    [InlineData(100, "b")]
+    [InlineData(101, "")]
+    public void MeasuresLagAgainstPrimary_ForOnlyStandby(ulong behind, string chosen) =>
+        Assert.Equal(
+            chosen,
+            Choose(One with { MaximumLag = new ByteCount(100) }, tags => tags, Sender("b", behind, "sync"))
+        );
+
+    private static WalSender Sender(string name, ulong behind = 0, string state = "async") =>
+        new(1, "replicator", name, null, "streaming", state, 0, new(Given.DefaultLsn.Value - behind));
+
+    private static string Choose(SyncSettings settings, Func<Tags, Tags> tagsOfB, params WalSender[] senders)
+    {
+        NodeView view = Given
+            .Primary()
+            .WithCluster(c =>
+                c with
+                {
+                    Members = [.. c.Members.Select(m => m.Name.Value == "b" ? m with { Tags = tagsOfB(m.Tags) } : m)],
+                }
+            );
+        return string.Join(
+            ',',
+            SyncCandidates.SelectStandbys(
+                view.Sql()! with
+                {
+                    WalSenders = [.. senders],
+                },
+                view.Cluster!,
+                settings,
+                view.Self,
+                _ => false
+            )
+        );
+    }
+}

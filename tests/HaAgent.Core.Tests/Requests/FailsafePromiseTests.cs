@@ -1,0 +1,201 @@
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Effects;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Loop;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Requests;
+using HaAgent.Core.Server;
+using HaAgent.Core.Tests.Fakes;
+using HaAgent.Core.Threading;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace HaAgent.Core.Tests.Requests;
+
+/// <summary>
+/// Tests when a node makes a failsafe promise, and what the promise forbids. See docs/adr/0022-failsafe-mode.md.
+/// </summary>
+public class FailsafePromiseTests
+{
+    private static readonly TimeSpan Ttl = TimeSpan.FromSeconds(30);
+
+    [Fact]
+    public void IsRejected_WhenFailsafeModeIsOff() => Assert.Equal(502, GetStatusCode(Given.Replica()));
+
+    [Fact]
+    public void IsRejected_OnPrimary() => Assert.Equal(500, GetStatusCode(Given.Primary().WithFailsafeMode("a", "b")));
+
+    [Fact]
+    public void IsRejected_OnUnresponsivePrimary() => // Invariant S6
+        Assert.Equal(500, GetStatusCode(Given.Primary().WithFailsafeMode("a", "b").NotResponding()));
+
+    [Fact]
+    public void IsRejected_WhenNodeHasLeaderKeyOrLease()
+    {
+        Assert.Equal(
+            503,
+            GetStatusCode(
+                Given
+                    .Replica()
+                    .WithFailsafeMode("a", "b")
+                    .WithLeader("b")
+                    .WithState(s => s.With(new() { AbstainUntil = Instant.Never }))
+            )
+        );
+        Assert.Equal(
+            503,
+            GetStatusCode(Given.Stopped().WithFailsafeMode("a", "b").WithLease(TimeSpan.Zero).WithDcsUnavailable())
+        );
+    }
+
+    [Fact]
+    public void IsRejected_DuringPromotion() =>
+        Assert.Equal(
+            503,
+            GetStatusCode(
+                Given
+                    .Replica()
+                    .WithFailsafeMode("a", "b")
+                    .WithDcsUnavailable()
+                    .WithJob(new JobSpec.Promote(default, Given.Now))
+            )
+        );
+
+    [Fact]
+    public void IsRejected_WhenAnotherMemberLeads() =>
+        Assert.Equal(503, GetStatusCode(Given.Replica().WithFailsafeMode("a", "b").WithLeader("c")));
+
+    /// <summary>The pending request could acquire the lock after the promise has been made.</summary>
+    [Fact]
+    public void IsDeferred_WhileLockRequestIsPending() =>
+        Assert.Equal(
+            ReasonId.DcsRequestPending,
+            Decide(
+                Given
+                    .Replica()
+                    .WithFailsafeMode("a", "b")
+                    .WithDcsUnavailable()
+                    .WithState(s => s.With(new() { PendingDcsRequest = DcsRequest.Acquiring }))
+            ).Reason.Id
+        );
+
+    /// <summary>A promise that is not saved would be lost in a restart of the agent.</summary>
+    [Fact]
+    public async Task IsNotConfirmed_WhenItCannotBeSaved()
+    {
+        var wake = new WakeUp();
+        var node = new NodeContext(new(new("b"), "demo", "", "", null), wake);
+        var background = new BackgroundTasks(wake, new(TimeProvider.System, NullLogger.Instance));
+        var effects = new FailsafeEffects(
+            new UnreachablePeers(),
+            new InMemoryPromiseFile { IsFull = true },
+            node,
+            background,
+            TimeProvider.System,
+            NullLogger.Instance
+        );
+        var request = new OperatorRequest.Failsafe(new("a"), Ttl);
+        var pending = new PendingRequest(1, request, Given.Now);
+        effects.GivePromise(pending, request);
+        Assert.Equal(503, Assert.IsType<RequestStatus.Finished>(await pending.Finished).Code);
+    }
+
+    [Fact]
+    public void BlocksElection_EvenInManualFailover()
+    {
+        var promised = Given.Replica().WithFailsafeMode("a", "b").WithLeaderLost().WithFailsafePromise(Ttl);
+        Assert.Equal(ReasonId.FailsafePromiseActive, Decider.Decide(promised).Decision.Reason.Id);
+        Assert.Equal(
+            ReasonId.FailsafePromiseActive,
+            Decider.Decide(promised.WithFailoverRequest("", "b")).Decision.Reason.Id
+        );
+    }
+
+    [Fact]
+    public void RemainsValid_WhenFailsafeModeIsTurnedOff()
+    {
+        var promised = Given
+            .Replica()
+            .WithFailsafeMode("a", "b")
+            .WithLeaderLost()
+            .WithFailsafePromise(Ttl)
+            .WithSettings(s => s with { Failsafe = false });
+        Assert.Equal(ReasonId.FailsafePromiseActive, Decider.Decide(promised).Decision.Reason.Id);
+    }
+
+    [Fact]
+    public void EndsAtItsDeadline() =>
+        Assert.NotEqual(
+            ReasonId.FailsafePromiseActive,
+            Decider
+                .Decide(Given.Replica().WithFailsafeMode("a", "b").WithLeaderLost().WithFailsafePromise(TimeSpan.Zero))
+                .Decision.Reason.Id
+        );
+
+    [Fact]
+    public void IsNotShortenedByLaterPromise()
+    {
+        var state = new NodeState()
+            .After(new PromiseGiven(new(new("a"), Given.Now, Given.Now + Ttl)))
+            .After(new PromiseGiven(new(new("a"), Given.Now, Given.Now + TimeSpan.FromSeconds(5))));
+        Assert.Equal(Given.Now + Ttl, state.Failsafe.Promise!.Until);
+    }
+
+    /// <summary>
+    /// If the leader switches over soon after an outage, the candidate need not wait for its promise to expire.
+    /// </summary>
+    [Fact]
+    public void Ends_WhenLeaderReleasesLock()
+    {
+        var withLeader = Given
+            .Replica()
+            .WithFailsafeMode("a", "b")
+            .WithFailsafePromise(Ttl)
+            .WithCluster(c => c with { Members = [.. c.Members.Select(m => m with { LeaseId = 77 })] });
+        var observed = StateAfter.Readings(withLeader);
+        var released = StateAfter.Readings(withLeader.Copy().WithState(_ => observed).WithoutLeader());
+        Assert.Null(released.Failsafe.Promise);
+
+        // The lease has expired, which also removes the leader's member key.
+        var expired = StateAfter.Readings(
+            withLeader
+                .Copy()
+                .WithState(_ => observed)
+                .WithoutLeader()
+                .WithCluster(c => c with { Members = [.. c.Members.Where(m => m.Name.Value != "a")] })
+        );
+        Assert.NotNull(expired.Failsafe.Promise);
+    }
+
+    [Fact]
+    public void UnlistedMemberIsIneligible()
+    {
+        var withLeader = Given.Replica().WithFailsafeMode("a", "c");
+        var state = StateAfter.Readings(withLeader);
+        var view = withLeader.Copy().WithState(_ => state).WithLeaderLost();
+        Assert.True(StateAfter.Readings(view).Failsafe.IsUnlisted);
+
+        // The leader may not know that the mode was turned off, and the DCS may have lost the list.
+        Assert.True(
+            StateAfter.Readings(view.Copy().WithSettings(s => s with { Failsafe = false })).Failsafe.IsUnlisted
+        );
+        Assert.True(StateAfter.Readings(view.Copy().WithCluster(c => c with { Failsafe = null })).Failsafe.IsUnlisted);
+        Assert.False(
+            StateAfter
+                .Readings(view.Copy().WithCluster(c => c with { Failsafe = c.Failsafe!.Clear() }))
+                .Failsafe.IsUnlisted
+        );
+    }
+
+    private static int GetStatusCode(Given given) =>
+        Decide(given) switch
+        {
+            Decision.RejectRequest rejection => rejection.Code,
+            Decision.AdmitRequest => 200,
+            var other => throw new InvalidOperationException($"{other}"),
+        };
+
+    private static Decision Decide(Given given) =>
+        Decider.Decide(given.WithRestRequest(new OperatorRequest.Failsafe(new("a"), Ttl))).Decision;
+}

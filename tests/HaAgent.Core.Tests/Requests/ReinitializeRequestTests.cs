@@ -1,0 +1,103 @@
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Model;
+using HaAgent.Core.Operations;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Requests;
+using HaAgent.Core.Server;
+using HaAgent.Core.Status;
+using HaAgent.Core.Tests.Decisions;
+
+namespace HaAgent.Core.Tests.Requests;
+
+public class ReinitializeRequestTests
+{
+    [Fact]
+    public void IsAborted_WhenLeaderIsLostBeforeDataIsRemoved() =>
+        Assert.Null(
+            StateAfter
+                .Readings(
+                    Given
+                        .Replica()
+                        .WithoutLeader()
+                        .WithState(s => s.With(new() { Operation = new Reinitialization(false) }))
+                )
+                .Operation
+        );
+
+    [Fact]
+    public void Continues_WhenLeaderIsLostAfterDataIsRemoved() =>
+        Assert.NotNull(
+            StateAfter
+                .Readings(
+                    Given
+                        .EmptyDirectory()
+                        .WithoutLeader()
+                        .WithState(s => s.With(new() { Operation = new Reinitialization(false) }))
+                )
+                .Operation
+        );
+
+    [Theory]
+    [InlineData(false, "c")]
+    [InlineData(true, "a")]
+    public void UsesRequestedSource(bool fromLeader, string source)
+    {
+        var backup = Assert.IsType<JobSpec.BaseBackup>(
+            Given
+                .EmptyDirectory()
+                .WithState(s => s.With(new() { Operation = new Reinitialization(fromLeader) }))
+                .WithCluster(c =>
+                    c with
+                    {
+                        Members =
+                        [
+                            .. c.Members.Select(m =>
+                                m.Name.Value == "c" ? m with { Tags = m.Tags with { CloneFrom = true } } : m
+                            ),
+                        ],
+                    }
+                )
+                .AssertDecisionType<Decision.StartJob>()
+                .Job
+        );
+        Assert.Equal((source, "reinitialize"), (backup.Source!.Name.Value, backup.Label));
+    }
+
+    [Fact]
+    public void PublishesCreatingReplicaFromTheStart() =>
+        Assert.Equal(
+            PostgresState.CreatingReplica,
+            PublishedState.GetState(
+                Given
+                    .Replica()
+                    .WithState(s => s.With(new() { Operation = new Reinitialization(false) }))
+                    .WithJob(new JobSpec.Stop("reinitialize", Immediate: true))
+            )
+        );
+
+    [Fact]
+    public void KeepsReplicaRunning_UntilLeaderIsPrimary() => // Invariant S5
+        Given
+            .Replica()
+            .WithState(s => s.With(new() { Operation = new Reinitialization(false) }))
+            .WithCluster(c => c with { Members = [.. c.Members.Select(m => m with { Role = "replica" })] })
+            .AssertDecision<Decision.Wait>(ReasonId.Following);
+
+    /// <summary>
+    /// During a pause, a server of another cluster may keep running. Its data would never be removed, so it must not be
+    /// stopped either.
+    /// </summary>
+    [Fact]
+    public void IsRejected_WhenDataBelongsToAnotherCluster() =>
+        Assert.Contains(
+            "belongs to another cluster",
+            Given
+                .Replica()
+                .Paused()
+                .WithCluster(c => c with { Initialize = "9999999999999" })
+                .WithRestRequest(new OperatorRequest.Reinitialize(Force: true, FromLeader: false))
+                .AssertDecision<Decision.RejectRequest>(ReasonId.RequestRejected)
+                .Text,
+            StringComparison.Ordinal
+        );
+}

@@ -1,0 +1,227 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Effects;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Requests;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+using HaAgent.Core.Tests.Decisions;
+using HaAgent.Core.Tests.Fakes;
+using HaAgent.Core.Threading;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace HaAgent.Core.Tests.Requests;
+
+public class SwitchoverRequestTests
+{
+    private static Given RequestSwitchover(string leader, string candidate) =>
+        Given.Primary().WithRestRequest(new OperatorRequest.Switchover(new(leader), new(candidate)));
+
+    [Fact]
+    public void PollsCandidatesBeforeAdmission() =>
+        RequestSwitchover("a", "b").AssertDecision<Decision.PollPeers>(ReasonId.RequestPollingCandidates);
+
+    [Fact]
+    public void IsAdmitted_WhenCandidateResponds() =>
+        RequestSwitchover("a", "b").WithPeer("b", 1).AssertDecision<Decision.AdmitRequest>(ReasonId.RequestAdmitted);
+
+    [Fact]
+    public void IsAdmitted_WhenNoCandidateIsNamedAndOneResponds() =>
+        RequestSwitchover("a", "")
+            .WithUnreachablePeer("b")
+            .WithPeer("c", 1)
+            .AssertDecision<Decision.AdmitRequest>(ReasonId.RequestAdmitted);
+
+    [Theory]
+    [InlineData("c", "b", 412, "leader name does not match")]
+    [InlineData("a", "z", 412, "candidate does not exists")]
+    public void IsRejectedWithPatroniMessages(string leader, string candidate, int code, string text)
+    {
+        var rejection = RequestSwitchover(leader, candidate)
+            .AssertDecision<Decision.RejectRequest>(ReasonId.RequestRejected);
+        Assert.Equal((code, text), (rejection.Code, rejection.Text));
+    }
+
+    [Theory]
+    [InlineData("b", "candidate name does not match with sync_standby", "c")]
+    [InlineData("z", "candidate name does not match with sync_standby", "c")]
+    [InlineData("", "switchover is not possible: can not find sync_standby")]
+    public void IsRejected_WhenCandidateIsNotSynchronous(string candidate, string text, params string[] standbys)
+    {
+        var rejection = Given
+            .Primary()
+            .WithSyncStandbys(quorum: 0, standbys)
+            .WithRestRequest(new OperatorRequest.Switchover(new("a"), new(candidate)))
+            .AssertDecision<Decision.RejectRequest>(ReasonId.RequestRejected);
+        Assert.Equal((412, text), (rejection.Code, rejection.Text));
+    }
+
+    /// <summary>The pause may have begun after the REST handler checked for it.</summary>
+    [Theory]
+    [InlineData(true, "b", "Can't schedule switchover in the paused state")]
+    [InlineData(false, "", "Switchover is possible only to a specific candidate in a paused state")]
+    public void IsRejected_WhenPauseHasJustBegun(bool isScheduled, string candidate, string text)
+    {
+        var request = new OperatorRequest.Switchover(
+            new("a"),
+            new(candidate),
+            isScheduled ? Given.Today.AddHours(1) : null
+        );
+        var rejection = Given
+            .Primary()
+            .Paused()
+            .WithRestRequest(request)
+            .AssertDecision<Decision.RejectRequest>(ReasonId.RequestRejected);
+        Assert.Equal((400, text), (rejection.Code, rejection.Text));
+    }
+
+    [Fact]
+    public void IsRejected_WhenNoCandidateResponds() =>
+        Assert.Equal(
+            "switchover is not possible: no good candidates have been found",
+            RequestSwitchover("a", "b")
+                .WithUnreachablePeer("b")
+                .AssertDecision<Decision.RejectRequest>(ReasonId.RequestRejected)
+                .Text
+        );
+
+    [Fact]
+    public void IsRejected_WhenLeaderIsOnlyMember() =>
+        Assert.Equal(
+            "switchover is not possible: cluster does not have members except leader",
+            RequestSwitchover("a", "")
+                .WithCluster(c => c with { Members = [Given.CreateMember("a", "primary")] })
+                .AssertDecision<Decision.RejectRequest>(ReasonId.RequestRejected)
+                .Text
+        );
+
+    [Fact]
+    public void IsRejected_WhenDcsIsUnavailable() =>
+        Assert.Equal(
+            503,
+            RequestSwitchover("a", "b")
+                .WithDcsUnavailable()
+                .AssertDecision<Decision.RejectRequest>(ReasonId.RequestRejected)
+                .Code
+        );
+
+    [Fact]
+    public void AdmitsFailoverToReceivingNode_WhenThereIsNoLeader() =>
+        Given
+            .Replica()
+            .WithoutLeader()
+            .WithRestRequest(new OperatorRequest.Failover(new NodeName("b")))
+            .AssertDecision<Decision.AdmitRequest>(ReasonId.RequestAdmitted);
+
+    [Fact]
+    public void IsRejected_WhileAnotherIsBeingWritten() =>
+        AssertRejected(
+            "switchover already in progress",
+            RequestSwitchover("a", "b")
+                .With(view =>
+                    view with
+                    {
+                        Requests =
+                        [
+                            new(1, new OperatorRequest.Switchover(new("a"), new("c")), view.At, IsAdmitted: true),
+                            view.Requests[0] with
+                            {
+                                Id = 2,
+                            },
+                        ],
+                    }
+                )
+        );
+
+    [Fact]
+    public void IsRejectedByLeader_WhileAnotherIsInDcs() =>
+        AssertRejected("manual failover already in progress", RequestSwitchover("a", "b").WithFailoverRequest("", "c"));
+
+    /// <summary>
+    /// During a pause, the request stays in the DCS until its candidate is primary, and the script may hang.
+    /// </summary>
+    [Fact]
+    public void ReplacesRequest_WhilePrePromoteScriptRuns() =>
+        Given
+            .Replica()
+            .WithLeader("b")
+            .WithLease(TimeSpan.Zero)
+            .WithPrePromoteScript()
+            .Paused()
+            .WithFailoverRequest("", "b")
+            .WithJob(new JobSpec.PrePromote(["ask"], TimeSpan.FromMinutes(5), new(98)))
+            .WithRestRequest(new OperatorRequest.Failover(new NodeName("c")))
+            .AssertDecision<Decision.PollPeers>(ReasonId.RequestPollingCandidates);
+
+    [Fact]
+    public void IsRejectedByReplica_WhileAnotherIsInDcs() =>
+        AssertRejected(
+            "switchover already in progress",
+            Given
+                .Replica()
+                .WithFailoverRequest("a", "c")
+                .WithRestRequest(new OperatorRequest.Switchover(new("a"), new("b")))
+        );
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task ReportsUnknownOutcome_WhenDcsDoesNotConfirm(bool isScheduled)
+    {
+        var dcs = new RefusingDcs(isUnavailable: true);
+        var queue = new RequestQueue(TimeProvider.System);
+        var wake = new WakeUp();
+        var node = new NodeContext(new(new("a"), "batman", "", "", null), wake);
+        var background = new BackgroundTasks(wake, new(TimeProvider.System, NullLogger.Instance));
+        var failsafe = new FailsafeEffects(
+            new UnreachablePeers(),
+            new InMemoryPromiseFile(),
+            node,
+            background,
+            TimeProvider.System,
+            NullLogger.Instance
+        );
+        var effects = new RequestEffects(
+            dcs,
+            new FixedSettings(HaSettings.Default),
+            queue,
+            failsafe,
+            jobs: null!,
+            new LoopServices(node, background, TimeProvider.System, NullLogger.Instance)
+        );
+        var pending = queue.TryEnqueue(
+            new OperatorRequest.Switchover(new("a"), new("b"), isScheduled ? Given.Today : null)
+        )!; // The queue is empty, so this succeeds.
+
+        effects.Admit(
+            Given.Primary().WithCluster(c => c with { Failover = c.Failover with { Version = new(99) } }),
+            pending.Id
+        );
+
+        var result = Assert.IsType<RequestStatus.Finished>(await pending.Finished);
+        Assert.Equal(503, result.Code);
+        Assert.Contains(
+            "did not confirm the request, but it may still be executed",
+            result.Text,
+            StringComparison.Ordinal
+        );
+        Assert.Equal([new DcsVersion(99)], dcs.ExpectedVersions); // The write must not replace a newer request.
+    }
+
+    [Fact]
+    public void ReplacesRequest_WhenThereIsNoLeader() =>
+        Given
+            .Replica()
+            .WithoutLeader()
+            .WithFailoverRequest("", "c")
+            .WithRestRequest(new OperatorRequest.Failover(new NodeName("b")))
+            .AssertDecision<Decision.AdmitRequest>(ReasonId.RequestAdmitted);
+
+    private static void AssertRejected(string text, Given given)
+    {
+        var rejection = given.AssertDecision<Decision.RejectRequest>(ReasonId.RequestRejected);
+        Assert.Equal((503, text), (rejection.Code, rejection.Text));
+    }
+}

@@ -1,0 +1,166 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Housekeeping;
+using HaAgent.Core.Model;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Server;
+using HaAgent.Core.Tests.Fakes;
+using static HaAgent.Core.Tests.Fakes.ObservedNode;
+
+namespace HaAgent.Core.Tests.Server;
+
+public class DataEvidenceTests
+{
+    [Fact]
+    public void IsBehind_UntilTheRecordedPositionIsReachedAgain()
+    {
+        var node = new ObservedNode(Given.Replica()).ReplayTo(Start + 80).StopAt(Start);
+        Assert.Equal(ReasonId.DataBehind, GetIneligibility(node));
+
+        node.Observe(given => given.Running(inRecovery: true, Start + 72));
+        Assert.Equal(ReasonId.DataBehind, GetIneligibility(node));
+        Assert.Null(GetIneligibility(node.ReplayTo(Start + 80)));
+    }
+
+    [Fact]
+    public void IsBehind_WhenOnlyStatusShowsTheHigherPosition()
+    {
+        var node = new ObservedNode(Given.Replica()).ReplayTo(Start).WithDcs(c => Flushed(c, "b", Start + 80));
+        Assert.Null(GetIneligibility(node)); // the probe is older than /status
+        Assert.Equal(ReasonId.DataBehind, GetIneligibility(node.ReplayTo(Start)));
+    }
+
+    [Fact]
+    public void IsNotBehind_WhileARestartedReplicaReplaysItsOwnWal()
+    {
+        var node = new ObservedNode(Given.Replica()).ReplayTo(Start + 80);
+        node.Probe(sql => sql with { Received = default, Replayed = new(Start), IsReplayingLocalWal = true });
+        Assert.Null(GetIneligibility(node));
+    }
+
+    [Fact]
+    public void IsNotBehind_WhenTheLastFlushEndedInsideARecord()
+    {
+        var node = new ObservedNode(Given.Primary()).FlushTo(Start).FlushTo(Given.DefaultLsn.Value + Lsn.PageSize);
+        Assert.Null(GetIneligibility(node.Observe(given => given.Running(inRecovery: true, Start))));
+    }
+
+    [Fact]
+    public void IsNotBehind_OnANewerTimeline() =>
+        Assert.Null(
+            GetIneligibility(new ObservedNode(Given.Replica()).ReplayTo(Start + 80).StopAt(Start, timeline: 2))
+        );
+
+    [Fact]
+    public void StoppedLeaderIsBehind_WhenPatroniPublishedAHigherOptime()
+    {
+        var node = new ObservedNode(Given.Stopped("a")).WithDirectory(d => d with { HasStandbySignal = false });
+        Assert.Null(GetIneligibility(node));
+        node.WithDcs(c => c with { Status = c.Status with { Optime = new(Start) } });
+        Assert.Equal(ReasonId.DataBehind, GetIneligibility(node));
+    }
+
+    [Fact]
+    public void StoppedLeaderIsNotBehind_WhenTheOptimeIsInsideItsLastRecord()
+    {
+        var node = new ObservedNode(Given.Stopped("a")).WithDirectory(d =>
+            d with
+            {
+                HasStandbySignal = false,
+                State = ControlState.InProduction,
+            }
+        );
+        Assert.Null(
+            GetIneligibility(node.Observe(given => given.Running(inRecovery: true, Given.DefaultLsn.Value - 80)))
+        );
+    }
+
+    [Fact]
+    public void NewCopyNeedNotReachTheNewerHistoryThatItReplaces()
+    {
+        var node = new ObservedNode(Given.Replica())
+            .ReplayTo(Start + 80)
+            .Observe(given =>
+                given.WithState(s =>
+                    s.With(new() { Record = s.Data.Record with { HasNewerHistory = true, ClusterTimeline = new(3) } })
+                )
+            );
+        node.StopAt(Start).WithDirectory(d => d with { CopyId = "second" });
+        Assert.Null(GetIneligibility(node.Observe(given => given.Running(inRecovery: true, Start))));
+    }
+
+    [Fact]
+    public void FencesPrimaryAndKeepsStatus_WhenItsPositionWentBack()
+    {
+        var node = new ObservedNode(Given.Primary()).FlushTo(Start).WithDcs(c => Flushed(c, "a", Start + 80));
+        Assert.Null(StatusRecordTask.GetIfDue(node.View with { IsTick = true }));
+        Assert.Equal(ReasonId.DataBehind, Assert.IsType<Decision.Fence>(node.FlushTo(Start).Decision).Reason.Id);
+    }
+
+    [Fact]
+    public void ReplacedDirectoryIsUnverified_UntilSyncHasDroppedItsName()
+    {
+        var node = new ObservedNode(Given.Replica().WithSyncStandbys(0, "b")).ReplayTo(Start);
+        Assert.Null(GetIneligibility(node));
+
+        node.WithDirectory(d => d with { CopyId = "second" }).RestartAgent(given => given).ReplayTo(Start + 80);
+        Assert.Equal(ReasonId.DataUnverified, GetIneligibility(node));
+        Assert.True(Eligibility.MustWithholdPosition(node.View));
+
+        node.WithDcs(c => c with { Sync = c.Sync with { Voters = [] } });
+        Assert.Null(GetIneligibility(node.WithDcs(c => c with { Sync = c.Sync with { Voters = ["b"] } })));
+    }
+
+    [Fact]
+    public void RewoundDirectoryIsUnverified()
+    {
+        var node = new ObservedNode(Given.Replica().WithSyncStandbys(0, "b")).ReplayTo(Start);
+        var rewind = new JobSpec.Rewind(new(new("a"), "postgres://a"));
+        node.Observe(given =>
+            given.WithState(s => StateAfter.Job(s, rewind, new JobResult.Rewound(RewindOutcome.Done, "")))
+        );
+        Assert.Equal(ReasonId.DataUnverified, GetIneligibility(node));
+    }
+
+    [Theory]
+    [InlineData("a", false)]
+    [InlineData("b", true)]
+    public void StoppedNodeWithoutRecord_IsTrustedOnlyAsTheLastLeader(string name, bool isUnverified) =>
+        Assert.Equal(isUnverified, new ObservedNode(Given.Stopped(name).WithSyncStandbys(0, "b")).Record.IsUnverified);
+
+    [Theory]
+    [InlineData(3u, true, true)]
+    [InlineData(2u, false, true)]
+    [InlineData(1u, true, false)]
+    public void HistoryIsNewer_WhenTheLeaderCannotHaveKnownIt(uint local, bool isSameTimeline, bool isNewer)
+    {
+        var facts = new DivergenceFacts
+        {
+            LeaderTimeline = new(2),
+            LeaderHistory = [new(new(1), Given.DefaultLsn, "", null, null)],
+            Local = new(new(local), new(Start)),
+            LocalInRecovery = true,
+            IsSameTimeline = isSameTimeline,
+        };
+        var compare = new JobSpec.CheckDivergence(new(new("a"), "postgres://a"));
+        var node = new ObservedNode(Given.Replica()).Observe(given =>
+            given.WithState(s => StateAfter.Job(s, compare, new JobResult.DivergenceChecked(facts)))
+        );
+
+        Assert.Equal(isNewer, node.RestartAgent(given => given).Record.HasNewerHistory);
+        Assert.False(node.WithDirectory(d => d with { CopyId = "second" }).Record.HasNewerHistory);
+    }
+
+    private static ReasonId? GetIneligibility(ObservedNode node) => Eligibility.CheckData(node.View)?.Id;
+
+    private static ClusterState Flushed(ClusterState cluster, string name, ulong lsn) =>
+        cluster with
+        {
+            Status = cluster.Status with
+            {
+                Timeline = new(1),
+                Flushed = cluster.Status.Flushed.SetItem(name, new(lsn)),
+            },
+        };
+}

@@ -1,0 +1,46 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Election;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Operations;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+
+namespace HaAgent.Core.Tests;
+
+/// <summary>Shortcuts that apply one event and return the resulting <see cref="NodeState"/>.</summary>
+internal static class StateAfter
+{
+    public static NodeState Readings(NodeView view) => view.State.After(new Observed(view));
+
+    public static NodeState Adoption(NodeView view, Instant? deadline) =>
+        view.State.After(new ServerAdopted(view, deadline));
+
+    public static NodeState WakeUp(NodeState state, Instant at) =>
+        state.After(new LoopWoken(at, IsShutdownRequested: false, IsNameTaken: false));
+
+    public static NodeState Job(NodeState state, HaSettings settings, JobSpec job, JobResult result, Instant at) =>
+        state.After(new JobEnded(job, result, settings, at));
+
+    public static NodeState Job(NodeState state, JobSpec job, JobResult result) =>
+        Job(state, HaSettings.Default, job, result, Given.Now);
+
+    public static NodeState LeaseRequest(
+        NodeState state,
+        HaSettings settings,
+        DcsRequest request,
+        LeaseResult result,
+        Instant at
+    ) => state.After(new LeaseRequestCompleted(request, result, settings.Timing, at));
+
+    public static NodeState PeerResponse(NodeState state, PeerReading reading) =>
+        state.After(new PeerResponded(reading));
+
+    public static NodeState RestartStarted(NodeView view, long requestId, TimeSpan? timeout) =>
+        view.State.After(new OperationStarted(Operations.Restart.Create(view, requestId, timeout)));
+
+    /// <summary>Returns the request id and the outcome of the last finished restart.</summary>
+    public static (long RequestId, RestartOutcome? Outcome) GetLastRestart(this NodeState state) =>
+        state.LastOperation is Restart restart ? (restart.RequestId, restart.Outcome) : default;
+}

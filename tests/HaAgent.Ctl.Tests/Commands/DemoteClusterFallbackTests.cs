@@ -1,0 +1,67 @@
+using HaAgent.Ctl.Tests.Doubles;
+
+namespace HaAgent.Ctl.Tests.Commands;
+
+public class DemoteClusterFallbackTests
+{
+    private const string UnprotectedApiError = "standby_cluster.host ... set haagent.allow_unauthenticated_commands";
+
+    [Fact]
+    public async Task WritesTheDcs_WhenAnUnprotectedApiRefuses()
+    {
+        await using var leader = new FakeMemberApi((403, UnprotectedApiError));
+        var cluster = SampleClusters.ThreeMembers(leader.Url);
+        cluster.BeforeRead(_ => { });
+        cluster.BeforeRead(dcs => dcs["config"] = """{"ttl":40}""");
+        cluster.BeforeRead(dcs =>
+            dcs["members/n0"] = SampleClusters
+                .PrimaryKey("10.0.0.1")
+                .Replace("\"primary\"", "\"standby_leader\"", Ordinal)
+        );
+
+        var result = await new InProcessCtl(cluster).RunAsync(
+            "demote-cluster",
+            "batman",
+            "--host",
+            "10.9.9.9",
+            "--force"
+        );
+
+        Assert.Equal((0, ""), (result.ExitCode, result.Error));
+        Assert.Equal("""{"ttl":40,"standby_cluster":{"host":"10.9.9.9"}}""", cluster["config"]);
+    }
+
+    [Theory]
+    [InlineData("Access is denied", "10.9.9.9", "status code=403, (Access is denied)")]
+    [InlineData("haagent.commands_from_dcs is false", "10.9.9.9", "commands_from_dcs")]
+    [InlineData(UnprotectedApiError, "not a host", "standby_cluster.host = ")]
+    public async Task WritesNothing_WhenTheRefusalIsDeliberateOrAValueIsInvalid(string body, string host, string error)
+    {
+        await using var leader = new FakeMemberApi((403, body));
+        var cluster = SampleClusters.ThreeMembers(leader.Url);
+
+        var result = await new InProcessCtl(cluster).RunAsync("demote-cluster", "batman", "--host", host, "--force");
+
+        Assert.Equal((1, 0), (result.ExitCode, cluster.Writes));
+        Assert.Contains(error, result.Error, Ordinal);
+    }
+
+    [Fact]
+    public async Task Fails_WhenTheConfigurationChangesConcurrently()
+    {
+        await using var leader = new FakeMemberApi((403, UnprotectedApiError));
+        var cluster = SampleClusters.ThreeMembers(leader.Url);
+        cluster.BeforeWrite = dcs => dcs["config"] = """{"ttl":40}""";
+
+        var result = await new InProcessCtl(cluster).RunAsync(
+            "demote-cluster",
+            "batman",
+            "--host",
+            "10.9.9.9",
+            "--force"
+        );
+
+        Assert.Equal((1, 0), (result.ExitCode, cluster.Writes));
+        Assert.Contains("changed concurrently", result.Error, Ordinal);
+    }
+}

@@ -1,0 +1,61 @@
+using HaAgent.Ctl.Tests.Doubles;
+
+namespace HaAgent.Ctl.Tests.Commands;
+
+public class LogicalSlotCommandTests
+{
+    private const string RecreatedSlotsKey = "haagent/recreated_slots";
+
+    [Fact]
+    public async Task RefusesForcedSwitchover_WhenSlotLossIsNotAllowed()
+    {
+        await using var leader = new FakeMemberApi((200, "done"));
+        var result = await new InProcessCtl(CreateClusterWithoutSlotCopy(leader.Url)).RunAsync(
+            "switchover",
+            "batman",
+            "--candidate",
+            "n1",
+            "--force"
+        );
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains("n1 has no usable copy of the logical slot cdc", result.Error, Ordinal);
+        Assert.Empty(leader.Requests);
+    }
+
+    [Fact]
+    public async Task SendsAllowSlotLoss_WhenOptionIsGiven()
+    {
+        await using var leader = new FakeMemberApi((200, "done"));
+        await new InProcessCtl(CreateClusterWithoutSlotCopy(leader.Url)).RunAsync(
+            "switchover",
+            "batman",
+            "--candidate",
+            "n1",
+            "--force",
+            "--allow-slot-loss"
+        );
+        Assert.Equal(["""POST /switchover {"candidate":"n1","leader":"n0","allow_slot_loss":true}"""], leader.Requests);
+    }
+
+    [Fact]
+    public async Task AcknowledgesOnlyTheNamedSlot()
+    {
+        var cluster = SampleClusters.ThreeMembers();
+        cluster[RecreatedSlotsKey] = """{"cdc":{"member":"n0","at":"then"},"other":{"member":"n1","at":"now"}}""";
+        Assert.Equal(0, (await new InProcessCtl(cluster).RunAsync("acknowledge-slot", "batman", "cdc")).ExitCode);
+        Assert.Equal("""{"other":{"member":"n1","at":"now"}}""", cluster[RecreatedSlotsKey]);
+        Assert.Equal(1, (await new InProcessCtl(cluster).RunAsync("acknowledge-slot", "batman", "cdc")).ExitCode);
+
+        var list = await new InProcessCtl(cluster).RunAsync("list", "batman", "-f", "json");
+        Assert.Matches("\"Recreated slots\": ?\"other\"", list.Out);
+    }
+
+    private static FakeClusterDcs CreateClusterWithoutSlotCopy(string api)
+    {
+        var cluster = SampleClusters.ThreeMembers(api);
+        cluster["config"] = """{"slots":{"cdc":{"database":"app","plugin":"pgoutput"}}}""";
+        cluster["status"] = """{"optime":67108960,"slots":{"cdc":67108960}}""";
+        cluster["members/n1"] = SampleClusters.ReplicaKey("10.0.0.2", api, extraFields: ",\"haagent\":{}");
+        return cluster;
+    }
+}

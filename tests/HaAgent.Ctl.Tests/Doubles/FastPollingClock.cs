@@ -1,0 +1,24 @@
+namespace HaAgent.Ctl.Tests.Doubles;
+
+/// <summary>
+/// A clock with a fixed time in the UTC-3 time zone. Timers of up to two seconds (poll intervals) fire immediately.
+/// Longer timers (timeouts) run in real time.
+/// </summary>
+internal sealed class FastPollingClock : TimeProvider
+{
+    private static readonly TimeSpan MaxSkippedDelay = TimeSpan.FromSeconds(2);
+
+    public override TimeZoneInfo LocalTimeZone { get; } =
+        TimeZoneInfo.CreateCustomTimeZone("test", TimeSpan.FromHours(-3), "test", "test");
+
+    public override DateTimeOffset GetUtcNow() =>
+        new DateTimeOffset(2023, 9, 13, 20, 30, 15, TimeSpan.Zero).AddTicks(1234567);
+
+    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+        base.CreateTimer(
+            callback,
+            state,
+            dueTime > TimeSpan.Zero && dueTime <= MaxSkippedDelay ? TimeSpan.FromTicks(1) : dueTime,
+            period
+        );
+}

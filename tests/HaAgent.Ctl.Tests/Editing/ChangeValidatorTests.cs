@@ -1,0 +1,98 @@
+using HaAgent.Ctl.Tests.Doubles;
+
+namespace HaAgent.Ctl.Tests.Editing;
+
+public class ChangeValidatorTests
+{
+    private const string HaAgentField = ""","haagent":{}""";
+
+    [Theory]
+    [InlineData("ttl=99999999", "ttl = '99999999': must be a whole number of seconds from 5 to 86400.")]
+    [InlineData("postgresql.parameters=[a]", "postgresql.parameters = '(a list)': must be a mapping")]
+    [InlineData("postgresql.parameters.max_connections=0", "max_connections = '0': must be a whole number from 25")]
+    [InlineData("retry_timeout=.nan", "retry_timeout = '.nan': must be")]
+    public async Task WritesNothing_WhenTheChangeIsInvalid(string assignment, string message)
+    {
+        var cluster = SampleClusters.ThreeMembers();
+        var result = await new InProcessCtl(cluster).RunAsync("edit-config", "batman", "--force", "-s", assignment);
+        Assert.Equal((1, 0), (result.ExitCode, cluster.Writes));
+        Assert.Contains(message, result.Error, Ordinal);
+    }
+
+    [Fact]
+    public async Task Warns_WhenAnotherSettingIsInvalid()
+    {
+        var cluster = SampleClusters.ThreeMembers();
+        cluster["config"] = """{"ttl":1e999,"loop_wait":"x","a":"\ud800"}""";
+        var result = await new InProcessCtl(cluster).RunAsync("edit-config", "batman", "--force", "-s", "loop_wait=5");
+        Assert.Equal((0, 1), (result.ExitCode, cluster.Writes));
+        Assert.Contains("still has an invalid setting: ttl = '1e999'", result.Error, Ordinal);
+    }
+
+    [Theory]
+    [InlineData(200, 0, "")]
+    [InlineData(422, 1, "Error: The configuration was not changed:\nverdict\n")]
+    public async Task AsksTheNextMember_WhenTheLeaderCannotCheckParameters(int statusCode, int code, string error)
+    {
+        await using var leader = new FakeMemberApi((503, ""));
+        await using var replica = new FakeMemberApi((statusCode, "verdict"));
+        var cluster = SampleClusters.ThreeMembers();
+        cluster["config"] = """{"postgresql":{"parameters":{"archive_command":"secret"}}}""";
+        cluster["members/n0"] = SampleClusters.PrimaryKey("10.0.0.1", leader.Url, HaAgentField);
+        cluster["members/n2"] = SampleClusters.ReplicaKey("10.0.0.3", replica.Url, extraFields: HaAgentField);
+
+        var result = await new InProcessCtl(cluster).RunAsync("edit-config", "batman", "--force", "-p", "work_mem=x");
+
+        Assert.Equal((code, error, 1 - code), (result.ExitCode, result.Error, cluster.Writes));
+        Assert.Equal(["""POST /check-config {"postgresql":{"parameters":{"work_mem":"x"}}}"""], leader.Requests);
+    }
+
+    [Fact]
+    public async Task WritesNothing_WhenTheLeaderForbidsACommand()
+    {
+        await using var leader = new FakeMemberApi((422, "forbidden"));
+        var cluster = SampleClusters.ThreeMembers();
+        cluster["members/n0"] = SampleClusters.PrimaryKey("10.0.0.1", leader.Url, HaAgentField);
+
+        var result = await new InProcessCtl(cluster).RunAsync(
+            "edit-config",
+            "--force",
+            "-s",
+            "postgresql.before_stop=x",
+            "batman"
+        );
+
+        Assert.Equal((1, 0), (result.ExitCode, cluster.Writes));
+        Assert.Equal(["""POST /check-config {"postgresql":{"before_stop":"x"}}"""], leader.Requests);
+    }
+
+    [Fact]
+    public async Task ListsInvalidSettings_FromTheDocumentAndFromMembers()
+    {
+        var cluster = SampleClusters.ThreeMembers();
+        cluster["config"] = """{"pause":"maybe"}""";
+        cluster["members/n0"] = SampleClusters.PrimaryKey(
+            "h",
+            extraFields: ""","pause":true,"haagent":{"invalid_settings":["a"]}"""
+        );
+
+        var result = await new InProcessCtl(cluster).RunAsync("list", "batman");
+
+        Assert.Matches(
+            " Maintenance mode: on\n Invalid setting: pause = 'maybe'.*\n Invalid setting: a\n$",
+            result.Out
+        );
+    }
+
+    [Theory]
+    [InlineData("pause")]
+    [InlineData("resume")]
+    public async Task SwitchesMaintenanceMode_WhenPauseIsInvalid(string command)
+    {
+        await using var member = new FakeMemberApi((200, "{}"));
+        var cluster = SampleClusters.ThreeMembers(member.Url);
+        cluster["config"] = """{"pause":"maybe"}""";
+        Assert.Equal(0, (await new InProcessCtl(cluster).RunAsync(command, "batman")).ExitCode);
+        Assert.Single(member.Requests);
+    }
+}

@@ -1,0 +1,189 @@
+using System.Text.Json.Nodes;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Dcs.Etcd.Client;
+using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Dcs.Tests.Support;
+using HaAgent.Testing;
+using HaAgent.Testing.Etcd;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace HaAgent.Dcs.Tests.Etcd;
+
+/// <summary>Tests the client that <c>haagentctl</c> uses, against a real etcd.</summary>
+public sealed class EtcdClientTests : IAsyncLifetime
+{
+    private EtcdServers _etcd = null!;
+    private EtcdClient _client = null!;
+
+    private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
+
+    private static Instant Deadline => Instant.Now(TimeProvider.System) + TimeSpan.FromSeconds(10);
+
+    public async ValueTask InitializeAsync()
+    {
+        _etcd = await EtcdServers.StartAsync();
+        _client = CreateClient(_etcd.Hosts);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _client.Dispose();
+        await _etcd.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task ReadsAgentWritesAndUpdatesByVersion()
+    {
+        await using var agent = await EtcdTestAgent.StartReadyAsync("a", _etcd.Hosts);
+        await agent.AcquireAsync();
+        await agent.WriteAsync(DcsRecord.Config, """{"ttl":30}""");
+        var cluster = await ReadAsync();
+        Assert.Equal(new NodeName("a"), cluster.LeaderName);
+        Assert.Equal(
+            WriteOutcome.Written,
+            await _client.WriteAsync(
+                DcsRecord.Config,
+                """{"ttl":20}""",
+                cluster.Config!.Version,
+                Deadline,
+                Cancellation
+            )
+        );
+        Assert.Equal(
+            WriteOutcome.Conflict,
+            await _client.WriteAsync(
+                DcsRecord.Config,
+                """{"ttl":25}""",
+                cluster.Config!.Version,
+                Deadline,
+                Cancellation
+            )
+        );
+        Assert.Equal(
+            WriteOutcome.Written,
+            await _client.WriteAsync(DcsRecord.Failover, """{"member":"b"}""", expected: null, Deadline, Cancellation)
+        );
+        await Eventually.HoldsAsync(
+            "the agent to see the writes",
+            EtcdTestAgent.WaitTimeout,
+            () => agent.State.Failover.IsPresent && agent.State.Config!.Json == """{"ttl":20}""",
+            EtcdTestAgent.Cancellation
+        );
+        await Eventually.HoldsAsync(
+            "the agent to be notified",
+            EtcdTestAgent.WaitTimeout,
+            () => agent.WasNotifiedOf(DcsChange.Failover) && agent.WasNotifiedOf(DcsChange.Config),
+            EtcdTestAgent.Cancellation
+        );
+    }
+
+    [Fact]
+    public async Task DeletesOnlyKeysOfItsCluster()
+    {
+        await EtcdCtl.RunAsync(_etcd.Hosts, "put", "/service/batman2/config", "{}");
+        await EtcdCtl.RunAsync(_etcd.Hosts, "put", "/service/batman", "not a key of the cluster");
+        await _client.WriteAsync(DcsRecord.Config, "{}", expected: null, Deadline, Cancellation);
+        await EtcdCtl.RunAsync(_etcd.Hosts, "put", "/service/batman/members/x", "{}");
+        Assert.Equal(WriteOutcome.Written, await _client.DeleteClusterAsync(Deadline, Cancellation));
+        var keys = await EtcdCtl.RunAsync(_etcd.Hosts, "get", "--prefix", "--keys-only", "/service");
+        Assert.Equal(
+            ["/service/batman", "/service/batman2/config"],
+            keys.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+        );
+    }
+
+    [Fact]
+    public async Task UsesNextEndpoint_WhenFirstRefusesConnections()
+    {
+        using var client = CreateClient($"127.0.0.1:1,{_etcd.Hosts}");
+        Assert.IsType<DcsReading.Available>(await client.ReadAsync(Deadline, Cancellation));
+    }
+
+    [Fact]
+    public async Task ReportsFailure_WhenEtcdIsUnreachable()
+    {
+        using var client = CreateClient("127.0.0.1:1");
+        var reading = await client.ReadAsync(Instant.Now(TimeProvider.System) + TimeSpan.FromSeconds(1), Cancellation);
+        Assert.Equal(DcsFailure.Unreachable, Assert.IsType<DcsReading.Unavailable>(reading).Failure);
+        Assert.NotEqual("", client.LastFailure);
+        TestContext.Current.TestOutputHelper?.WriteLine(client.LastFailure);
+    }
+
+    [Fact]
+    public async Task ReportsFailure_WhenServerIsNotEtcd()
+    {
+        using var httpServer = new System.Net.Sockets.TcpListener(System.Net.IPAddress.Loopback, 0);
+        httpServer.Start();
+        var accepting = ServeHttpErrorsAsync(httpServer);
+        using var client = CreateClient($"127.0.0.1:{((System.Net.IPEndPoint)httpServer.LocalEndpoint).Port}");
+        Assert.IsType<DcsReading.Unavailable>(
+            await client.ReadAsync(Instant.Now(TimeProvider.System) + TimeSpan.FromSeconds(1), Cancellation)
+        );
+        httpServer.Stop();
+        await accepting;
+        Assert.Contains("HTTP", client.LastFailure, StringComparison.Ordinal);
+        TestContext.Current.TestOutputHelper?.WriteLine(client.LastFailure);
+    }
+
+    [Fact]
+    public async Task Throws_WhenCanceled()
+    {
+        using var stopped = new CancellationTokenSource();
+        await stopped.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => _client.ReadAsync(Deadline, stopped.Token));
+    }
+
+    [Fact]
+    public async Task ReturnsDenied_WhenEtcdIsOutOfSpace()
+    {
+        await using var small = await EtcdServers.StartAsync(new() { QuotaBytes = 64 * 1024 });
+        using var client = CreateClient(small.Hosts);
+        var value = $$"""{"filler":"{{new string('x', 30_000)}}"}""";
+        var outcome = WriteOutcome.Written;
+
+        // etcd checks its quota when it commits a batch, so the first few writes may succeed.
+        var startedAt = TimeProvider.System.GetTimestamp();
+        while (
+            outcome == WriteOutcome.Written && TimeProvider.System.GetElapsedTime(startedAt) < TimeSpan.FromSeconds(20)
+        )
+        {
+            outcome = await client.WriteAsync(DcsRecord.Config, value, expected: null, Deadline, Cancellation);
+        }
+
+        Assert.Equal(WriteOutcome.Denied, outcome);
+        Assert.IsType<DcsReading.Available>(await client.ReadAsync(Deadline, Cancellation));
+    }
+
+    private static EtcdClient CreateClient(string hosts) =>
+        new(
+            EtcdOptions.Read(new JsonObject { ["hosts"] = hosts }, "batman", null, ""),
+            EtcdTiming.Default,
+            TimeProvider.System,
+            new Random(3),
+            NullLogger.Instance
+        );
+
+    private static async Task ServeHttpErrorsAsync(System.Net.Sockets.TcpListener listener)
+    {
+        while (true)
+        {
+            try
+            {
+                using var client = await listener.AcceptTcpClientAsync(Cancellation);
+                await client.GetStream().WriteAsync("HTTP/1.1 400 Bad Request\r\n\r\n"u8.ToArray(), Cancellation);
+
+                // Wait for the client to close the connection. A reset would hide the HTTP error.
+                await client.GetStream().CopyToAsync(Stream.Null, Cancellation);
+            }
+            catch (Exception e)
+                when (e is System.Net.Sockets.SocketException or InvalidOperationException or IOException)
+            {
+                return;
+            }
+        }
+    }
+
+    private async Task<ClusterState> ReadAsync() =>
+        Assert.IsType<DcsReading.Available>(await _client.ReadAsync(Deadline, Cancellation)).Cluster;
+}

@@ -1,0 +1,165 @@
+using System.Text.Json.Nodes;
+using Etcdserverpb;
+using HaAgent.Core.Cluster;
+using HaAgent.Dcs.Etcd.Client;
+using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Dcs.Grpc;
+using HaAgent.Dcs.Tests.Support;
+using HaAgent.Testing;
+using HaAgent.Testing.Etcd;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace HaAgent.Dcs.Tests.Etcd;
+
+/// <summary>Tests authentication against an etcd that requires a password.</summary>
+public sealed class EtcdLoginTests : IAsyncLifetime
+{
+    private const string User = "haagent";
+    private const string Password = "it's the \"old\" 100% \\ %41 secret: ü";
+
+    private EtcdServers _etcd = null!;
+    private EtcdTestAgent _agent = null!;
+
+    public async ValueTask InitializeAsync()
+    {
+        _etcd = await EtcdServers.StartAsync();
+        await _etcd.EnableAuthAsync(User, Password);
+        _agent = await EtcdTestAgent.StartReadyAsync("a", _etcd.Hosts, section: CreateSection(Password));
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _agent.DisposeAsync();
+        await _etcd.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task LogsInAgain_WhenTokenIsInvalidInAnyOperation()
+    {
+        (string Name, Func<Task<bool>> Run)[] steps =
+        [
+            ("create", async () =>
+                await _agent.Dcs.CreateAsync(
+                    DcsRecord.Initialize,
+                    "7000000000000000001",
+                    _agent.Deadline,
+                    EtcdTestAgent.Cancellation
+                ) == WriteOutcome.Written
+            ),
+            ("member", async () => await _agent.WriteMemberAsync("""{"state":"running"}""") == WriteOutcome.Written),
+            ("acquire", async () => (await _agent.AcquireAsync()).Outcome == LeaseOutcome.Held),
+            ("renew", async () => (await _agent.RenewAsync()).Outcome == LeaseOutcome.Held),
+            ("write", async () =>
+                await _agent.WriteAsync(DcsRecord.Status, """{"optime":5}""") == WriteOutcome.Written
+            ),
+            ("read", async () =>
+                await _agent.Dcs.ReadFreshAsync(_agent.Deadline, EtcdTestAgent.Cancellation) is DcsReading.Available
+            ),
+            ("renew again", async () => (await _agent.RenewAsync()).Outcome == LeaseOutcome.Held),
+            ("delete", async () =>
+                await _agent.Dcs.DeleteAsync(DcsRecord.Initialize, null, _agent.Deadline, EtcdTestAgent.Cancellation)
+                == WriteOutcome.Written
+            ),
+            ("release", async () => await _agent.ReleaseAsync() == WriteOutcome.Written),
+        ];
+        foreach (var (name, step) in steps)
+        {
+            await InvalidateTokensAsync();
+            Assert.True(await step(), name);
+        }
+
+        // The watch must also keep working.
+        await InvalidateTokensAsync();
+        await _etcd.WriteAsync("/service/batman/leader", "other");
+        await Eventually.HoldsAsync(
+            "the watch to deliver the new leader",
+            EtcdTestAgent.WaitTimeout,
+            () => _agent.State.LeaderName.Value == "other",
+            EtcdTestAgent.Cancellation
+        );
+    }
+
+    [Fact]
+    public async Task KeepsLease_WhenPasswordIsChangedOrMistyped()
+    {
+        Assert.Equal(LeaseOutcome.Held, (await _agent.AcquireAsync()).Outcome);
+        await ReloadAsync("mistyped");
+        await InvalidateTokensAsync();
+        Assert.Equal(LeaseOutcome.Held, (await _agent.RenewAsync()).Outcome);
+
+        // Change the password in the file first.
+        await ReloadAsync("new secret");
+        Assert.Equal(LeaseOutcome.Held, (await _agent.RenewAsync()).Outcome);
+        await _etcd.ChangePasswordAsync(User, "new secret");
+        Assert.Equal(LeaseOutcome.Held, (await _agent.RenewAsync()).Outcome);
+
+        // Change the password in etcd first.
+        await _etcd.ChangePasswordAsync(User, "newer secret");
+        Assert.Equal(LeaseOutcome.Unknown, (await _agent.RenewAsync()).Outcome);
+        Assert.NotNull(_agent.Dcs.LoginError);
+        await ReloadAsync("newer secret");
+        Assert.Equal(LeaseOutcome.Held, (await _agent.RenewAsync()).Outcome);
+        Assert.Null(_agent.Dcs.LoginError);
+    }
+
+    [Fact]
+    public async Task SwitchesUser_OnlyWhenNewUserHasPermission()
+    {
+        Assert.Equal(LeaseOutcome.Held, (await _agent.AcquireAsync()).Outcome);
+        await _etcd.AddUserAsync("newcomer", Password);
+        await ReloadAsync(Password, "newcomer");
+        Assert.Equal(LeaseOutcome.Held, (await _agent.RenewAsync()).Outcome);
+        await InvalidateTokensAsync();
+        Assert.Equal(LeaseOutcome.Held, (await _agent.RenewAsync()).Outcome);
+
+        await _etcd.GrantAccessAsync("newcomer");
+        await InvalidateTokensAsync();
+        Assert.Equal(LeaseOutcome.Held, (await _agent.RenewAsync()).Outcome);
+        await _etcd.ChangePasswordAsync(User, "unknown to the agent");
+        Assert.Equal(LeaseOutcome.Held, (await _agent.RenewAsync()).Outcome);
+        Assert.Equal(WriteOutcome.Written, await _agent.WriteMemberAsync("{}"));
+    }
+
+    private Task InvalidateTokensAsync() => _etcd.ChangePasswordAsync(User, Password);
+
+    private Task ReloadAsync(string password, string user = User)
+    {
+        var section = CreateSection(password, user);
+        section["hosts"] = _etcd.Hosts;
+        return _agent.Dcs.ReloadCredentialsAsync(
+            EtcdOptions.Read(section, "batman", "service", "a"),
+            EtcdTestAgent.Cancellation
+        );
+    }
+
+    private static JsonObject CreateSection(string password, string user = User) =>
+        new() { ["username"] = user, ["password"] = password };
+}
+
+/// <summary>Tests the auth token, which concurrent calls share.</summary>
+public sealed class EtcdTokenTests
+{
+    [Fact]
+    public async Task KeepsOldToken_UntilNewOneArrives()
+    {
+        var login = new EtcdLogin(
+            new EtcdUser("haagent", "secret"),
+            "etcd3",
+            new EtcdNotices(NullLogger.Instance),
+            NullLogger.Instance
+        );
+        var first = GrpcReply<AuthenticateResponse>.Success(new AuthenticateResponse { Token = "first" });
+        var status = await login.AuthenticateAsync(CreateCalls(Task.FromResult(first)));
+        Assert.True(status.IsOk);
+
+        var answer = new TaskCompletionSource<GrpcReply<AuthenticateResponse>>();
+        var secondLogin = login.AuthenticateAsync(CreateCalls(answer.Task));
+        Assert.Equal("first", login.Token);
+        answer.SetResult(GrpcReply<AuthenticateResponse>.Failed(GrpcStatus.TimedOut("late")));
+        Assert.False((await secondLogin).IsOk);
+        Assert.Equal("first", login.Token);
+    }
+
+    private static LoginCalls CreateCalls(Task<GrpcReply<AuthenticateResponse>> answer) =>
+        new(_ => answer, _ => Task.FromResult(GrpcStatus.Ok));
+}

@@ -1,0 +1,40 @@
+using HaAgent.Dcs.Etcd.Client;
+using HaAgent.Dcs.Etcd.Options;
+
+namespace HaAgent.Dcs.Tests.Etcd;
+
+public sealed class EtcdTimingTests
+{
+    [Theory]
+    [InlineData(30, 10, 10, 11, 21)]
+    [InlineData(20, 1, 3, 2, 5)]
+    [InlineData(20, 1, 9, 2, 11)]
+    [InlineData(5, 1, 1, 2, 3.5)]
+    [InlineData(5, 1, 2, 2, 4)]
+    public void KeepsCacheUsableThroughOneFailedRefresh(
+        int ttl,
+        int loopWait,
+        int retryTimeout,
+        double refreshInterval,
+        double maxCacheAge
+    )
+    {
+        var timing = new EtcdTiming(
+            TimeSpan.FromSeconds(ttl),
+            TimeSpan.FromSeconds(loopWait),
+            TimeSpan.FromSeconds(retryTimeout)
+        );
+        Assert.Equal(
+            (refreshInterval, maxCacheAge),
+            (timing.RefreshInterval.TotalSeconds, timing.MaxCacheAge.TotalSeconds)
+        );
+
+        // With three endpoints, the cache must outlast the refresh interval, one failed attempt, the backoff and a
+        // round trip.
+        var oneFailure =
+            timing.RefreshInterval
+            + AttemptPlan.Create(timing.RetryTimeout, 3).AttemptTimeout
+            + TimeSpan.FromMilliseconds(200);
+        Assert.True(oneFailure < timing.MaxCacheAge && timing.MaxCacheAge <= timing.Ttl, $"{oneFailure}");
+    }
+}

@@ -1,0 +1,123 @@
+using System.Collections.Concurrent;
+using System.Text.Json.Nodes;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Dcs.Etcd;
+using HaAgent.Dcs.Etcd.Client;
+using HaAgent.Dcs.Etcd.Options;
+using HaAgent.Dcs.Grpc;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace HaAgent.Dcs.Tests.Support;
+
+/// <summary>
+/// The <see cref="EtcdDcs"/> of one member in a test, with the change notifications that it has raised.
+/// </summary>
+internal sealed class EtcdTestAgent : IAsyncDisposable
+{
+    /// <summary>How long a test waits for an asynchronous event.</summary>
+    public static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
+
+    private readonly ConcurrentQueue<DcsChange> _changes = new();
+
+    private EtcdTestAgent(EtcdDcs dcs, EtcdConnection connection, TimeSpan callTimeout)
+    {
+        Dcs = dcs;
+        Connection = connection;
+        CallTimeout = callTimeout;
+        dcs.Changed += _changes.Enqueue;
+    }
+
+    public EtcdDcs Dcs { get; }
+
+    /// <summary>The underlying connection, for assertions about its state.</summary>
+    public EtcdConnection Connection { get; }
+
+    /// <summary>The timeout of each DCS call.</summary>
+    public TimeSpan CallTimeout { get; }
+
+    public Instant Deadline => Instant.Now(TimeProvider.System) + CallTimeout;
+
+    public static CancellationToken Cancellation => TestContext.Current.CancellationToken;
+
+    public ClusterState State => Assert.IsType<DcsReading.Available>(Dcs.Latest).Cluster;
+
+    public static EtcdTestAgent Start(
+        string name,
+        string hosts,
+        EtcdTiming? timing = null,
+        JsonObject? section = null
+    ) => StartWithChannelWrapper(name, hosts, timing, wrap: null, section);
+
+    /// <summary>Starts an agent whose gRPC channels can be intercepted.</summary>
+    /// <param name="wrap">Wraps each real channel; null for no wrapper.</param>
+    public static EtcdTestAgent StartWithChannelWrapper(
+        string name,
+        string hosts,
+        EtcdTiming? timing,
+        Func<Uri, IGrpcChannel, IGrpcChannel>? wrap,
+        JsonObject? section
+    )
+    {
+        timing ??= EtcdTiming.Default;
+        section ??= new JsonObject();
+        section["hosts"] ??= hosts;
+        var options = EtcdOptions.Read(section, "batman", "service", name);
+        Func<Uri, IGrpcChannel>? connect = wrap is null
+            ? null
+            : address =>
+                wrap(
+                    address,
+                    new GrpcNetChannel(
+                        address,
+                        Http2Handlers.Create(TimeSpan.FromSeconds(1), options.Tls),
+                        TimeProvider.System
+                    )
+                );
+        var connection = new EtcdConnection(
+            options,
+            timing,
+            TimeProvider.System,
+            new Random(7),
+            NullLogger.Instance,
+            connect
+        );
+        return new(
+            EtcdDcs.Start(options, connection, TimeProvider.System, NullLogger.Instance),
+            connection,
+            timing.RetryTimeout
+        );
+    }
+
+    public static async Task<EtcdTestAgent> StartReadyAsync(
+        string name,
+        string hosts,
+        EtcdTiming? timing = null,
+        JsonObject? section = null
+    )
+    {
+        var agent = Start(name, hosts, timing, section);
+        Assert.IsType<DcsReading.Available>(await agent.Dcs.ReadAsync(agent.Deadline, Cancellation));
+        return agent;
+    }
+
+    public Task<LeaseResult> AcquireAsync() => Dcs.AcquireAsync(Deadline, Cancellation);
+
+    public Task<LeaseResult> RenewAsync(bool mayCreate = false) => Dcs.RenewAsync(mayCreate, Deadline, Cancellation);
+
+    public Task<LeaseResult> ReclaimAsync(DcsVersion expectedVersion) =>
+        Dcs.ReclaimAsync(expectedVersion, Deadline, Cancellation);
+
+    public Task<WriteOutcome> ReleaseAsync() => Dcs.ReleaseAsync(Deadline, Cancellation);
+
+    public Task<WriteOutcome> WriteMemberAsync(string json) => Dcs.WriteMemberAsync(json, Deadline, Cancellation);
+
+    public Task<WriteOutcome> WriteAsync(DcsRecord record, string value, DcsVersion? expected = null) =>
+        Dcs.WriteAsync(record, value, expected, Deadline, Cancellation);
+
+    public void ClearNotifications() => _changes.Clear();
+
+    public bool WasNotifiedOf(DcsChange change) => _changes.Any(notified => (notified & change) != 0);
+
+    public ValueTask DisposeAsync() => Dcs.DisposeAsync();
+}

@@ -1,0 +1,116 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Sockets;
+
+namespace HaAgent.Dcs.Tests.Support;
+
+/// <summary>A TCP proxy that can drop the server's responses while still forwarding requests.</summary>
+internal sealed class ResponseDroppingProxy : IAsyncDisposable
+{
+    private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
+    private readonly int _targetPort;
+    private readonly CancellationTokenSource _stop = new();
+    private readonly ConcurrentBag<Task> _relays = [];
+    private readonly ConcurrentDictionary<Socket, bool> _sockets = new();
+    private readonly Task _accepting;
+    private volatile bool _dropsResponses;
+
+    public ResponseDroppingProxy(int targetPort)
+    {
+        _targetPort = targetPort;
+        _listener.Start();
+        _accepting = AcceptAsync();
+    }
+
+    public string Endpoint => $"127.0.0.1:{((IPEndPoint)_listener.LocalEndpoint).Port}";
+
+    /// <summary>Starts dropping responses. Requests still reach the server.</summary>
+    public void DropResponses() => _dropsResponses = true;
+
+    /// <summary>Closes all connections. New connections work normally.</summary>
+    public void CloseConnections()
+    {
+        _dropsResponses = false;
+        foreach (var socket in _sockets.Keys)
+        {
+            socket.Dispose();
+        }
+    }
+
+    /// <summary>Stops dropping responses. A connection that has already lost data stays half-open.</summary>
+    public void HealNewConnections() => _dropsResponses = false;
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stop.CancelAsync();
+        _listener.Dispose();
+        CloseConnections();
+        await _accepting;
+        await Task.WhenAll(_relays);
+        _stop.Dispose();
+    }
+
+    private async Task AcceptAsync()
+    {
+        while (!_stop.IsCancellationRequested)
+        {
+            try
+            {
+                var client = await _listener.AcceptSocketAsync(_stop.Token);
+                _relays.Add(RelayAsync(client));
+            }
+            catch (Exception e) when (e is OperationCanceledException or SocketException or ObjectDisposedException)
+            {
+                return;
+            }
+        }
+    }
+
+    private async Task RelayAsync(Socket client)
+    {
+        using var server = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        client.NoDelay = true;
+        _sockets[client] = true;
+        _sockets[server] = true;
+        try
+        {
+            await server.ConnectAsync(IPAddress.Loopback, _targetPort, _stop.Token);
+            await Task.WhenAll(
+                CopyAsync(client, server, isResponse: false),
+                CopyAsync(server, client, isResponse: true)
+            );
+        }
+        catch (Exception e) when (e is OperationCanceledException or SocketException or ObjectDisposedException)
+        {
+            // The client or the server has closed the connection.
+        }
+        finally
+        {
+            _sockets.TryRemove(client, out _);
+            _sockets.TryRemove(server, out _);
+            client.Dispose();
+        }
+    }
+
+    private async Task CopyAsync(Socket from, Socket to, bool isResponse)
+    {
+        var buffer = new byte[16 * 1024];
+        var isDead = false;
+        while (true)
+        {
+            var read = await from.ReceiveAsync(buffer, SocketFlags.None, _stop.Token);
+            if (read == 0)
+            {
+                to.Shutdown(SocketShutdown.Send);
+                return;
+            }
+
+            // A connection that has lost bytes stays dead, because the client could not parse the rest of the stream.
+            isDead |= isResponse && _dropsResponses;
+            if (!isDead)
+            {
+                await to.SendAsync(buffer.AsMemory(0, read), SocketFlags.None, _stop.Token);
+            }
+        }
+    }
+}

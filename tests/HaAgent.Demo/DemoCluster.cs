@@ -1,0 +1,56 @@
+using HaAgent.Testing.Cluster;
+
+namespace HaAgent.Demo;
+
+/// <summary>Defines the demo cluster and prints how to use it.</summary>
+internal static class DemoCluster
+{
+    private const string Password = "demo";
+
+    /// <summary>Patroni's default timing settings, and the well-known ports if they are free.</summary>
+    public static ClusterOptions Options { get; } =
+        new()
+        {
+            Scope = "demo",
+            UseHaProxy = true,
+            UseWitness = false,
+            Password = Password,
+            TtlSeconds = 30,
+            LoopWaitSeconds = 10,
+            RetryTimeoutSeconds = 10,
+            PreferredPorts = new PreferredPorts(
+                Rest: 8008,
+                Postgres: 5432,
+                Etcd: 2379,
+                new HaProxyPorts(Write: 5000, Read: 5001, Stats: 7000)
+            ),
+        };
+
+    public static async Task PrintUsageAsync(TestCluster cluster)
+    {
+        await PrintMembersAsync(cluster);
+        var haproxy = cluster.HaProxy!;
+        Console.WriteLine(
+            $"""
+
+            Primary:    PGPASSWORD={Password} psql -h 127.0.0.1 -p {haproxy.WritePort} -U postgres
+            Replicas:   PGPASSWORD={Password} psql -h 127.0.0.1 -p {haproxy.ReadPort} -U postgres
+            HAProxy:    {haproxy.StatsUrl}
+            Status:     curl -s http://127.0.0.1:{cluster.Nodes[0].Configuration.RestPort}/cluster
+            CLI:        {QuoteForShell(AgentBinaries.Ctl)} -c {QuoteForShell(cluster.Nodes[0].ConfigurationFile)} list
+            Logs:       {string.Join(' ', cluster.Nodes.Select(n => QuoteForShell(n.LogFile)))}
+
+            """
+        );
+    }
+
+    /// <summary>Prints the output of <c>haagentctl list</c>.</summary>
+    public static async Task PrintMembersAsync(TestCluster cluster)
+    {
+        var list = await cluster.Ctl.RunAsync(["list"]);
+        Console.WriteLine($"$ haagentctl list\n{list.EnsureSuccess().Out.TrimEnd()}");
+    }
+
+    private static string QuoteForShell(string path) =>
+        path.AsSpan().ContainsAny(" '\"$") ? $"'{path.Replace("'", @"'\''", StringComparison.Ordinal)}'" : path;
+}

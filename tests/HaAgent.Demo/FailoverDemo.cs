@@ -1,0 +1,134 @@
+using System.Globalization;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+
+namespace HaAgent.Demo;
+
+/// <summary>
+/// Kills the primary's host while a client is writing, prints the steps of the failover with their times, and checks
+/// that no acknowledged row was lost.
+/// </summary>
+internal sealed class FailoverDemo(TestCluster cluster)
+{
+    private static readonly TimeProvider Clock = TimeProvider.System;
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
+
+    private readonly List<(TimeSpan At, string Description)> _events = [];
+    private readonly Lock _lock = new();
+    private long _killedAt;
+
+    /// <summary>Runs the failover.</summary>
+    /// <returns>True if every node has all acknowledged rows and only the new primary accepts writes.</returns>
+    public async Task<bool> RunAsync(CancellationToken cancellationToken)
+    {
+        await cluster.EnableQuorumCommitAsync();
+        var oldPrimary = await cluster.WaitForLeaderAsync(WaitTimeout, cancellationToken: cancellationToken);
+        await using var writer = cluster.StartWriterThroughHaProxy(TimeSpan.FromMilliseconds(5));
+        for (var i = 0; i < 5; i++)
+        {
+            await writer.WaitForCommitAsync(WaitTimeout).WaitAsync(cancellationToken);
+        }
+
+        Console.WriteLine(
+            $"A client is writing through HAProxy. Killing the agent and PostgreSQL on the primary, node {oldPrimary.Name}, with SIGKILL.\n"
+        );
+        var leader = await KillPrimaryAndWaitForFailoverAsync(oldPrimary, writer, cancellationToken);
+        oldPrimary.Start();
+        RecordEvent($"the agent on node {oldPrimary.Name} is restarted");
+        await cluster.WaitUntilStreamingAsync(oldPrimary, WaitTimeout).WaitAsync(cancellationToken);
+        RecordEvent($"node {oldPrimary.Name} streams from node {leader.Name} as a replica");
+        await writer.StopAsync();
+
+        PrintEvents(writer);
+        var hasPassed = await VerifyRowsAsync(writer, leader);
+        await DemoCluster.PrintMembersAsync(cluster);
+        Console.WriteLine(
+            hasPassed
+                ? "\nFailover succeeded: no acknowledged row was lost, and only the new primary accepts writes."
+                : "\nFailover failed: acknowledged rows were lost, or the new primary is not the only writable node."
+        );
+        return hasPassed;
+    }
+
+    private async Task<TestNode> KillPrimaryAndWaitForFailoverAsync(
+        TestNode oldPrimary,
+        WriterClient writer,
+        CancellationToken cancellationToken
+    )
+    {
+        _killedAt = Clock.GetTimestamp();
+        await oldPrimary.KillHostAsync();
+        RecordEvent($"node {oldPrimary.Name} is killed");
+        var lockExpired = WaitAndRecordAsync("the leader lock has expired", async () =>
+            await cluster.ReadDcsKeyAsync("leader") is not { } key || key.Value != oldPrimary.Name
+        );
+        var lockAcquired = WaitAndRecordAsync("another node has acquired the leader lock", async () =>
+            await cluster.ReadDcsKeyAsync("leader") is { } key && key.Value != oldPrimary.Name
+        );
+        var leader = await cluster.WaitForLeaderAsync(WaitTimeout, otherThan: oldPrimary, cancellationToken);
+        RecordEvent($"node {leader.Name} is promoted and accepts writes");
+        await Task.WhenAll(lockExpired, lockAcquired);
+        await WaitAndRecordAsync($"HAProxy routes writes to node {leader.Name}", async () =>
+            (await cluster.HaProxy!.GetUpServersAsync(write: true)).SequenceEqual([leader.Name])
+        );
+        await writer.WaitForCommitAsync(WaitTimeout).WaitAsync(cancellationToken);
+        return leader;
+    }
+
+    private async Task WaitAndRecordAsync(string description, Func<Task<bool>> condition)
+    {
+        await Eventually.HoldsAsync(description, WaitTimeout, condition);
+        RecordEvent(description);
+    }
+
+    private void RecordEvent(string description)
+    {
+        lock (_lock)
+        {
+            _events.Add((Clock.GetElapsedTime(_killedAt), description));
+        }
+    }
+
+    private void PrintEvents(WriterClient writer)
+    {
+        var gap = writer.GetLongestInterruption();
+        _events.Add((Clock.GetElapsedTime(_killedAt, gap.Start), "the client's last commit before the interruption"));
+        _events.Add(
+            (
+                Clock.GetElapsedTime(_killedAt, gap.Start) + gap.Duration,
+                "the client's first commit after the interruption"
+            )
+        );
+        foreach (var (at, description) in _events.OrderBy(e => e.At))
+        {
+            Console.WriteLine(
+                string.Create(CultureInfo.InvariantCulture, $"  {at.TotalSeconds, 7:+0.00;-0.00} s  {description}")
+            );
+        }
+
+        Console.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"\nWrites were interrupted for {gap.Duration.TotalSeconds:0.00} s (ttl {DemoCluster.Options.TtlSeconds} s).\n"
+            )
+        );
+    }
+
+    /// <summary>Returns whether every node has all acknowledged rows and only the leader is writable.</summary>
+    private async Task<bool> VerifyRowsAsync(WriterClient writer, TestNode leader)
+    {
+        await TestCluster.WaitUntilCaughtUpAsync(leader, cluster.Nodes.Where(n => n != leader), WaitTimeout);
+        var hasPassed = true;
+        foreach (var node in cluster.Nodes)
+        {
+            await using var connection = await node.ConnectAsync();
+            var comparison = await writer.CompareAsync(connection);
+            Console.WriteLine($"  {node.Name}: {comparison}");
+            hasPassed &= comparison.LostIds.Count == 0;
+        }
+
+        var writable = await cluster.GetWritableNodesAsync();
+        Console.WriteLine($"  writable: {string.Join(", ", writable)}\n");
+        return hasPassed && writable.SequenceEqual([leader.Name]);
+    }
+}

@@ -1,0 +1,177 @@
+using System.Text.Json.Nodes;
+using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Postgres;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.EndToEnd.Tests.Bootstrap;
+
+/// <summary>Tests custom bootstrap methods and custom replica creation methods.</summary>
+public sealed class CustomMethodTests : ClusterTestBase
+{
+    [Fact]
+    public async Task BootstrapsFromBackupAndCreatesReplicaWithCustomMethods()
+    {
+        using var directory = TempDirectory.Create("programs");
+        var backup = directory.GetFilePath("backup");
+        await RunPostgresToolAsync("initdb", ["--pgdata", backup, "--no-sync", "--username=postgres"]);
+        await RunPostgresToolAsync(
+            "postgres",
+            ["--single", "-D", backup, "postgres"],
+            "CREATE TABLE goods AS SELECT 'precious'::text AS what\n"
+        );
+
+        var leader = await StartAsync(
+            new ClusterOptions
+            {
+                Nodes = 2,
+                LocalOverrides = new()
+                {
+                    ["bootstrap"] = new JsonObject
+                    {
+                        ["method"] = "restore",
+                        ["restore"] = new JsonObject
+                        {
+                            ["command"] = CreateScript(
+                                directory,
+                                "restore",
+                                $"""cp -a {ShellText.Quote(backup)}/. "$to" """
+                            ),
+                            // Without an archive, recovery ends with the WAL in the backup.
+                            ["recovery_conf"] = new JsonObject { ["restore_command"] = "false" },
+                        },
+                    },
+                    ["postgresql"] = new JsonObject
+                    {
+                        ["create_replica_methods"] = new JsonArray("missing", "copy"),
+                        ["copy"] = new JsonObject
+                        {
+                            ["command"] = CreateScript(
+                                directory,
+                                "copy",
+                                """pg_basebackup --pgdata="$to" --dbname="$from" --no-password --checkpoint=fast"""
+                            ),
+                        },
+                    },
+                },
+            }
+        );
+        var replica = Cluster.Nodes.Single(node => node != leader);
+        await Cluster.WaitUntilStreamingAsync(replica, LongTimeout);
+
+        foreach (var node in Cluster.Nodes)
+        {
+            Assert.Equal("precious", await node.QueryAsync("SELECT what FROM goods"));
+        }
+
+        // the restore started a new timeline
+        Assert.Equal(2, (int?)(await leader.Rest.GetStatusAsync())?["timeline"]);
+        Assert.True(File.Exists(directory.GetFilePath("copy.done")));
+        await AssertWritableAsync(leader.Name);
+        await AssertNoSplitBrainAsync();
+    }
+
+    [Fact]
+    public async Task BootstrapsElsewhereAndUsesClonefrom_WhenPostInitFails()
+    {
+        await PrepareAsync(
+            new ClusterOptions { LocalOverrides = new() { ["tags"] = new JsonObject { ["clonefrom"] = true } } }
+        );
+        var (a, b, c) = (Cluster["a"], Cluster["b"], Cluster["c"]);
+        a.WriteConfiguration(
+            a.Configuration with
+            {
+                LocalOverrides = new() { ["bootstrap"] = new JsonObject { ["post_init"] = "/bin/false" } },
+            }
+        );
+        a.Start();
+        await Eventually.HoldsAsync("the agent of a has exited", LongTimeout, () => !a.IsRunning);
+        Assert.Contains("/bin/false", await File.ReadAllTextAsync(a.LogFile), StringComparison.Ordinal);
+        Assert.Null(await Cluster.ReadDcsKeyAsync("initialize"));
+
+        b.WriteConfiguration(b.Configuration with { LocalOverrides = [] });
+        b.Start();
+        await Cluster.WaitForLeaderAsync(b, LongTimeout);
+        c.Start();
+        await Eventually.HoldsAsync("the member key of c shows that it streams", LongTimeout, async () =>
+            (await Cluster.ReadDcsKeyAsync("members/c"))?.Value.Contains("streaming", StringComparison.Ordinal) == true
+        );
+        await File.WriteAllTextAsync(Path.Combine(c.DataDirectory, "from c"), "");
+        a.Start();
+
+        await Cluster.WaitUntilStreamingAsync(a, LongTimeout);
+        Assert.True(File.Exists(Path.Combine(a.DataDirectory, "from c")));
+    }
+
+    [Fact]
+    public async Task ReportsCopiedBytes_WhileReplicaIsBeingCreated()
+    {
+        using var directory = TempDirectory.Create("programs");
+        var slow = CreateScript(
+            directory,
+            "slow",
+            """mkdir -p "$to"; head -c 7000000 /dev/zero >"$to/part"; exec tail -f /dev/null"""
+        );
+        await PrepareAsync(
+            new ClusterOptions
+            {
+                Nodes = 2,
+                LoopWaitSeconds = 1,
+                LocalOverrides = new()
+                {
+                    ["postgresql"] = new JsonObject
+                    {
+                        ["create_replica_methods"] = new JsonArray("slow"),
+                        ["slow"] = new JsonObject { ["command"] = slow },
+                    },
+                },
+            }
+        );
+        Cluster["a"].Start();
+        await Cluster.WaitForLeaderAsync(LongTimeout);
+        Cluster["b"].Start();
+
+        await Eventually.HoldsAsync("haagentctl list shows the progress", LongTimeout, async () =>
+            (await Cluster.Ctl.RunAsync(["list"])).Out.Contains(
+                "b: is being copied, 7 MB are there",
+                StringComparison.Ordinal
+            )
+        );
+        Assert.Equal(7_000_000, (long?)(await Cluster["b"].GetPublishedStatusAsync())["haagent"]?["copied_bytes"]);
+        Assert.Equal(0, await Cluster["b"].StopAsync(ShortTimeout));
+    }
+
+    private static async Task RunPostgresToolAsync(string tool, IReadOnlyList<string> arguments, string input = "") =>
+        (
+            await CommandRunner.RunAsync(
+                Path.Combine(PostgresInstallation.BinDirectory, tool),
+                arguments,
+                LongTimeout,
+                input,
+                unprivileged: true
+            )
+        ).EnsureSuccess();
+
+    private static string CreateScript(TempDirectory directory, string name, string script)
+    {
+        var path = directory.GetFilePath(name);
+        File.WriteAllText(
+            path,
+            $"""
+            #!/bin/sh -e
+            PATH={ShellText.Quote(PostgresInstallation.BinDirectory)}:$PATH
+            for argument; do
+              case $argument in
+                --datadir=*) to=$(echo "$argument" | cut -d= -f2-) ;;
+                --connstring=*) from=$(echo "$argument" | cut -d= -f2-) ;;
+              esac
+            done
+            {script}
+            touch "$0.done"
+            """
+        );
+        File.SetUnixFileMode(path, (UnixFileMode)0b111_101_101);
+        return ShellText.Quote(path);
+    }
+}

@@ -1,0 +1,120 @@
+using System.Text.RegularExpressions;
+using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Processes;
+using Npgsql;
+
+namespace HaAgent.EndToEnd.Tests.Bootstrap;
+
+/// <summary>
+/// An agent takes over a manually managed PostgreSQL server, using the file that <c>--generate-config</c> writes.
+/// </summary>
+public class ExistingServerAdoptionTests : ClusterTestBase
+{
+    private const string Password = "it's 100% \\ \"mine\"";
+
+    [Fact]
+    public async Task GeneratesConfigurationAndAdoptsServerWithoutRestart()
+    {
+        await PrepareAsync(new ClusterOptions { Nodes = 1, UseWitness = false });
+        var node = Cluster.Nodes[0];
+        await StartServerManuallyAsync(node);
+        var postmaster = node.FindPostmasterPid();
+        var file = Path.Combine(node.RootDirectory, "generated.yml");
+
+        var generated = await RunAgentAsync(
+            Password + "\n",
+            "--generate-config",
+            "--dsn",
+            $"host='{node.Configuration.RunDirectory}' port={node.Configuration.PostgresPort} user=postgres",
+            file
+        );
+
+        Assert.True(generated.ExitCode == 0, generated.Err);
+        Assert.DoesNotContain("mine", generated.Out + generated.Err, StringComparison.Ordinal);
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file));
+        var text = await File.ReadAllTextAsync(file, TestContext.Current.CancellationToken);
+        Assert.StartsWith("scope: shop\n", text, StringComparison.Ordinal);
+        Assert.Contains("        work_mem: 4MB\n", text, StringComparison.Ordinal);
+
+        // Fill in what an operator would: the etcd hosts, the replication password, and addresses that are usable in
+        // the test.
+        text = text.Replace(
+                "hosts: '#FIXME'",
+                "hosts: " + string.Join(',', Cluster.Etcd.Endpoints),
+                StringComparison.Ordinal
+            )
+            .Replace("password: '#FIXME'", "password: repl", StringComparison.Ordinal);
+        text = Regex.Replace(text, "connect_address: .*:", "connect_address: 192.0.2.1:");
+        text = Regex.Replace(text, "listen: .*:8008", $"listen: 127.0.0.1:{node.Configuration.RestPort}");
+        await File.WriteAllTextAsync(node.ConfigurationFile, text, TestContext.Current.CancellationToken);
+        var validated = await RunAgentAsync("", "--validate-config", "-i", node.ConfigurationFile);
+        Assert.Equal((0, ""), (validated.ExitCode, validated.Err));
+
+        node.Start();
+
+        await Eventually.HoldsAsync("the node is the leader", LongTimeout, async () =>
+            await node.Rest.CheckHealthAsync("/primary") == 200
+        );
+        Assert.Equal(postmaster, node.FindPostmasterPid());
+        Assert.Equal("precious", await QueryWithPasswordAsync(node, "SELECT what FROM goods"));
+        Assert.Null((await node.Rest.GetStatusAsync())!["pending_restart"]);
+    }
+
+    private static async Task StartServerManuallyAsync(TestNode node)
+    {
+        var passwordFile = Path.Combine(node.RootDirectory, "pw");
+        await File.WriteAllTextAsync(passwordFile, Password + "\n", TestContext.Current.CancellationToken);
+        ServiceUser.TakeOwnership(passwordFile);
+        (
+            await CommandRunner.RunAsync(
+                Path.Combine(node.Configuration.BinDirectory, "initdb"),
+                [
+                    "--pgdata",
+                    node.DataDirectory,
+                    "--no-sync",
+                    "--auth=scram-sha-256",
+                    "--username=postgres",
+                    $"--pwfile={passwordFile}",
+                ],
+                LongTimeout,
+                unprivileged: true
+            )
+        ).EnsureSuccess();
+        await File.AppendAllTextAsync(
+            Path.Combine(node.DataDirectory, "postgresql.conf"),
+            $"""
+
+            listen_addresses = '127.0.0.1'
+            port = {node.Configuration.PostgresPort}
+            unix_socket_directories = '{node.Configuration.RunDirectory}'
+            cluster_name = 'shop'
+            work_mem = 4MB
+            """,
+            TestContext.Current.CancellationToken
+        );
+        await node.RunPgCtlAsync("start", "--log", Path.Combine(node.DataDirectory, "by-hand.log"));
+        await QueryWithPasswordAsync(node, "CREATE TABLE goods AS SELECT 'precious' AS what");
+        await QueryWithPasswordAsync(node, "CREATE ROLE repl_user REPLICATION LOGIN PASSWORD 'repl'");
+    }
+
+    private Task<CommandResult> RunAgentAsync(string input, params string[] arguments) =>
+        CommandRunner.RunAsync(
+            AgentBinaries.Agent,
+            arguments,
+            LongTimeout,
+            input,
+            new Dictionary<string, string?> { ["HOME"] = Cluster.Nodes[0].RootDirectory },
+            unprivileged: true
+        );
+
+    private static async Task<string?> QueryWithPasswordAsync(TestNode node, string sql)
+    {
+        await using var source = NpgsqlDataSource.Create(
+            new NpgsqlConnectionStringBuilder(node.ConnectionString) { Password = Password }
+        );
+        await using var command = source.CreateCommand(sql);
+        return await command.ExecuteScalarAsync(TestContext.Current.CancellationToken) as string;
+    }
+}

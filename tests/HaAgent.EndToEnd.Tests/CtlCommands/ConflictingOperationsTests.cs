@@ -1,0 +1,116 @@
+using System.Text.Json.Nodes;
+
+namespace HaAgent.EndToEnd.Tests.CtlCommands;
+
+/// <summary>
+/// Two operators send conflicting requests. One succeeds, and the other gets an error with the reason.
+/// </summary>
+public class ConflictingOperationsTests(SharedClusterFixture fixture) : SharedClusterTestBase(fixture)
+{
+    [Fact]
+    public async Task RunsOnlyOneOfTwoConcurrentSwitchovers()
+    {
+        var responses = await Task.WhenAll(SwitchOverAsync(Replica.Name), SwitchOverAsync(OtherReplica.Name));
+        var done = Assert.Single(responses, response => response.Code == 200);
+        var refused = Assert.Single(responses, response => response.Code == 503);
+        Assert.EndsWith(" already in progress", refused.Body, StringComparison.Ordinal);
+        var leader = await Cluster.WaitForLeaderAsync(ShortTimeout, otherThan: Leader);
+        Assert.Equal($"Successfully switched over to \"{leader.Name}\"", done.Body);
+    }
+
+    [Fact]
+    public async Task RejectsRestartAndSwitchover_DuringSwitchover()
+    {
+        Suspend(Leader, "walwriter");
+        var first = SwitchOverAsync(OtherReplica.Name);
+        await WaitForStateAsync(Leader, "stopping");
+        Assert.Equal(
+            (503, "switchover: demote already in progress"),
+            ToTuple(await Leader.Rest.PostAsync("/restart", []))
+        );
+        Assert.Equal((503, "switchover: demote already in progress"), await SwitchOverAsync(Replica.Name));
+        ResumeAll();
+        Assert.Equal((200, $"Successfully switched over to \"{OtherReplica.Name}\""), await first);
+    }
+
+    [Fact]
+    public async Task CompletesSwitchoverToNamedCandidate_WhenPaused()
+    {
+        Suspend(Leader, "walwriter");
+        var switching = SwitchOverAsync(OtherReplica.Name);
+        await WaitForStateAsync(Leader, "stopping");
+        await PauseAsync();
+        ResumeAll();
+        Assert.Equal((200, $"Successfully switched over to \"{OtherReplica.Name}\""), await switching);
+        await ResumeAsync();
+    }
+
+    [Fact]
+    public async Task AbortsSwitchoverWithoutCandidate_WhenPaused()
+    {
+        Suspend(Leader, "walwriter");
+        var switching = SwitchOverAsync(candidate: null);
+        await WaitForStateAsync(Leader, "stopping");
+        await PauseAsync();
+        ResumeAll();
+        Assert.Equal((503, "Switchover failed"), await switching);
+        await Cluster.WaitForLeaderAsync(Leader, LongTimeout);
+        await ResumeAsync();
+    }
+
+    [Fact]
+    public async Task DefersSwitchover_UntilLeaderRestartIsComplete()
+    {
+        Suspend(Leader, "walwriter");
+        var restarting = Leader.Rest.PostAsync("/restart", []);
+        await WaitForStateAsync(Leader, "restarting");
+        var switching = SwitchOverAsync(OtherReplica.Name);
+        ResumeAll();
+        Assert.Equal((200, "restarted successfully"), ToTuple(await restarting));
+        Assert.Equal((200, $"Successfully switched over to \"{OtherReplica.Name}\""), await switching);
+        Assert.DoesNotContain(
+            "no candidate confirmed",
+            await File.ReadAllTextAsync(Leader.LogFile),
+            StringComparison.Ordinal
+        );
+    }
+
+    [Fact]
+    public async Task RejectsReinitializeAndRestart_WhileTheOtherRuns()
+    {
+        Suspend(Replica, "checkpointer");
+        var restarting = Replica.Rest.PostAsync("/restart", []);
+        await WaitForStateAsync(Replica, "restarting");
+        Assert.Equal((503, "restart already in progress"), ToTuple(await Replica.Rest.PostAsync("/reinitialize", [])));
+        ResumeAll();
+        Assert.Equal((200, "restarted successfully"), ToTuple(await restarting));
+        await Cluster.WaitUntilStreamingAsync(Replica, LongTimeout);
+
+        Assert.Equal(
+            (200, "reinitialize started"),
+            ToTuple(await SuspendBaseBackupAsync(Replica, () => Replica.Rest.PostAsync("/reinitialize", [])))
+        );
+        Assert.Equal((503, "reinitialize already in progress"), ToTuple(await Replica.Rest.PostAsync("/restart", [])));
+        Assert.Equal(
+            (503, "reinitialize already in progress"),
+            ToTuple(await Replica.Rest.PostAsync("/reinitialize", []))
+        );
+        ResumeAll();
+        await Cluster.WaitUntilStreamingAsync(Replica, LongTimeout);
+    }
+
+    private async Task<(int Code, string Body)> SwitchOverAsync(string? candidate) =>
+        ToTuple(
+            await Leader.Rest.PostAsync("/switchover", new() { ["leader"] = Leader.Name, ["candidate"] = candidate })
+        );
+
+    private async Task PauseAsync()
+    {
+        Assert.Equal(200, (await Replica.Rest.PatchConfigAsync(new JsonObject { ["pause"] = true })).StatusCode);
+        await WaitForStatusAsync(Leader, "is paused", p => (bool?)p["pause"] == true);
+        await WaitForStatusAsync(OtherReplica, "is paused", p => (bool?)p["pause"] == true);
+    }
+
+    private async Task ResumeAsync() =>
+        AssertContains("Success: cluster management is resumed", await RunCtlAsync(0, "resume", "--wait"));
+}

@@ -1,0 +1,22 @@
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+
+namespace HaAgent.EndToEnd.Tests.CtlCommands;
+
+/// <summary>The cluster that all <c>haagentctl</c> tests share. Each test must leave it healthy.</summary>
+public sealed class SharedClusterFixture : SharedServer<TestCluster>, IAsyncLifetime
+{
+    /// <summary>Also checks that two servers never accepted writes at the same time during any of the tests.</summary>
+    public override async ValueTask DisposeAsync()
+    {
+        var violations = IsStarted ? await Value.StopWitnessAndGetViolationsAsync() : [];
+        await base.DisposeAsync();
+        Assert.Empty(violations);
+    }
+
+    protected override Task<TestCluster> StartAsync() =>
+        TestCluster.StartAsync(new ClusterOptions { LoopWaitSeconds = 2 });
+}
+
+[CollectionDefinition(nameof(SharedClusterFixture))]
+public sealed class SharedClusterDefinition : ICollectionFixture<SharedClusterFixture>;

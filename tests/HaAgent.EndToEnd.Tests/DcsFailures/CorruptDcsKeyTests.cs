@@ -1,0 +1,123 @@
+using System.Text.Json.Nodes;
+using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+
+namespace HaAgent.EndToEnd.Tests.DcsFailures;
+
+/// <summary>Hostile values are written straight to etcd, as <c>etcdctl put</c> does.</summary>
+public class CorruptDcsKeyTests : ClusterTestBase
+{
+    private const string Surrogate = """{"state":"\ud800"}""";
+    private const string LastSecond = "9999-12-31T23:59:59+00:00";
+
+    private static readonly ClusterOptions Options = new()
+    {
+        Nodes = 2,
+        LoopWaitSeconds = 2,
+        DcsOverrides = new JsonObject { ["synchronous_mode"] = true, ["failsafe_mode"] = true },
+    };
+
+    [Fact]
+    public async Task KeepsAgentsAndLeader_AndReportsOrRepairsEachRecord()
+    {
+        var leader = await StartAsync(Options);
+        var replica = Cluster.Nodes.Single(node => node != leader);
+        await WaitUntilSynchronousAsync(replica);
+        var leaderKey = await Cluster.ReadLeaderKeyAsync();
+        await using var writer = Cluster.StartWriter(WriteInterval);
+
+        await WriteRecordsWithoutOwnerAsync(leader);
+        await AssertOwnersRepairAsync(leader, replica);
+        await AssertReportedAsync();
+        await AssertScheduleCanBeFlushedAsync();
+
+        await WaitUntilSynchronousAsync(replica);
+        Assert.All(Cluster.Nodes, node => Assert.True(node.IsRunning, Cluster.FormatLogs()));
+        Assert.Equal(leaderKey, await Cluster.ReadLeaderKeyAsync());
+        await AssertNoRowsLostAsync(writer, Cluster.Nodes);
+        await AssertNoSplitBrainAsync();
+    }
+
+    private async Task WriteRecordsWithoutOwnerAsync(TestNode leader)
+    {
+        await WriteAsync("failover", $$"""{"leader":"{{leader.Name}}","scheduled_at":"{{LastSecond}}"}""");
+        await WriteAsync("members/ghost", Surrogate);
+        await WriteAsync("members/\u001b[2J\nforged", "{}");
+
+        // Write two names that are not valid UTF-8, and that a lenient decoder would treat as the same name.
+        foreach (var lastByte in (string[])["376", "377"])
+        {
+            var put =
+                $"etcdctl --endpoints {Cluster.Etcd.Hosts} put "
+                + $"\"$(printf '/service/{Cluster.Scope}/members/\\{lastByte}')\" {{}}";
+            using var shell = System.Diagnostics.Process.Start("sh", ["-c", put + " >/dev/null"]);
+            await shell.WaitForExitAsync(TestContext.Current.CancellationToken);
+            Assert.Equal(0, shell.ExitCode);
+        }
+    }
+
+    private async Task AssertOwnersRepairAsync(TestNode leader, TestNode replica)
+    {
+        Dictionary<string, string> records = new()
+        {
+            [$"members/{leader.Name}"] = """{"conn_url":"postgres://evil%0Ahost:5432/postgres","role":"primary"}""",
+            [$"members/{replica.Name}"] = Surrogate,
+            ["initialize"] = new string('9', 30),
+            ["sync"] = $$"""{"leader":"{{leader.Name}}","sync_standby":"{{replica.Name}}","quorum":2147483647}""",
+            ["status"] = """{"optime":1e999}""",
+            ["history"] = """[[4294967295,1,"reason"]]""",
+            ["failsafe"] = """{"\udc00":"http://x"}""",
+            ["haagent/timelines"] = """{"highest":4294967295}""",
+            ["haagent/recreated_slots"] = new string('[', 10_000),
+        };
+        foreach (var (key, value) in records)
+        {
+            await WriteAsync(key, value);
+        }
+
+        foreach (var (key, value) in records)
+        {
+            await Eventually.HoldsAsync($"{key} is rewritten", LongTimeout, async () =>
+                (await Cluster.ReadDcsKeyAsync(key))?.Value != value
+            );
+        }
+    }
+
+    private async Task AssertReportedAsync()
+    {
+        var list = (await Cluster.Ctl.RunAsync(["list"])).EnsureSuccess().Out;
+        Assert.Contains("Unreadable DCS record members/ghost: state holds an unpaired surrogate", list);
+        Assert.Contains("Unreadable DCS record failover: scheduled_at", list);
+        Assert.DoesNotContain('\u001b', list);
+        foreach (var node in Cluster.Nodes)
+        {
+            await Eventually.HoldsAsync(
+                $"{node.Name} counts the five records without an owner",
+                ShortTimeout,
+                async () => await GetMetricAsync(node, "haagent_unreadable_records") == "5"
+            );
+            var log = await File.ReadAllLinesAsync(node.LogFile, TestContext.Current.CancellationToken);
+            Assert.Single(log, line => line.Contains("DCS record members/ghost is unreadable"));
+            Assert.DoesNotContain(log, line => line.StartsWith("forged", StringComparison.Ordinal));
+            Assert.Equal(200, (await node.Rest.GetAsync("/cluster")).StatusCode);
+        }
+    }
+
+    private async Task AssertScheduleCanBeFlushedAsync()
+    {
+        (await Cluster.Ctl.RunAsync(["flush", Cluster.Scope, "switchover"])).EnsureSuccess();
+        var refused = await Cluster.Ctl.RunAsync(["switchover", "--scheduled", LastSecond, "--force"]);
+
+        Assert.Equal(1, refused.ExitCode);
+        Assert.Equal("{}", (await Cluster.ReadDcsKeyAsync("failover"))?.Value);
+    }
+
+    private Task WaitUntilSynchronousAsync(TestNode replica) =>
+        Eventually.HoldsAsync($"/sync names {replica.Name}", LongTimeout, async () =>
+            (await Cluster.ReadDcsKeyAsync("sync"))?.Value.Contains($"\"sync_standby\":\"{replica.Name}\"") == true
+        );
+
+    private Task WriteAsync(string key, string value) =>
+        Cluster.Etcd.WriteAsync($"/service/{Cluster.Scope}/{key}", value);
+}

@@ -1,0 +1,111 @@
+using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+
+namespace HaAgent.EndToEnd.Tests.DcsFailures;
+
+public class EtcdOutageTests : ClusterTestBase
+{
+    [Fact]
+    public async Task DoesNotInterruptWrites_WhenOutageIsShorterThanTtl()
+    {
+        var leader = await StartAsync(new ClusterOptions { EtcdMembers = 3 });
+        await using var writer = Cluster.StartWriter(WriteInterval);
+        await writer.WaitForCommitAsync(ShortTimeout);
+        var postmaster = leader.FindPostmasterPid();
+
+        var key = await Cluster.ReadLeaderKeyAsync();
+        await Cluster.Etcd.KillAllAsync();
+        await Eventually.HoldsAsync("a lease renewal has failed", ShortTimeout, () => CountFailedRenewals(leader) > 0);
+        Cluster.Etcd.StartAll();
+        await Cluster.Etcd.WaitUntilHealthyAsync();
+
+        // After two renewals, the leader no longer depends on a renewal from before the outage.
+        await Cluster.Etcd.WaitForRenewalAsync(key, LongTimeout);
+        await Cluster.Etcd.WaitForRenewalAsync(key, LongTimeout);
+        Assert.Equal(key, await Cluster.ReadDcsKeyAsync("leader"));
+        await writer.WaitForCommitAsync(ShortTimeout);
+        Assert.Equal("", writer.FirstFailure);
+        Assert.Equal(postmaster, leader.FindPostmasterPid());
+        await AssertWritableAsync(leader.Name);
+        await AssertNoRowsLostAsync(writer, Cluster.Nodes);
+        await AssertNoSplitBrainAsync();
+    }
+
+    [Fact]
+    [Quick]
+    public async Task DemotesInTimeAndRecovers_WhenOutageIsLongerThanTtl()
+    {
+        var options = new ClusterOptions { EtcdMembers = 3 };
+        var leader = await StartAsync(options);
+        await using var writer = Cluster.StartWriter(WriteInterval);
+        await writer.WaitForCommitAsync(ShortTimeout);
+
+        await Cluster.Etcd.KillAllAsync();
+        var outageStart = TimeProvider.System.GetTimestamp();
+        await Eventually.HoldsAsync("no node is writable", LongTimeout, async () =>
+            (await Cluster.GetWritableNodesAsync()).Count == 0
+        );
+        var writableFor = TimeProvider.System.GetElapsedTime(outageStart);
+        TestArtifacts.RecordMeasurement(
+            "time from an etcd outage until no node is writable",
+            writableFor,
+            $"ttl = {options.TtlSeconds} s"
+        );
+        Assert.True(
+            writableFor < TimeSpan.FromSeconds(options.TtlSeconds),
+            $"The primary stayed writable for {writableFor} without the DCS."
+        );
+        Assert.InRange(CountFailedRenewals(leader), 1, MaxFailedRenewals);
+
+        // Without the DCS, the replicas cannot see the lease expire. They must not promote based on their own clocks.
+        await Eventually.AssertHoldsForAsync(
+            "no node is writable during the outage",
+            TimeSpan.FromSeconds(options.TtlSeconds) - writableFor + TimeSpan.FromSeconds(3),
+            async () => (await Cluster.GetWritableNodesAsync()).Count == 0
+        );
+
+        Cluster.Etcd.StartAll();
+        await Cluster.Etcd.WaitUntilHealthyAsync();
+        await Cluster.WaitForLeaderAsync(LongTimeout);
+        await writer.WaitForCommitAsync(ShortTimeout);
+        await Cluster.WaitForReplicasAsync(2, LongTimeout);
+        Assert.Single(await Cluster.GetWritableNodesAsync());
+        await AssertNoRowsLostAsync(writer, Cluster.Nodes);
+        await AssertNoSplitBrainAsync();
+    }
+
+    /// <summary>
+    /// The leader retries once per <c>retry_timeout</c>, and a few more times shortly before its deadline.
+    /// </summary>
+    private const int MaxFailedRenewals = 20;
+
+    private static int CountFailedRenewals(TestNode leader) =>
+        File.ReadLines(leader.LogFile)
+            .Count(line => line.Contains("did not confirm the leader lock", StringComparison.Ordinal));
+
+    [Fact]
+    public async Task DoesNotInterruptWrites_WhenMembersHangOneAtATime()
+    {
+        var leader = await StartAsync(new ClusterOptions { EtcdMembers = 3 });
+        await using var writer = Cluster.StartWriter(WriteInterval);
+        await writer.WaitForCommitAsync(ShortTimeout);
+        var key = await Cluster.ReadLeaderKeyAsync();
+        foreach (var member in Cluster.Etcd.Members)
+        {
+            // A member that hangs is harder for a client to handle than one that refuses connections.
+            member.Freeze();
+            await Cluster.Etcd.WaitForRenewalAsync(key, LongTimeout);
+            member.Thaw();
+            await Cluster.Etcd.WaitUntilHealthyAsync();
+        }
+
+        Assert.Equal(key, await Cluster.ReadDcsKeyAsync("leader"));
+
+        await writer.WaitForCommitAsync(ShortTimeout);
+        Assert.Equal("", writer.FirstFailure);
+        await AssertWritableAsync(leader.Name);
+        await AssertNoRowsLostAsync(writer, Cluster.Nodes);
+        await AssertNoSplitBrainAsync();
+    }
+}

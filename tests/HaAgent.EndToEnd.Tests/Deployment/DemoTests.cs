@@ -1,0 +1,90 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text.RegularExpressions;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Postgres;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.EndToEnd.Tests.Deployment;
+
+public class DemoTests
+{
+    /// <summary>The ports that the demo uses if they are free.</summary>
+    private static readonly int[] PreferredPorts = [8008, 8009, 8010, 5432, 5433, 5434, 2379, 5000, 5001, 7000];
+
+    [Fact]
+    public async Task FailsOver_WithPortsInUseASpaceInThePathAndNoRoot()
+    {
+        // The demo is another process, in which a missing server would be a failure instead of a skip.
+        _ = (InstalledPrograms.Etcd, InstalledPrograms.HaProxy, PostgresInstallation.BinDirectory);
+        using var directory = TempDirectory.Create("demo", withSpace: true);
+        Assert.Contains(' ', directory.Path);
+        var program = CopyProgram(directory, AgentBinaries.Demo);
+        var listeners = PreferredPorts.Select(TryListen).ToList();
+        CommandResult result;
+        try
+        {
+            result = await CommandRunner.RunAsync(
+                program,
+                ["--failover"],
+                TimeSpan.FromSeconds(150),
+                environment: new Dictionary<string, string?>
+                {
+                    ["HAAGENT_BIN"] = CopyProgram(directory, AgentBinaries.Agent),
+                    ["HAAGENTCTL_BIN"] = CopyProgram(directory, AgentBinaries.Ctl),
+                    ["HAAGENT_TEST_ROOT"] = directory.CreateSubdirectory("run"),
+                },
+                unprivileged: true
+            );
+        }
+        finally
+        {
+            listeners.ForEach(listener => listener?.Dispose());
+        }
+
+        Assert.True(result.ExitCode == 0, result.Out + result.Err);
+        Assert.Equal("", result.Err);
+        Assert.Equal(
+            ["a", "b", "c"],
+            FindMatches(result, @"^  (\w+): [1-9]\d* rows acknowledged, [1-9]\d* present, 0 lost$")
+        );
+        Assert.Single(FindMatches(result, "^  writable: ([abc])$"));
+        Assert.Single(FindMatches(result, "^(Failover succeeded)"));
+        Assert.All(FindMatches(result, @"(?:-p |127\.0\.0\.1:)(\d+)"), port =>
+            Assert.DoesNotContain(int.Parse(port, null), PreferredPorts)
+        );
+        Assert.Empty(LinuxProcesses.FindByWorkingDirectory(directory.Path));
+        Assert.Empty(Directory.EnumerateFileSystemEntries(directory.GetFilePath("run")));
+    }
+
+    private static List<string> FindMatches(CommandResult result, string pattern) =>
+        [.. Regex.Matches(result.Out, pattern, RegexOptions.Multiline).Select(match => match.Groups[1].Value)];
+
+    /// <summary>Listens on a port. Returns null if it is already in use.</summary>
+    private static TcpListener? TryListen(int port)
+    {
+        if (!Ports.IsFree(port))
+        {
+            return null;
+        }
+
+        var listener = new TcpListener(IPAddress.Any, port);
+        listener.Start();
+        return listener;
+    }
+
+    /// <summary>
+    /// Copies a program into its own world-readable subdirectory and returns the path of the executable.
+    /// </summary>
+    private static string CopyProgram(TempDirectory directory, string program)
+    {
+        var target = directory.CreateSubdirectory(Path.GetFileName(program));
+        foreach (var file in AgentBinaries.GetProgramFiles(program))
+        {
+            File.Copy(file, Path.Combine(target, Path.GetFileName(file)));
+        }
+
+        return Path.Combine(target, Path.GetFileName(program));
+    }
+}

@@ -1,0 +1,84 @@
+using System.Globalization;
+using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.EndToEnd.Tests.Deployment;
+
+[Collection(nameof(NonParallel))]
+public class NativeExecutableTests : ClusterTestBase
+{
+    /// <summary>An environment in which no SDK can be found.</summary>
+    private static readonly string[] NoSdk = ["-i", "PATH=/usr/bin:/bin", "HOME=/nonexistent"];
+
+    private const int MaxResidentMebibytes = 80;
+
+    /// <summary>Three times the goal, because cold caches on a busy machine increase even the CPU time.</summary>
+    private static readonly TimeSpan MaxCpuTimePerCycle = TimeSpan.FromMilliseconds(50);
+
+    public NativeExecutableTests() =>
+        Assert.SkipUnless(AgentBinaries.AreNative, "This test needs the native programs. Run \"./build.sh e2e\".");
+
+    [Fact]
+    public async Task RunsWithoutDotNetSdk()
+    {
+        var agent = await CommandRunner.RunAsync("env", [.. NoSdk, AgentBinaries.Agent, "--version"], ShortTimeout);
+        Assert.Equal(0, agent.ExitCode);
+        Assert.Matches(@"^haagent (?!0\.0\.0)\d+\.\d+\.\d+", agent.Out);
+
+        var ctl = await CommandRunner.RunAsync("env", [.. NoSdk, AgentBinaries.Ctl, "version"], ShortTimeout);
+        Assert.Equal(0, ctl.ExitCode);
+        Assert.Matches(@"^haagentctl version (?!0\.0\.0)\d+\.\d+\.\d+", ctl.Out);
+    }
+
+    [Fact]
+    public async Task StaysWithinCpuAndMemoryLimits()
+    {
+        var leader = await StartAsync(new ClusterOptions { UseWitness = false });
+        Assert.Equal(200, await leader.Rest.CheckHealthAsync("/primary"));
+        var list = await Cluster.Ctl.RunAsync(["list", "-f", "json"]);
+        Assert.True(list.ExitCode == 0, list.Err);
+        Assert.Contains($"\"Member\": \"{leader.Name}\"", list.Out, StringComparison.Ordinal);
+        TestArtifacts.RecordMeasurement("run time of haagentctl list", list.Duration, "goal 0.15 s");
+
+        const int Cycles = 3;
+        await WaitForHeartbeatsAsync(leader, 1);
+        var before = leader.GetProcessorTime();
+        await WaitForHeartbeatsAsync(leader, Cycles);
+        var used = (leader.GetProcessorTime() - before) / Cycles;
+        TestArtifacts.RecordMeasurement(
+            "CPU time per cycle of an idle leader's agent",
+            used,
+            "0.017 s, or 0.1 s per minute"
+        );
+        Assert.True(used < MaxCpuTimePerCycle, $"The agent used {used} of CPU time per cycle.");
+        var resident = ReadResidentMebibytes(leader.Agent.Pid);
+        TestArtifacts.RecordMeasurement(
+            "resident memory of the leader's agent",
+            $"{resident:0} MB",
+            $"{MaxResidentMebibytes} MB"
+        );
+        Assert.InRange(resident, 1, MaxResidentMebibytes);
+        await AssertWritableAsync(leader.Name);
+    }
+
+    /// <summary>Waits for <paramref name="count"/> more "no action" log lines. The agent logs one per cycle.</summary>
+    private static async Task WaitForHeartbeatsAsync(TestNode leader, int count)
+    {
+        var target = CountHeartbeats() + count;
+        await Eventually.HoldsAsync($"{leader.Name} has completed {count} more cycles", LongTimeout, () =>
+            CountHeartbeats() >= target
+        );
+
+        int CountHeartbeats() =>
+            File.ReadLines(leader.LogFile).Count(line => line.Contains("no action. I am (", StringComparison.Ordinal));
+    }
+
+    private static double ReadResidentMebibytes(int pid)
+    {
+        var line = File.ReadLines($"/proc/{pid}/status").First(l => l.StartsWith("VmRSS:", StringComparison.Ordinal));
+        return double.Parse(line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[1], CultureInfo.InvariantCulture)
+            / 1024;
+    }
+}

@@ -1,0 +1,87 @@
+using System.Text.Json.Nodes;
+using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+using Npgsql;
+
+namespace HaAgent.EndToEnd.Tests.Failover;
+
+/// <summary>Each node keeps all of its files on one small volume: data, WAL, the agent's state and its log.</summary>
+public class FullDiskTests : ClusterTestBase
+{
+    [Fact]
+    public async Task FailsOverOnlyForFullPrimary_AndRejoinsWhenSpaceIsFreed()
+    {
+        var leader = await StartAsync(new ClusterOptions { LoopWaitSeconds = 1, VolumeMebibytes = 400 });
+        await Cluster.EnableQuorumCommitAsync();
+        await using var writer = Cluster.StartWriter(WriteInterval);
+        await writer.WaitForCommitAsync(ShortTimeout);
+
+        var replica = Cluster.Nodes.First(n => n != leader);
+        Cluster.GetVolume(replica).Fill();
+        for (var segment = 0; segment < 4; segment++)
+        {
+            await WalSegments.SwitchAsync(leader);
+        }
+
+        // The agent must also be able to start on a full disk, because systemd would restart it after a crash.
+        await replica.KillAgentAsync();
+        replica.Start();
+        await writer.WaitForCommitAsync(ShortTimeout);
+        Assert.Equal("", writer.FirstFailure);
+        Cluster.GetVolume(replica).Free();
+        await Cluster.WaitForReplicasAsync(2, LongTimeout);
+
+        Cluster.GetVolume(leader).Fill();
+        await Assert.ThrowsAnyAsync<NpgsqlException>(async () => // PostgreSQL panics
+        {
+            while (true)
+            {
+                await WalSegments.SwitchAsync(leader);
+            }
+        });
+        await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: leader);
+        await writer.WaitForCommitAsync(ShortTimeout);
+        Cluster.GetVolume(leader).Free();
+        await Cluster.WaitForReplicasAsync(2, LongTimeout);
+        await AssertNoRowsLostAsync(writer, Cluster.Nodes);
+        await AssertNoSplitBrainAsync();
+    }
+
+    [Fact]
+    public async Task WarnsAndNamesSlot_WhenSlotRetainsTooMuchWal()
+    {
+        var leader = await StartAsync(
+            new ClusterOptions
+            {
+                Nodes = 1,
+                LoopWaitSeconds = 1,
+                VolumeMebibytes = 400,
+                DcsOverrides = new()
+                {
+                    ["slots"] = new JsonObject { ["forgotten"] = new JsonObject { ["type"] = "physical" } },
+                },
+            }
+        );
+        await Eventually.HoldsAsync("the slot exists", ShortTimeout, async () =>
+            await leader.QueryAsync("SELECT count(restart_lsn) FROM pg_replication_slots WHERE slot_name = 'forgotten'")
+            == "1"
+        );
+
+        for (var segment = 0; segment < 14; segment++) // 16 MiB each, more than half of the volume
+        {
+            await WalSegments.SwitchAsync(leader);
+        }
+
+        await Eventually.HoldsAsync("the log names the slot", ShortTimeout, () =>
+            leader.ReadLogTail(100).Contains("The replication slot forgotten keeps", StringComparison.Ordinal)
+        );
+        await WaitForListedProblemAsync(leader, "the replication slot forgotten keeps more WAL");
+        await AssertWritableAsync(leader.Name);
+
+        await leader.QueryAsync("SELECT pg_replication_slot_advance('forgotten', pg_current_wal_flush_lsn())");
+        await Eventually.HoldsAsync("the warning is cleared", ShortTimeout, async () =>
+            await GetMetricAsync(leader, "haagent_in_trouble") == "0"
+        );
+    }
+}

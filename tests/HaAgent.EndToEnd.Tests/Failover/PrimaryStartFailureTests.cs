@@ -1,0 +1,48 @@
+using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.EndToEnd.Tests.Failover;
+
+public class PrimaryStartFailureTests : ClusterTestBase
+{
+    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+
+    /// <summary>PostgreSQL refuses to start if its data directory has this mode.</summary>
+    private const UnixFileMode WorldWritable = (UnixFileMode)0b111_111_111;
+
+    [Fact]
+    public async Task FailsOver_WhenRestartFailsAfterCrashOrAbortedSwitchover()
+    {
+        var first = await StartAsync(
+            new ClusterOptions
+            {
+                LoopWaitSeconds = 1,
+                DcsOverrides = new() { ["primary_stop_timeout"] = 2 },
+            }
+        );
+        await Cluster.EnableQuorumCommitAsync();
+        await using var writer = Cluster.StartWriter(WriteInterval);
+        await writer.WaitForCommitAsync(ShortTimeout);
+
+        File.SetUnixFileMode(first.DataDirectory, WorldWritable);
+        first.KillPostgres();
+        var second = await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: first);
+        File.SetUnixFileMode(first.DataDirectory, OwnerOnly);
+        await Cluster.WaitForReplicasAsync(2, LongTimeout);
+        await writer.WaitForCommitAsync(ShortTimeout);
+
+        File.SetUnixFileMode(second.DataDirectory, WorldWritable);
+        await using var stuckSession = await second.ConnectAsync();
+
+        // The suspended backend blocks the shutdown. The agent aborts the switchover and tries to restart the primary.
+        LinuxProcesses.Send(stuckSession.ProcessID, Signal.Stop);
+        var switchover = second.Rest.PostAsync("/switchover", new() { ["leader"] = second.Name });
+        await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: second);
+        await switchover;
+        File.SetUnixFileMode(second.DataDirectory, OwnerOnly);
+        await Cluster.WaitForReplicasAsync(2, LongTimeout);
+        await AssertNoRowsLostAsync(writer, Cluster.Nodes);
+        await AssertNoSplitBrainAsync();
+    }
+}

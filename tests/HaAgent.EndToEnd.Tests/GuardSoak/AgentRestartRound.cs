@@ -1,0 +1,46 @@
+using HaAgent.Testing;
+
+namespace HaAgent.EndToEnd.Tests.GuardSoak;
+
+/// <summary>The result of one round in which the leader's agent is killed and restarted immediately.</summary>
+/// <param name="RestartTime">
+/// The time from the kill until the new agent has armed its own deadline and is the leader.
+/// </param>
+/// <param name="TimeToOldDeadline">The time that then remained until the deadline of the killed agent.</param>
+internal sealed record AgentRestartRound(
+    TimeSpan RestartTime,
+    TimeSpan TimeToOldDeadline,
+    bool HasFired,
+    bool KeptPrimary
+)
+{
+    public static async Task<AgentRestartRound?> RunAsync(MonitoredCluster cluster)
+    {
+        var leader = await cluster.WaitUntilStableAsync();
+        var (log, postmaster, firings) = (
+            new FenceLogReader(leader),
+            leader.FindPostmasterPid(),
+            cluster.Monitor.CountFirings(leader)
+        );
+        var started = BoottimeNanoseconds.Now;
+        await leader.KillAgentAsync();
+        var lease = cluster.Monitor.GetArmedLease(leader);
+        leader.Start();
+        await Eventually.HoldsAsync(
+            $"the new agent of {leader.Name} has armed its deadline as leader, or another node is the leader",
+            MonitoredCluster.WaitTimeout,
+            async () =>
+                (
+                    cluster.Monitor.GetRecord(leader).Deadline > lease.GuardDeadline
+                    && await leader.Rest.CheckHealthAsync("/primary") == 200
+                ) || cluster.FindFirstWrite(cluster.GetOtherNode(leader), started) is not null
+        );
+        var now = BoottimeNanoseconds.Now;
+        return new AgentRestartRound(
+            BoottimeNanoseconds.ToTimeSpan(now - started),
+            BoottimeNanoseconds.ToTimeSpan(lease.GuardDeadline - now),
+            cluster.Monitor.CountFirings(leader) > firings || log.GetFirings().Count > 0,
+            leader.FindPostmasterPid() == postmaster
+        );
+    }
+}

@@ -1,0 +1,111 @@
+using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Etcd;
+
+namespace HaAgent.EndToEnd.Tests.GuardSoak;
+
+/// <summary>
+/// Several clusters that share one etcd and run rounds in parallel, because a round consists mostly of waiting.
+/// </summary>
+/// <remarks>Each cluster has a different valid combination of <c>loop_wait</c> and <c>retry_timeout</c>.</remarks>
+public sealed class ClusterPool : IAsyncDisposable
+{
+    /// <summary>More concurrent starts would slow each other down.</summary>
+    private const int MaxConcurrentStarts = 4;
+
+    private readonly List<TestCluster> _clusters = [];
+    private EtcdServers? _etcd;
+    private Task? _start;
+
+    /// <summary>The first test starts the clusters, so that a missing server skips the tests.</summary>
+    public Task EnsureStartedAsync() => _start ??= StartAsync();
+
+    public async ValueTask DisposeAsync()
+    {
+        await Task.WhenAll(_clusters.Select(cluster => cluster.DisposeAsync().AsTask()));
+        if (_etcd is not null)
+        {
+            await _etcd.DisposeAsync();
+        }
+    }
+
+    /// <summary>
+    /// Runs rounds on all clusters until there are <paramref name="count"/> results. Each cluster runs one round at a
+    /// time.
+    /// </summary>
+    /// <param name="results">
+    /// Receives each result immediately, so that it can be reported even if a later round fails.
+    /// </param>
+    /// <param name="round">
+    /// Runs a round. It returns null if the test itself was too late, and the round is then repeated.
+    /// </param>
+    /// <returns>The number of discarded rounds.</returns>
+    internal async Task<int> RunAsync<T>(int count, List<T> results, Func<MonitoredCluster, int, Task<T?>> round)
+        where T : class
+    {
+        var (startedRounds, discarded) = (0, 0);
+        var monitoredClusters = _clusters.ConvertAll(cluster => new MonitoredCluster(cluster));
+        try
+        {
+            await Task.WhenAll(monitoredClusters.Select(RunRoundsAsync));
+            Assert.Empty(monitoredClusters.SelectMany(monitored => monitored.FindSplitBrainViolations()));
+            return discarded;
+        }
+        finally
+        {
+            monitoredClusters.ForEach(monitored => monitored.Dispose());
+        }
+
+        async Task RunRoundsAsync(MonitoredCluster monitored)
+        {
+            for (int index; (index = Interlocked.Increment(ref startedRounds) - 1) < count; )
+            {
+                T? result;
+                while ((result = await round(monitored, index)) is null)
+                {
+                    Assert.InRange(Interlocked.Increment(ref discarded), 0, count);
+                }
+
+                // Save each result at once, so that a crash of the test process does not lose an hour of work.
+                TestArtifacts.AppendLine("rounds.txt", $"{monitored.Cluster.Scope} {result}");
+                lock (results)
+                {
+                    results.Add(result);
+                }
+            }
+        }
+    }
+
+    internal void SaveLogs() => _clusters.ForEach(TestArtifacts.SaveLogs);
+
+    private async Task StartAsync()
+    {
+        _etcd = await EtcdServers.StartAsync();
+        foreach (var batch in Enumerable.Range(0, GuardSoakSize.Configured.Clusters).Chunk(MaxConcurrentStarts))
+        {
+            await Task.WhenAll(batch.Select(StartClusterAsync));
+        }
+    }
+
+    private async Task StartClusterAsync(int index)
+    {
+        var cluster = await TestCluster.StartAsync(
+            new ClusterOptions
+            {
+                Scope = $"fleet{index}",
+                Nodes = 2,
+                SharedEtcd = _etcd,
+                UseWitness = false, // these tests use writers with the guard's clock
+                LoopWaitSeconds = 1 + (index % 5),
+                RetryTimeoutSeconds = 3 + (index % 3),
+            }
+        );
+        lock (_clusters)
+        {
+            _clusters.Add(cluster);
+        }
+
+        var leader = await cluster.WaitForLeaderAsync(MonitoredCluster.WaitTimeout);
+        await leader.QueryAsync(TimedWriter.CreateTableSql);
+    }
+}

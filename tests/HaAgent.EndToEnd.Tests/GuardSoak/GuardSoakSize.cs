@@ -1,0 +1,34 @@
+using System.Globalization;
+
+namespace HaAgent.EndToEnd.Tests.GuardSoak;
+
+/// <summary>
+/// The size of the lease guard tests: a few rounds by default, and many with <c>./build.sh soak guard</c>.
+/// </summary>
+/// <param name="PastDeadline">Rounds in which the agent is suspended or killed (half each) beyond the deadline.</param>
+/// <param name="UpToDeadline">Rounds in which the agent is suspended until one second before the deadline.</param>
+/// <param name="Restarts">Rounds in which the agent is killed and restarted immediately.</param>
+/// <param name="Switchovers">Rounds with a switchover whose shutdown checkpoint is slow.</param>
+/// <param name="BusySeconds">The duration of the test with CPU and memory pressure.</param>
+/// <param name="Clusters">The number of clusters that run rounds in parallel.</param>
+internal sealed record GuardSoakSize(
+    int PastDeadline,
+    int UpToDeadline,
+    int Restarts,
+    int Switchovers,
+    int BusySeconds,
+    int Clusters
+)
+{
+    /// <summary>The environment variable with the six numbers in the order above, separated by commas.</summary>
+    private const string Variable = "HAAGENT_GUARD_FIGURES";
+
+    public static GuardSoakSize Configured { get; } =
+        Parse(Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } value ? value : "4,4,3,1,60,4");
+
+    private static GuardSoakSize Parse(string text) =>
+        text.Split(',').Select(number => int.Parse(number, CultureInfo.InvariantCulture)).ToArray()
+            is [var past, var upTo, var restarts, var switchovers, var busy, var clusters]
+            ? new GuardSoakSize(past, upTo, restarts, switchovers, busy, clusters)
+            : throw new FormatException($"{Variable} must contain six numbers, not '{text}'.");
+}

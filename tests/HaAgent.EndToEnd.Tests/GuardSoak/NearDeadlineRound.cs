@@ -1,0 +1,79 @@
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.EndToEnd.Tests.GuardSoak;
+
+/// <summary>
+/// The result of one round in which the leader's agent is suspended until one second before the guard's deadline.
+/// </summary>
+/// <param name="ResumeDelay">How much later than planned the agent was resumed.</param>
+/// <param name="KeptPrimary">Whether the same postmaster was the primary before and afterwards.</param>
+/// <param name="HasSameLeader">Whether the same node is the leader afterwards.</param>
+/// <param name="FenceModes">How the agent fenced PostgreSQL, or an empty string if it did not.</param>
+/// <param name="FenceDuration">How long the fencing took, or null if there was none.</param>
+/// <param name="Margin">
+/// The time from the old primary's last acknowledged write until the lease expired, or null if the leader did not
+/// change.
+/// </param>
+internal sealed record NearDeadlineRound(
+    TimeSpan ResumeDelay,
+    bool HasFired,
+    bool KeptPrimary,
+    bool HasSameLeader,
+    string FenceModes,
+    TimeSpan? FenceDuration,
+    TimeSpan? Margin
+)
+{
+    /// <summary>If the agent resorts to SIGKILL sooner than this, it started fencing too late.</summary>
+    private static readonly TimeSpan MinFenceAttempt = TimeSpan.FromMilliseconds(300);
+
+    /// <summary>
+    /// Whether the agent fenced in time, but the machine was too busy for PostgreSQL to close its sessions before the
+    /// deadline.
+    /// </summary>
+    public bool IsServerSlow => FenceModes == "Kill" && FenceDuration >= MinFenceAttempt;
+
+    private static readonly TimeSpan MaxResumeDelay = TimeSpan.FromMilliseconds(100);
+
+    public static async Task<NearDeadlineRound?> RunAsync(MonitoredCluster cluster)
+    {
+        var oldLeader = await cluster.WaitUntilStableAsync();
+        var (log, postmaster, firings) = (
+            new FenceLogReader(oldLeader),
+            oldLeader.FindPostmasterPid(),
+            cluster.Monitor.CountFirings(oldLeader)
+        );
+        await AgentSuspension.SuspendAsync(oldLeader);
+        var started = BoottimeNanoseconds.Now;
+        var lease = cluster.Monitor.GetArmedLease(oldLeader);
+        var resumeAt = lease.GuardDeadline - BoottimeNanoseconds.Second;
+
+        await BoottimeNanoseconds.WaitUntilAsync(resumeAt - BoottimeNanoseconds.Second);
+        cluster.IsHighRate = true;
+        await BoottimeNanoseconds.WaitUntilAsync(resumeAt);
+        LinuxProcesses.Send(oldLeader.Agent.Pid, Signal.Continue);
+        var resumeDelay = BoottimeNanoseconds.ToTimeSpan(BoottimeNanoseconds.Now - resumeAt);
+
+        // the guard would have fired by now
+        await BoottimeNanoseconds.WaitUntilAsync(lease.Expiry + BoottimeNanoseconds.Second);
+        cluster.IsHighRate = false;
+        var keptPrimary = oldLeader.FindPostmasterPid() == postmaster && await oldLeader.IsWritableAsync();
+        var leader = await cluster.WaitUntilStableAsync();
+        var latest = cluster.FindLastWrite(oldLeader, started);
+        if (resumeDelay > MaxResumeDelay)
+        {
+            return null;
+        }
+
+        var lastWrite = Math.Max(latest.OpenConnection ?? 0, latest.NewConnection ?? 0);
+        return new NearDeadlineRound(
+            resumeDelay,
+            cluster.Monitor.CountFirings(oldLeader) > firings || log.GetFirings().Count > 0,
+            keptPrimary,
+            leader == oldLeader,
+            log.GetFenceModes(),
+            log.GetFenceDuration(),
+            leader == oldLeader ? null : BoottimeNanoseconds.ToTimeSpan(lease.Expiry - lastWrite)
+        );
+    }
+}

@@ -1,0 +1,82 @@
+using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.EndToEnd.Tests.Leases;
+
+/// <summary>Applies every kind of load that could delay an agent, until it is disposed.</summary>
+/// <remarks>
+/// PostgreSQL and the reader of the log are suspended, pool threads are blocked, all CPUs are busy, and slow clients
+/// occupy the REST API.
+/// </remarks>
+internal sealed class AgentStress : IAsyncDisposable
+{
+    public const int BlockedThreads = 200;
+    public const int SlowClients = 500;
+
+    private readonly TestNode _node;
+    private readonly IReadOnlyList<LinuxProcess> _suspended;
+    private CpuLoad? _cpuLoad;
+    private SlowHttpClients? _clients;
+
+    private AgentStress(TestNode node) => (_node, _suspended) = (node, node.GetPostgresProcesses());
+
+    public static async Task<AgentStress> StartAsync(TestNode node, string logDirectory)
+    {
+        var stress = new AgentStress(node);
+        try
+        {
+            await node.Blocker.BlockPoolThreadsAsync(BlockedThreads);
+            await node.Blocker.BlockLogAsync();
+            stress.SignalPostgres(Signal.Stop);
+            stress._clients = await SlowHttpClients.ConnectAsync(
+                node.Configuration.RestPort,
+                idle: 0,
+                slow: SlowClients
+            );
+            stress._cpuLoad = CpuLoad.Start(logDirectory);
+            return stress;
+        }
+        catch
+        {
+            await stress.DisposeAsync();
+            throw;
+        }
+    }
+
+    /// <summary>Asserts that the load is still in effect.</summary>
+    public void AssertActive()
+    {
+        Assert.NotEmpty(_suspended);
+        Assert.All(_suspended, process => Assert.Equal('T', LinuxProcesses.Read(process.Pid)?.State));
+        Assert.True(_node.Blocker.IsLogBlocked, "The log is not blocked.");
+        Assert.Equal(BlockedThreads, _node.Blocker.BlockedThreads);
+        Assert.InRange(Directory.GetDirectories($"/proc/{_node.Agent.Pid}/task").Length, BlockedThreads, int.MaxValue);
+        Assert.NotNull(_cpuLoad);
+        _cpuLoad.AssertActive();
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        if (_cpuLoad is not null)
+        {
+            await _cpuLoad.DisposeAsync();
+        }
+
+        if (_clients is not null)
+        {
+            await _clients.DisposeAsync();
+        }
+
+        SignalPostgres(Signal.Continue);
+        _node.Blocker.Release();
+    }
+
+    private void SignalPostgres(Signal signal)
+    {
+        foreach (var process in _suspended)
+        {
+            LinuxProcesses.Send(process.Pid, signal);
+        }
+    }
+}

@@ -1,0 +1,28 @@
+using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing.Cluster;
+
+namespace HaAgent.EndToEnd.Tests.Leases;
+
+public class ThreadPoolExhaustionTests : ClusterTestBase
+{
+    /// <summary>The minimum size of the thread pool that the agent configures at startup.</summary>
+    private const int Threads = 512;
+
+    [Fact]
+    public async Task LosesLeaderLockWithoutSplitBrain()
+    {
+        var oldLeader = await StartAsync(new ClusterOptions { CanBlockAgents = true });
+        await using var writer = Cluster.StartWriter(WriteInterval);
+        await writer.WaitForCommitAsync(ShortTimeout);
+
+        await oldLeader.Blocker.BlockAllPoolThreadsAsync(Threads);
+        var leader = await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: oldLeader);
+        await AssertWritableAsync(leader.Name);
+        await writer.WaitForCommitAsync(ShortTimeout);
+
+        oldLeader.Blocker.Release();
+        await Cluster.WaitForReplicasAsync(2, LongTimeout);
+        await AssertWritableAsync(leader.Name);
+        await AssertNoSplitBrainAsync();
+    }
+}

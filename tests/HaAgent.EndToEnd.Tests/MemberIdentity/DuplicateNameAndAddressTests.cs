@@ -1,0 +1,126 @@
+using System.Text.Json.Nodes;
+using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+
+namespace HaAgent.EndToEnd.Tests.MemberIdentity;
+
+/// <summary>A second agent has the leader's name and also its <c>connect_address</c>.</summary>
+public class DuplicateNameAndAddressTests : ClusterTestBase
+{
+    [Fact]
+    public async Task KeepsPrimary_WhenDuplicateDiffersOnlyInPortsAndDataDirectory()
+    {
+        var leader = await StartAsync(new ClusterOptions { Nodes = 2 });
+        var duplicate = Cluster.Nodes.Single(node => node != leader);
+        await using var writer = Cluster.StartWriter(WriteInterval);
+        await duplicate.KillHostAsync();
+        duplicate.WriteConfiguration(
+            duplicate.Configuration with
+            {
+                Name = leader.Name,
+                DataDirectory = Path.Combine(duplicate.RootDirectory, "empty"),
+                LocalOverrides = new JsonObject
+                {
+                    ["restapi"] = BuildConnectAddress(leader.Configuration.RestPort),
+                    ["postgresql"] = BuildConnectAddress(leader.Configuration.PostgresPort),
+                },
+            }
+        );
+
+        await AssertRefusedAsync(duplicate, leader);
+
+        await AssertNoRowsLostAsync(writer, leader);
+        await AssertNoSplitBrainAsync();
+    }
+
+    /// <summary>
+    /// The published address is unreachable, so only the lease distinguishes a restart from a duplicate.
+    /// </summary>
+    [Fact]
+    public async Task RefusesDuplicateButAcceptsRestart_WhenLeaderApiIsUnreachable()
+    {
+        var unreachable = new JsonObject { ["restapi"] = BuildConnectAddress(port: 1) };
+        var leader = await StartAsync(new ClusterOptions { Nodes = 2, LocalOverrides = unreachable });
+        var duplicate = Cluster.Nodes.Single(node => node != leader);
+        await using var writer = Cluster.StartWriter(WriteInterval);
+        await duplicate.KillAgentAsync();
+        duplicate.WriteConfiguration(duplicate.Configuration with { Name = leader.Name });
+
+        await AssertRefusedAsync(duplicate, leader);
+
+        var (postmaster, key) = (leader.FindPostmasterPid(), await Cluster.ReadLeaderKeyAsync());
+        await leader.KillAgentAsync();
+        leader.Start();
+        await Eventually.HoldsAsync("the restarted agent has renewed the lock", LongTimeout, async () =>
+            (await Cluster.ReadLeaderKeyAsync()).Lease != key.Lease
+        );
+        Assert.Equal(postmaster, leader.FindPostmasterPid());
+        await AssertNoRowsLostAsync(writer, leader);
+        await AssertNoSplitBrainAsync();
+    }
+
+    /// <summary>The agent has no record of the lease of its keys. The same happens when it replaces Patroni.</summary>
+    [Fact]
+    public async Task KeepsLock_WhenRestartedWithoutItsRunDirectory()
+    {
+        var leader = await StartAsync(new ClusterOptions { Nodes = 1 });
+        var (postmaster, key) = (leader.FindPostmasterPid(), await Cluster.ReadLeaderKeyAsync());
+        await leader.KillAgentAsync();
+        File.Delete(Directory.GetFiles(leader.Configuration.RunDirectory, "deadline-*").Single());
+
+        leader.Start();
+
+        await Eventually.HoldsAsync("the restarted agent has renewed the lock", LongTimeout, async () =>
+            (await Cluster.ReadLeaderKeyAsync()).Lease != key.Lease
+        );
+        Assert.Equal(postmaster, leader.FindPostmasterPid());
+        await AssertNoSplitBrainAsync();
+    }
+
+    [Fact]
+    public async Task JoinsAfterLeaseExpires_WhenOwnerOfItsKeysIsUnknown()
+    {
+        var unreachable = new JsonObject { ["restapi"] = BuildConnectAddress(port: 1) };
+        var node = await StartAsync(
+            new ClusterOptions
+            {
+                Nodes = 1,
+                TtlSeconds = 60,
+                LocalOverrides = unreachable,
+            }
+        );
+        var key = await Cluster.ReadLeaderKeyAsync();
+        await node.KillHostAsync();
+        File.Delete(Directory.GetFiles(node.Configuration.RunDirectory, "deadline-*").Single());
+
+        node.Start();
+
+        await Eventually.HoldsAsync("the agent waits", LongTimeout, () =>
+            node.ReadLogTail().Contains("Leaving them alone", StringComparison.Ordinal)
+        );
+        Assert.Equal(key, await Cluster.ReadLeaderKeyAsync());
+        await Cluster.Etcd.RevokeLeaseAsync(key);
+        await Cluster.WaitForLeaderAsync(node, LongTimeout);
+    }
+
+    private static JsonObject BuildConnectAddress(int port) => new() { ["connect_address"] = $"127.0.0.1:{port}" };
+
+    private async Task AssertRefusedAsync(TestNode duplicate, TestNode leader)
+    {
+        var (postmaster, key) = (leader.FindPostmasterPid(), await Cluster.ReadLeaderKeyAsync());
+
+        duplicate.Start();
+
+        await Eventually.HoldsAsync("the second agent has exited", LongTimeout, async () =>
+        {
+            var hasExited = !duplicate.IsRunning;
+            Assert.Equal(key.Lease, (await Cluster.ReadDcsKeyAsync("leader"))?.Lease);
+            Assert.Equal(key.Lease, (await Cluster.ReadDcsKeyAsync($"members/{leader.Name}"))?.Lease);
+            return hasExited;
+        });
+        Assert.Equal(1, duplicate.Agent.ExitCode);
+        Assert.Contains($"already a node named '{leader.Name}'", duplicate.ReadLogTail(), StringComparison.Ordinal);
+        Assert.Equal(postmaster, leader.FindPostmasterPid());
+    }
+}

@@ -1,0 +1,58 @@
+using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.EndToEnd.Tests.MemberIdentity;
+
+/// <summary>Two members share a PID namespace and the path in <c>data_dir</c>, but not their mounts.</summary>
+public class MountNamespaceTests : ClusterTestBase
+{
+    private const string StartTime = "SELECT pg_postmaster_start_time()";
+
+    [Fact]
+    public async Task KeepsPrimaryAndGuard_WhenAnotherMemberHasTheSameDataDirPath()
+    {
+        var canUnshare =
+            ServiceUser.IsRoot && (await CommandRunner.RunAsync("unshare", ["-m", "true"], ShortTimeout)).ExitCode == 0;
+        Assert.SkipUnless(canUnshare, "This user cannot create a mount namespace.");
+        var leader = await StartAsync(new ClusterOptions { Nodes = 2 });
+        var replica = Cluster.Nodes.Single(node => node != leader);
+        var (postmaster, guard) = (leader.FindPostmasterPid(), GetGuardPid(leader));
+        await using var writer = Cluster.StartWriter(WriteInterval);
+        await replica.KillHostAsync();
+        replica.WriteConfiguration(replica.Configuration with { DataDirectory = leader.DataDirectory });
+        var ownMounts = WithBindMount(replica.RootDirectory, leader.RootDirectory);
+
+        replica.Start(wrapper: ownMounts);
+        await WaitUntilReplicaAsync();
+
+        // The next agent is in a third mount namespace, and must find the server that was left in the second one.
+        var started = await replica.QueryAsync(StartTime);
+        await replica.KillAgentAsync();
+        replica.Start(wrapper: ownMounts);
+        await WaitUntilReplicaAsync();
+
+        Assert.Equal(started, await replica.QueryAsync(StartTime));
+        Assert.Equal((postmaster, guard), (leader.FindPostmasterPid(), GetGuardPid(leader)));
+        await AssertNoRowsLostAsync(writer, leader, replica);
+        await AssertNoSplitBrainAsync();
+
+        Task WaitUntilReplicaAsync() => Eventually.HoldsAsync("the replica streams", LongTimeout, async () =>
+            {
+                Assert.Equal(postmaster, leader.FindPostmasterPid());
+                return (await Cluster.GetStreamingReplicasAsync()).Contains(replica.Name);
+            });
+    }
+
+    private static string[] WithBindMount(string source, string target) =>
+        ["unshare", "-m", "sh", "-c", """mount --bind "$0" "$1" && shift && exec "$@" """, source, target];
+
+    private static int GetGuardPid(TestNode node) =>
+        LinuxProcesses
+            .GetAll()
+            .Single(process =>
+                process.Title.Contains($" guard {node.Configuration.RunDirectory}/", StringComparison.Ordinal)
+            )
+            .Pid;
+}

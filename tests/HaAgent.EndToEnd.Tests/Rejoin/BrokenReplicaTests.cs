@@ -1,0 +1,65 @@
+using System.Text.Json.Nodes;
+using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+
+namespace HaAgent.EndToEnd.Tests.Rejoin;
+
+public class BrokenReplicaTests : ClusterTestBase
+{
+    [Fact]
+    public async Task ReportsMissingWalAndFailedBaseBackup_AndRecoversWhenSpaceIsFreed()
+    {
+        var leader = await StartAsync(
+            new ClusterOptions
+            {
+                Nodes = 2,
+                LoopWaitSeconds = 1,
+                VolumeMebibytes = 400,
+                UseWitness = false,
+                DcsOverrides = new()
+                {
+                    ["postgresql"] = new JsonObject
+                    {
+                        ["use_slots"] = false,
+                        ["parameters"] = new JsonObject { ["wal_keep_size"] = "16MB" },
+                    },
+                },
+            }
+        );
+        var replica = Cluster.Nodes.Single(node => node != leader);
+        await replica.StopAsync(LongTimeout);
+        await leader.QueryAsync(
+            "CREATE TABLE large WITH (fillfactor = 10) AS SELECT repeat('x', 1000) FROM generate_series(1, 12000)"
+        ); // one page per row, 94 MB in total
+        for (var segment = 0; segment < 3; segment++)
+        {
+            await WalSegments.SwitchAsync(leader);
+            await leader.QueryAsync("CHECKPOINT");
+        }
+
+        replica.Start();
+        await WaitForReportedProblemAsync("no WAL has arrived after");
+
+        // Removing the old data directory frees enough space to start the base backup, but not to finish it. The test
+        // keeps the lock files open, because otherwise the shutdown of PostgreSQL would free a little space before the
+        // old data directory is removed.
+        using var pidFile = File.OpenRead(Path.Combine(replica.DataDirectory, "postmaster.pid"));
+        using var socketLock = File.OpenRead(
+            Directory.GetFiles(replica.Configuration.RunDirectory, ".s.PGSQL.*.lock").Single()
+        );
+        Cluster.GetVolume(replica).Fill();
+        Assert.Equal(200, (await replica.Rest.PostAsync("/reinitialize", new() { ["force"] = true })).StatusCode);
+        await WaitForReportedProblemAsync("no copy of the cluster could be made");
+
+        Cluster.GetVolume(replica).Free();
+        await Cluster.WaitUntilStreamingAsync(replica, LongTimeout);
+        Assert.Equal("12000", await replica.QueryAsync("SELECT count(*) FROM large"));
+
+        async Task WaitForReportedProblemAsync(string text) =>
+            await Eventually.HoldsAsync($"the REST API and haagentctl list report '{text}'", LongTimeout, async () =>
+                (await replica.Rest.GetAsync("/patroni")).Body.Contains(text, StringComparison.Ordinal)
+                && (await Cluster.Ctl.RunAsync(["list"])).Out.Contains(text, StringComparison.Ordinal)
+            );
+    }
+}

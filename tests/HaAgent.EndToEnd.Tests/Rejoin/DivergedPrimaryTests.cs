@@ -1,0 +1,88 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.EndToEnd.Tests.Rejoin;
+
+public class DivergedPrimaryTests : ClusterTestBase
+{
+    [Fact]
+    [Quick]
+    public async Task RewindsAndDiscardsDivergedRows() =>
+        await DivergeAndAssertRewoundAsync(new ClusterOptions { LoopWaitSeconds = 1 });
+
+    /// <summary>
+    /// Many configurations keep the Unix socket in the data directory, and pg_rewind cannot copy a socket file.
+    /// </summary>
+    [Fact]
+    public async Task RewindsAndReinitializes_WhenSocketsAreInTheDataDirectory()
+    {
+        var oldPrimary = await DivergeAndAssertRewoundAsync(
+            new ClusterOptions
+            {
+                LoopWaitSeconds = 1,
+                LocalOverrides = new JsonObject
+                {
+                    ["postgresql"] = new JsonObject
+                    {
+                        ["parameters"] = new JsonObject { ["unix_socket_directories"] = "." },
+                        ["use_unix_socket"] = true,
+                    },
+                },
+            }
+        );
+
+        var markerFile = Path.Combine(oldPrimary.DataDirectory, "left behind");
+        await File.WriteAllTextAsync(markerFile, "", TestContext.Current.CancellationToken);
+        Assert.Equal(200, (await oldPrimary.Rest.PostAsync("/reinitialize", [])).StatusCode);
+        await Eventually.HoldsAsync("the old data directory is removed", LongTimeout, () => !File.Exists(markerFile));
+        await Cluster.WaitUntilStreamingAsync(oldPrimary, LongTimeout);
+    }
+
+    private async Task<TestNode> DivergeAndAssertRewoundAsync(ClusterOptions options)
+    {
+        var oldPrimary = await StartAsync(options);
+        await Cluster.EnableQuorumCommitAsync();
+        await using var writer = Cluster.StartWriter(WriteInterval);
+        await writer.WaitForCommitAsync(ShortTimeout);
+        await Cluster.KillHostAndRevokeLeaseAsync(oldPrimary);
+        var successor = await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: oldPrimary);
+        await writer.WaitForCommitAsync(ShortTimeout);
+
+        // An operator starts the failed node manually and writes to it, so its timeline diverges from the new leader's.
+        await WriteInSingleUserModeAsync(oldPrimary, $"INSERT INTO {WriterClient.Table} VALUES (-1)");
+        var createdAt = File.GetCreationTimeUtc(Path.Combine(oldPrimary.DataDirectory, "PG_VERSION"));
+        oldPrimary.Start();
+        await Cluster.WaitUntilStreamingAsync(oldPrimary, LongTimeout);
+
+        Assert.Equal(createdAt, File.GetCreationTimeUtc(Path.Combine(oldPrimary.DataDirectory, "PG_VERSION")));
+        Assert.Equal("0", await oldPrimary.QueryAsync($"SELECT count(*) FROM {WriterClient.Table} WHERE id = -1"));
+        await AssertWritableAsync(successor.Name);
+        await AssertNoRowsLostAsync(writer, Cluster.Nodes);
+        await AssertNoSplitBrainAsync();
+        return oldPrimary;
+    }
+
+    private static async Task WriteInSingleUserModeAsync(TestNode node, string sql)
+    {
+        // A killed postmaster keeps its PID until it is reaped, and until then its lock file blocks a new start.
+        var killedPid = int.Parse(
+            File.ReadLines(Path.Combine(node.DataDirectory, "postmaster.pid")).First(),
+            CultureInfo.InvariantCulture
+        );
+        await Eventually.HoldsAsync("the killed postmaster is reaped", LongTimeout, () =>
+            LinuxProcesses.Read(killedPid) is null
+        );
+        var result = await CommandRunner.RunAsync(
+            Path.Combine(node.Configuration.BinDirectory, "postgres"),
+            ["--single", "-D", node.DataDirectory, "-c", "synchronous_standby_names=", "postgres"],
+            LongTimeout,
+            input: sql + "\n",
+            unprivileged: true
+        );
+        Assert.True(result.ExitCode == 0, result.Err);
+    }
+}

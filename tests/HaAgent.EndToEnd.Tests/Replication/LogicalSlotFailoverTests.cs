@@ -1,0 +1,228 @@
+using System.Text.Json.Nodes;
+using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+
+namespace HaAgent.EndToEnd.Tests.Replication;
+
+/// <summary>A replica joins after the consumer of a permanent logical slot has fallen behind.</summary>
+public class LogicalSlotFailoverTests : ClusterTestBase
+{
+    private const string Slot = "reports";
+    private const string Metric = "haagent_logical_slot_recreated";
+    private const string Report = $"Logical slot {Slot} had to be recreated on b";
+    private const string Refusal = $"b has no usable copy of the logical slot {Slot}";
+
+    private const string ConsumeInserts = $"""
+        SELECT count(*)
+          FROM pg_logical_slot_get_binary_changes('{Slot}', NULL, NULL, 'proto_version', '1', 'publication_names', 'p')
+         WHERE get_byte(data, 0) = ascii('I')
+        """;
+
+    [Fact]
+    public async Task ConsumerGetsEveryRow_WhenNewLeaderJoinedAfterTheWrites()
+    {
+        var (first, second) = await StartWithUnreadRowsAsync();
+        second.Start();
+        await WaitForUsableCopyAsync(second);
+        await SwitchOverAsync(second);
+        await second.QueryAsync("INSERT INTO t VALUES (101)");
+        Assert.Equal("101", await second.QueryAsync(ConsumeInserts));
+
+        // A slot copy that has missed several advances of catalog_xmin becomes usable again, even with an idle
+        // consumer.
+        await first.StopAsync(LongTimeout);
+        for (var round = 0; round < 3; round++)
+        {
+            await second.QueryAsync("INSERT INTO t VALUES (0)");
+            await second.QueryAsync("CHECKPOINT");
+            Assert.Equal("1", await second.QueryAsync(ConsumeInserts));
+        }
+
+        first.Start();
+        await WaitForUsableCopyAsync(first);
+        Assert.DoesNotContain("recreated", await ListAsync(), StringComparison.Ordinal);
+        Assert.Equal("0", await GetMetricAsync(second, Metric));
+    }
+
+    [Fact]
+    public async Task KeepsACopyAndFetchesItsWal_WhenOnlyTheStateFileWasCopied()
+    {
+        var (first, second) = await StartWithUnreadRowsAsync();
+        second.Start();
+        await WaitForUsableCopyAsync(second);
+        await second.StopAsync(LongTimeout);
+
+        // Patroni copies only the state file of a slot, so its WAL may be missing.
+        File.Delete(Path.Combine(second.DataDirectory, "pg_wal", await GetRestartSegmentAsync(first)));
+
+        // Advance the slot, so that the replica tries to advance its copy as soon as it restarts.
+        await first.QueryAsync(
+            $"""
+            SELECT pg_replication_slot_advance(
+                       slot_name, ('0/' || to_hex((confirmed_flush_lsn - '0/0')::int + 1))::pg_lsn)::text
+              FROM pg_replication_slots WHERE slot_name = '{Slot}'
+            """
+        );
+        second.Start();
+        await WaitForUsableCopyAsync(second);
+        await SwitchOverAsync(second);
+        Assert.Equal("100", await second.QueryAsync(ConsumeInserts));
+        Assert.DoesNotContain("is dropped", second.ReadLogTail(int.MaxValue), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task RefusesSwitchoverAndReportsLoss_WhenCandidateCannotCopySlot()
+    {
+        var (first, second) = await StartWithUnreadRowsAsync();
+        await DeleteWalOfSlotAsync(first);
+        second.Start();
+        await WaitForListedProblemAsync(second, $"the logical slot {Slot} cannot be made here");
+        await Cluster.WaitUntilStreamingAsync(second, LongTimeout);
+        await AssertSwitchoversAreRefusedAsync(first);
+
+        await SwitchOverAsync(second, "--allow-slot-loss");
+        await Eventually.HoldsAsync("b has recreated the slot", LongTimeout, () => HasSlotAsync(second));
+        Assert.Contains(Report, await ListAsync(), StringComparison.Ordinal);
+
+        await WaitForUsableCopyAsync(first);
+        await SwitchOverAsync(first);
+        await second.StopAsync(LongTimeout);
+        second.Start();
+        await Cluster.WaitUntilStreamingAsync(second, LongTimeout);
+        Assert.Contains(Report, await ListAsync(), StringComparison.Ordinal);
+        foreach (var node in Cluster.Nodes)
+        {
+            Assert.Equal("1", await GetMetricAsync(node, Metric));
+            Assert.Contains(
+                $"{Slot} had to be recreated on b",
+                node.ReadLogTail(int.MaxValue),
+                StringComparison.Ordinal
+            );
+        }
+
+        (await Cluster.Ctl.RunAsync(["acknowledge-slot", Cluster.Scope, Slot])).EnsureSuccess();
+        await Eventually.HoldsAsync("the metric is 0", LongTimeout, async () =>
+            await GetMetricAsync(first, Metric) == "0"
+        );
+        Assert.DoesNotContain("recreated", await ListAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task SwitchesOverToTheMemberWithTheCopy_WhenAnotherHasAHigherPriority()
+    {
+        var (first, second) = await StartWithUnreadRowsAsync(nodes: 3);
+        second.Start();
+        await WaitForUsableCopyAsync(second);
+        await DeleteWalOfSlotAsync(first);
+        var third = Cluster["c"];
+        third.WriteConfiguration(
+            third.Configuration with
+            {
+                LocalOverrides = new() { ["tags"] = new JsonObject { ["failover_priority"] = 9 } },
+            }
+        );
+        third.Start();
+        await Cluster.WaitForReplicasAsync(2, LongTimeout);
+
+        var response = await first.Rest.PostAsync("/switchover", new() { ["leader"] = "a" });
+        Assert.Equal("Successfully switched over to \"b\"", response.Body);
+        await Cluster.WaitForLeaderAsync(second, LongTimeout);
+        Assert.Equal("100", await second.QueryAsync(ConsumeInserts));
+    }
+
+    /// <summary>
+    /// Deletes the slot's oldest WAL segment, so that no replica that joins later can get a usable copy.
+    /// </summary>
+    private static async Task DeleteWalOfSlotAsync(TestNode primary)
+    {
+        await primary.QueryAsync("CHECKPOINT");
+        File.Delete(Path.Combine(primary.DataDirectory, "pg_wal", await GetRestartSegmentAsync(primary)));
+    }
+
+    private static async Task<string> GetRestartSegmentAsync(TestNode primary) =>
+        (
+            await primary.QueryAsync(
+                $"SELECT pg_walfile_name(restart_lsn) FROM pg_replication_slots WHERE slot_name = '{Slot}'"
+            )
+        )!;
+
+    private static async Task<bool> HasSlotAsync(TestNode node) =>
+        await node.QueryAsync(
+            $"SELECT count(*) FROM pg_replication_slots WHERE slot_name = '{Slot}' AND confirmed_flush_lsn IS NOT NULL"
+        ) == "1";
+
+    /// <summary>Starts node a with a logical slot that has 100 unread rows.</summary>
+    /// <returns>The primary a, and node b, which has not been started.</returns>
+    private async Task<(TestNode First, TestNode Second)> StartWithUnreadRowsAsync(int nodes = 2)
+    {
+        await PrepareAsync(
+            new ClusterOptions
+            {
+                Nodes = nodes,
+                UseWitness = false,
+                LoopWaitSeconds = 1,
+                DcsOverrides = new()
+                {
+                    ["postgresql"] = JsonNode.Parse("""{"parameters": {"wal_level": "logical"}}"""),
+                },
+            }
+        );
+        var first = Cluster["a"];
+        first.Start();
+        await Cluster.WaitForLeaderAsync(first, LongTimeout);
+        await first.QueryAsync("CREATE TABLE t (i int); CREATE PUBLICATION p FOR TABLE t");
+        var patched = await first.Rest.PatchConfigAsync(
+            new()
+            {
+                ["slots"] = new JsonObject
+                {
+                    [Slot] = new JsonObject { ["database"] = "postgres", ["plugin"] = "pgoutput" },
+                },
+            }
+        );
+        Assert.True(patched.StatusCode == 200, patched.Body);
+        await Eventually.HoldsAsync("a has the slot", LongTimeout, () => HasSlotAsync(first));
+        await first.QueryAsync("INSERT INTO t SELECT generate_series(1, 100)");
+        await first.QueryAsync("SELECT pg_switch_wal()");
+        return (first, Cluster["b"]);
+    }
+
+    private async Task AssertSwitchoversAreRefusedAsync(TestNode leader)
+    {
+        var forced = await Cluster.Ctl.RunAsync(["switchover", "--candidate", "b", "--force"]);
+        Assert.Equal(1, forced.ExitCode);
+        Assert.Contains(Refusal, forced.Err, StringComparison.Ordinal);
+
+        var immediate = await leader.Rest.PostAsync("/switchover", new() { ["leader"] = "a" });
+        Assert.Equal(412, immediate.StatusCode);
+        Assert.Contains(Refusal, immediate.Body, StringComparison.Ordinal);
+
+        // The leader reads a scheduled switchover from the DCS, like a request that was written there directly.
+        var at = DateTimeOffset.UtcNow.AddSeconds(3).ToString("O");
+        var scheduled = await leader.Rest.PostAsync("/switchover", new() { ["leader"] = "a", ["scheduled_at"] = at });
+        Assert.True(scheduled.StatusCode == 202, scheduled.Body);
+        await Eventually.HoldsAsync("the leader refuses the scheduled switchover", LongTimeout, async () =>
+            leader.ReadLogTail(int.MaxValue).Contains("rule P71", StringComparison.Ordinal)
+            && (await Cluster.ReadDcsKeyAsync("failover"))?.Value == "{}"
+        );
+        await AssertWritableAsync("a");
+    }
+
+    private async Task SwitchOverAsync(TestNode candidate, params string[] options)
+    {
+        var run = await Cluster.Ctl.RunAsync(["switchover", "--candidate", candidate.Name, "--force", .. options]);
+        Assert.Contains("Successfully switched over", run.EnsureSuccess().Out, StringComparison.Ordinal);
+        await Cluster.WaitForLeaderAsync(candidate, LongTimeout);
+    }
+
+    private Task WaitForUsableCopyAsync(TestNode replica) =>
+        Eventually.HoldsAsync($"{replica.Name} publishes a usable copy of the slot", LongTimeout, async () =>
+            JsonNode
+                .Parse((await Cluster.ReadDcsKeyAsync($"members/{replica.Name}"))?.Value ?? "{}")!["haagent"]
+                ?["logical_slots"]
+                is JsonArray { Count: 1 }
+        );
+
+    private async Task<string> ListAsync() => (await Cluster.Ctl.RunAsync(["list"])).EnsureSuccess().Out;
+}

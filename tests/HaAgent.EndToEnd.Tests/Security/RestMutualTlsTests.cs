@@ -1,0 +1,80 @@
+using System.Security.Cryptography.X509Certificates;
+using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Etcd;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.EndToEnd.Tests.Security;
+
+/// <summary>Every REST API requires a client certificate, even for requests between the agents.</summary>
+public class RestMutualTlsTests : ClusterTestBase
+{
+    [Fact]
+    public async Task ServesAgentsAndOperatorsAndReloadsRenewedCertificate()
+    {
+        using var directory = TempDirectory.Create("tls");
+        var certificates = TestCertificates.Create(Path.Combine(directory.Path, "own"));
+        var oldLeader = await StartAsync(new ClusterOptions { Nodes = 2, Certificates = certificates });
+        var candidate = Cluster.Nodes.Single(n => n != oldLeader);
+        Assert.Contains(
+            "\"api_url\":\"https://",
+            (await Cluster.ReadDcsKeyAsync($"members/{oldLeader.Name}"))!.Value,
+            StringComparison.Ordinal
+        );
+
+        // The leader releases its lock only after the candidate has reported its WAL position, which requires a TLS
+        // request between the agents.
+        var switched = await Cluster.Ctl.RunAsync([
+            "switchover",
+            "--leader",
+            oldLeader.Name,
+            "--candidate",
+            candidate.Name,
+            "--force",
+        ]);
+        Assert.True(switched.ExitCode == 0, switched.Err);
+        await Cluster.WaitForLeaderAsync(candidate, ShortTimeout);
+        Assert.Contains(
+            "released leader key: a candidate has everything",
+            await File.ReadAllTextAsync(oldLeader.LogFile),
+            StringComparison.Ordinal
+        );
+
+        // The renewed certificate comes from another CA, so that a client can easily detect when it is in use.
+        var renewed = TestCertificates.Create(Path.Combine(directory.Path, "renewed"));
+        File.Copy(renewed.ServerCertificate, certificates.ServerCertificate, overwrite: true);
+        File.Copy(renewed.ServerKey, certificates.ServerKey, overwrite: true);
+        candidate.Agent.Send(Signal.Hangup);
+        using var newCertificate = X509CertificateLoader.LoadCertificateFromFile(renewed.ServerCertificate);
+        await WaitForLogAsync(candidate, $"certificate of serial number {newCertificate.SerialNumber}");
+        using (var oldCaClient = new RestClient(candidate.Configuration.RestPort, certificates))
+        {
+            Assert.Equal(0, await oldCaClient.CheckHealthAsync("/primary"));
+        }
+
+        await File.WriteAllTextAsync(certificates.ServerCertificate, "nothing");
+        candidate.Agent.Send(Signal.Hangup);
+        await WaitForLogAsync(candidate, "password and allowlist too: restapi.certfile = ");
+        using var client = new RestClient(candidate.Configuration.RestPort, CombineCertificates(renewed, certificates));
+        Assert.Equal(200, await client.CheckHealthAsync("/primary"));
+        await AssertWritableAsync(candidate.Name);
+        await AssertNoSplitBrainAsync();
+    }
+
+    private static Task WaitForLogAsync(TestNode node, string text) =>
+        Eventually.HoldsAsync($"the log of {node.Name} contains '{text}'", ShortTimeout, async () =>
+            (await File.ReadAllTextAsync(node.LogFile)).Contains(text, StringComparison.Ordinal)
+        );
+
+    /// <summary>
+    /// Returns files that trust the CA of <paramref name="server"/> and present the client certificate of
+    /// <paramref name="client"/>.
+    /// </summary>
+    private static TestCertificates CombineCertificates(TestCertificates server, TestCertificates client)
+    {
+        File.Copy(client.ClientCertificate, server.ClientCertificate, overwrite: true);
+        File.Copy(client.ClientKey, server.ClientKey, overwrite: true);
+        return server;
+    }
+}

@@ -1,0 +1,132 @@
+using System.Text.Json.Nodes;
+using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.EndToEnd.Tests.Security;
+
+/// <summary>
+/// After a failed login, the agent logs the name of the setting but never the password, and it does not stop a working
+/// server.
+/// </summary>
+public class WrongPasswordTests : ClusterTestBase
+{
+    private const string User = "haagent";
+    private const string CorrectPassword = "right: secret";
+    private const string WrongPassword = "wrong: secret";
+
+    private static readonly ClusterOptions Options = new()
+    {
+        Nodes = 1,
+        UseWitness = false,
+        TtlSeconds = 20,
+        LoopWaitSeconds = 2,
+        RetryTimeoutSeconds = 3,
+    };
+
+    [Theory]
+    [InlineData(User, WrongPassword)]
+    [InlineData("unknown-user", CorrectPassword)]
+    [InlineData(null, null)]
+    public async Task ExitsAtStartup_WhenEtcdRejectsLoginAndNoServerIsRunning(string? user, string? password)
+    {
+        await PrepareAsync(Options);
+        await Cluster.Etcd.EnableAuthAsync(User, CorrectPassword);
+        ConfigureEtcdLogin(user, password);
+        var before = await Cluster.Etcd.GetRevisionAsync();
+
+        Node.Start();
+        Assert.Equal(1, await Node.Agent.WaitForExitAsync(LongTimeout));
+
+        var lastLine = Node.ReadLogTail(1);
+        Assert.StartsWith(
+            user is null ? "etcd3.username: is not set" : $"etcd3.username = '{user}': ",
+            lastLine,
+            StringComparison.Ordinal
+        );
+        Assert.Contains("etcd3.password", lastLine, StringComparison.Ordinal);
+        var log = Node.ReadLogTail(1000);
+        Assert.DoesNotContain("secret", log, StringComparison.Ordinal);
+        Assert.DoesNotContain("   at ", log, StringComparison.Ordinal);
+        Assert.False(Directory.Exists(Node.DataDirectory), "a data directory was created");
+        Assert.Equal(before, await Cluster.Etcd.GetRevisionAsync());
+    }
+
+    [Fact]
+    public async Task KeepsRunningAndDemotesAtLeaseExpiry_WhenEtcdRejectsLogin()
+    {
+        await PrepareAsync(Options);
+        await Cluster.Etcd.EnableAuthAsync(User, CorrectPassword);
+        ConfigureEtcdLogin(User, CorrectPassword);
+        Node.Start();
+        await Cluster.WaitForLeaderAsync(LongTimeout);
+
+        await Cluster.Etcd.ChangePasswordAsync(User, WrongPassword + "er");
+        await WaitForLoginErrorAsync();
+        await AssertWritableAsync(Node.Name);
+
+        // An agent that starts while its server is running also keeps running.
+        await Node.KillAgentAsync();
+        File.Delete(Node.LogFile);
+        Node.Start();
+        await WaitForLoginErrorAsync();
+        await Eventually.HoldsAsync("the node is no longer writable", LongTimeout, async () =>
+            !await Node.IsWritableAsync()
+        );
+        Assert.True(Node.IsRunning, Node.ReadLogTail());
+
+        await Cluster.Etcd.ChangePasswordAsync(User, CorrectPassword);
+        await Cluster.WaitForLeaderAsync(LongTimeout);
+        Assert.DoesNotContain("secret", Node.ReadLogTail(1000), StringComparison.Ordinal);
+
+        Task WaitForLoginErrorAsync() =>
+            Eventually.HoldsAsync("the agent logs that etcd rejects its login", ShortTimeout, () =>
+                Node.ReadLogTail(1000)
+                    .Contains($"etcd3.username = '{User}': etcd does not let this user in", StringComparison.Ordinal)
+            );
+    }
+
+    [Fact]
+    public async Task LogsOnceAndRecoversOnReload_WhenSuperuserPasswordIsWrong()
+    {
+        const string ExpectedError =
+            "postgresql.authentication.superuser.username = 'postgres': PostgreSQL does not let this user in";
+        await PrepareAsync(Options);
+        Node.Start();
+        await Cluster.WaitForLeaderAsync(LongTimeout);
+        Assert.Equal(0, await Node.StopAsync(LongTimeout));
+        File.Delete(Node.LogFile);
+        var correctConfiguration = Node.Configuration;
+
+        Node.WriteConfiguration(correctConfiguration with { SuperuserPassword = WrongPassword });
+        Node.Start();
+        await Eventually.HoldsAsync("the agent names the setting", LongTimeout, () =>
+            Node.ReadLogTail(1000).Contains(ExpectedError, StringComparison.Ordinal)
+        );
+        await Cluster.WaitForCyclesAsync(3, LongTimeout); // each cycle tries to log in again
+        var log = Node.ReadLogTail(1000);
+        Assert.True(Node.IsRunning, log);
+        Assert.Equal(1, log.Split(ExpectedError).Length - 1);
+        Assert.DoesNotContain("   at ", log, StringComparison.Ordinal);
+        Assert.DoesNotContain("secret", log, StringComparison.Ordinal);
+
+        Node.WriteConfiguration(correctConfiguration);
+        Assert.True(Node.Agent.Send(Signal.Hangup));
+        await Cluster.WaitForLeaderAsync(LongTimeout);
+        await AssertWritableAsync(Node.Name);
+    }
+
+    private TestNode Node => Cluster.Nodes[0];
+
+    private void ConfigureEtcdLogin(string? user, string? password) =>
+        Node.WriteConfiguration(
+            Node.Configuration with
+            {
+                LocalOverrides = new()
+                {
+                    ["etcd3"] = new JsonObject { ["username"] = user, ["password"] = password },
+                },
+            }
+        );
+}

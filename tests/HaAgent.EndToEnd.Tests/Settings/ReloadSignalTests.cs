@@ -1,0 +1,42 @@
+using System.Text.Json.Nodes;
+using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.EndToEnd.Tests.Settings;
+
+public class ReloadSignalTests : ClusterTestBase
+{
+    [Fact]
+    public async Task Reloads_WhenRequestQueueIsFull()
+    {
+        var options = new ClusterOptions
+        {
+            Nodes = 2,
+            TtlSeconds = 60,
+            LoopWaitSeconds = 10,
+            RetryTimeoutSeconds = 20,
+        };
+        var leader = await StartAsync(options);
+        await Cluster.WaitForReplicasAsync(1, LongTimeout);
+        var parameters = new JsonObject { ["parameters"] = new JsonObject { ["work_mem"] = "9MB" } };
+        leader.WriteConfiguration(leader.Configuration with { LocalOverrides = new() { ["postgresql"] = parameters } });
+
+        // Each request keeps its place in the queue while its write waits for etcd.
+        var scheduledAt = TimeProvider.System.GetUtcNow().AddHours(1).ToString("yyyy-MM-ddTHH:mm:sszzz", null);
+        Cluster.Etcd.Members[0].Freeze();
+        var body = new JsonObject { ["leader"] = leader.Name, ["scheduled_at"] = scheduledAt };
+        var requests = Enumerable.Range(0, 20).Select(_ => leader.Rest.PostAsync("/switchover", body)).ToList();
+        var refused = await await Task.WhenAny(requests);
+        Assert.Contains("Too many requests", refused.Body, StringComparison.Ordinal);
+
+        Assert.True(leader.Agent.Send(Signal.Hangup));
+        Cluster.Etcd.Members[0].Thaw();
+
+        await Eventually.HoldsAsync("the new work_mem is applied", LongTimeout, async () =>
+            await leader.QueryAsync("SHOW work_mem") == "9MB"
+        );
+        await Task.WhenAll(requests);
+    }
+}

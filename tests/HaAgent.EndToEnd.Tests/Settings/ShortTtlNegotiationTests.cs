@@ -1,0 +1,69 @@
+using System.Text.Json.Nodes;
+using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+
+namespace HaAgent.EndToEnd.Tests.Settings;
+
+/// <summary>Tests what real agents publish and log if the timing settings are below Patroni's minimums.</summary>
+/// <remarks>Such settings take effect only after 200 s, so the simulator tests that step in virtual time.</remarks>
+public class ShortTtlNegotiationTests : ClusterTestBase
+{
+    [Fact]
+    public async Task KeepsLongTtlAndNamesTheMember_WhenItLacksShortTtlSupport()
+    {
+        var leader = await StartAsync(
+            new ClusterOptions
+            {
+                Nodes = 2,
+                TtlSeconds = 5,
+                LoopWaitSeconds = 1,
+                RetryTimeoutSeconds = 1,
+            }
+        );
+        foreach (var node in Cluster.Nodes)
+        {
+            var record = JsonNode.Parse((await Cluster.ReadDcsKeyAsync($"members/{node.Name}"))!.Value)!;
+            Assert.Equal("""["short-ttl"]""", record["haagent"]!["features"]!.ToJsonString());
+            Assert.Null(record["haagent"]!["ttl"]);
+        }
+
+        // The short TTL applies only after all members have supported it for 200 s. Until then, the leader uses a TTL
+        // that Patroni also accepts.
+        Assert.Contains(
+            "ttl=5, loop_wait=1, retry_timeout=1 comes into force when",
+            leader.ReadLogTail(1000),
+            StringComparison.Ordinal
+        );
+        var remainingTtl = await Cluster.Etcd.GetRemainingTtlAsync(await Cluster.ReadLeaderKeyAsync());
+        Assert.True(remainingTtl > TimeSpan.FromSeconds(10), $"the lease has {remainingTtl} left");
+
+        await Cluster.Etcd.WriteAsync(
+            $"/service/{Cluster.Scope}/members/peer1",
+            """{"role":"replica","state":"stopped","version":"4.1.4"}"""
+        );
+        foreach (var node in Cluster.Nodes)
+        {
+            await Eventually.HoldsAsync($"the log of {node.Name} names the member", ShortTimeout, () =>
+                FindWarnings(node.ReadLogTail(1000)).Length > 0
+            );
+        }
+
+        await Cluster.WaitForCyclesAsync(3, ShortTimeout);
+        Assert.All(Cluster.Nodes, node =>
+            Assert.Contains(
+                "peer1 has not said that it can",
+                Assert.Single(FindWarnings(node.ReadLogTail(1000))),
+                StringComparison.Ordinal
+            )
+        );
+        await AssertWritableAsync(leader.Name);
+        await AssertNoSplitBrainAsync();
+    }
+
+    private static string[] FindWarnings(string log) =>
+        [
+            .. log.Split('\n')
+                .Where(line => line.Contains("is below what every member can keep", StringComparison.Ordinal)),
+        ];
+}

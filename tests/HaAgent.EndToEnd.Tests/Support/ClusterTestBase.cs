@@ -1,0 +1,104 @@
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.EndToEnd.Tests.Support;
+
+/// <summary>
+/// The base class of tests that start their own clusters. If a test fails, the logs of its nodes are saved.
+/// </summary>
+public abstract class ClusterTestBase : IAsyncLifetime
+{
+    protected static readonly TimeSpan ShortTimeout = TimeSpan.FromSeconds(15);
+    protected static readonly TimeSpan LongTimeout = TimeSpan.FromSeconds(60);
+
+    private readonly List<TestCluster> _clusters = [];
+
+    /// <summary>The first cluster that the test has started.</summary>
+    protected TestCluster Cluster =>
+        _clusters.FirstOrDefault() ?? throw new InvalidOperationException("The test has not started its cluster.");
+
+    /// <summary>
+    /// A delay between writes that measures interruptions to a few milliseconds without saturating the machine.
+    /// </summary>
+    protected static TimeSpan WriteInterval { get; } = TimeSpan.FromMilliseconds(2);
+
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
+
+    public async ValueTask DisposeAsync()
+    {
+        GC.SuppressFinalize(this);
+
+        // Dispose in reverse order, because a later cluster may use the etcd of the first one.
+        foreach (var cluster in Enumerable.Reverse(_clusters))
+        {
+            if (TestContext.Current.TestState?.Result == TestResult.Failed)
+            {
+                TestArtifacts.SaveLogs(cluster);
+            }
+
+            await cluster.DisposeAsync();
+        }
+    }
+
+    /// <summary>
+    /// Starts a cluster and returns its leader. Skips the test if it needs volumes and this machine cannot mount them.
+    /// </summary>
+    protected async Task<TestNode> StartAsync(ClusterOptions options)
+    {
+        if (options.VolumeMebibytes is not null && await SmallVolume.GetUnavailableReasonAsync() is { } skipReason)
+        {
+            Assert.Skip(skipReason);
+        }
+
+        _clusters.Add(await TestCluster.StartAsync(options));
+        return await _clusters[^1].WaitForLeaderAsync(ShortTimeout);
+    }
+
+    /// <summary>Starts etcd and writes the configuration files, but starts no agent.</summary>
+    protected async Task<TestCluster> PrepareAsync(ClusterOptions options)
+    {
+        _clusters.Add(await TestCluster.PrepareAsync(options));
+        return _clusters[^1];
+    }
+
+    /// <summary>Stops the witness and asserts that two servers never accepted writes at the same time.</summary>
+    protected async Task AssertNoSplitBrainAsync() => Assert.Empty(await Cluster.StopWitnessAndGetViolationsAsync());
+
+    /// <summary>
+    /// Stops the writer, waits for the nodes to catch up, and asserts that each has every acknowledged row.
+    /// </summary>
+    protected async Task AssertNoRowsLostAsync(WriterClient writer, params IEnumerable<TestNode> nodes)
+    {
+        await writer.StopAsync();
+        Assert.NotEmpty(writer.AcknowledgedRows);
+        var leader = await Cluster.WaitForLeaderAsync(ShortTimeout);
+        await TestCluster.WaitUntilCaughtUpAsync(leader, nodes.Where(n => n != leader), LongTimeout);
+        foreach (var node in nodes)
+        {
+            await using var connection = await node.ConnectAsync();
+            var comparison = await writer.CompareAsync(connection);
+            Assert.True(
+                comparison.LostIds.Count == 0,
+                $"{node.Name}: {comparison}, first lost: {string.Join(',', comparison.LostIds.Take(5))}"
+            );
+        }
+    }
+
+    /// <summary>Waits until <c>haagentctl list</c> prints this problem of a node below its table.</summary>
+    protected Task WaitForListedProblemAsync(TestNode node, string problem) =>
+        Eventually.HoldsAsync($"haagentctl list reports for {node.Name}: {problem}", LongTimeout, async () =>
+            (await Cluster.Ctl.RunAsync(["list"]))
+                .EnsureSuccess()
+                .Out.Contains($" {node.Name}: {problem}", StringComparison.Ordinal)
+        );
+
+    protected static async Task<string> GetMetricAsync(TestNode node, string name) =>
+        (await node.Rest.GetAsync("/metrics"))
+            .Body.Split('\n')
+            .Single(line => line.StartsWith($"{name}{{", StringComparison.Ordinal))
+            .Split(' ')[^1];
+
+    protected async Task AssertWritableAsync(params string[] names) =>
+        Assert.Equal(names, await Cluster.GetWritableNodesAsync());
+}

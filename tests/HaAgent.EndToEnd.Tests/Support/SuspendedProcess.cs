@@ -1,0 +1,38 @@
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.EndToEnd.Tests.Support;
+
+/// <summary>Keeps one process of a running PostgreSQL server suspended until this object is disposed.</summary>
+internal sealed class SuspendedProcess : IDisposable
+{
+    private readonly int _pid;
+    private bool _isSuspended = true;
+
+    private SuspendedProcess(int pid) => _pid = pid;
+
+    /// <summary>Keeps a replica from receiving WAL.</summary>
+    public static SuspendedProcess SuspendWalReceiver(TestNode replica) => Suspend(replica, "walreceiver");
+
+    /// <summary>
+    /// Blocks a base backup of the server at its initial checkpoint. On a fast disk, the backup would otherwise finish
+    /// before a test could observe it.
+    /// </summary>
+    public static SuspendedProcess SuspendCheckpointer(TestNode source) => Suspend(source, "checkpointer");
+
+    private static SuspendedProcess Suspend(TestNode node, string title)
+    {
+        var process = node.GetPostgresProcesses().Single(p => p.Title.Contains(title, StringComparison.Ordinal));
+        LinuxProcesses.Send(process.Pid, Signal.Stop);
+        return new SuspendedProcess(process.Pid);
+    }
+
+    public void Dispose()
+    {
+        if (_isSuspended)
+        {
+            _isSuspended = false;
+            LinuxProcesses.Send(_pid, Signal.Continue);
+        }
+    }
+}

@@ -1,0 +1,50 @@
+using System.Globalization;
+using HaAgent.Testing.Cluster;
+
+namespace HaAgent.EndToEnd.Tests.Support;
+
+/// <summary>
+/// Saves the measurements of the tests, which <c>build.sh</c> prints after the run, and the logs of failed tests.
+/// </summary>
+internal static class TestArtifacts
+{
+    private static readonly Lock FileLock = new();
+
+    private static readonly string OutputDirectory = Environment.GetEnvironmentVariable("HAAGENT_TEST_LOGS")
+        is { Length: > 0 } configured
+        ? configured
+        : Path.Combine(AppContext.BaseDirectory, "logs");
+
+    /// <summary>Records a measurement together with its limit or goal. The limit is not asserted.</summary>
+    public static void RecordMeasurement(string label, TimeSpan value, string limit) =>
+        RecordMeasurement(label, string.Create(CultureInfo.InvariantCulture, $"{value.TotalSeconds:0.000} s"), limit);
+
+    public static void RecordMeasurement(string label, string value, string limit) =>
+        AppendLine("measured.txt", $"{label}: {value} (limit: {limit})");
+
+    public static void AppendLine(string file, string line)
+    {
+        lock (FileLock)
+        {
+            Directory.CreateDirectory(OutputDirectory);
+            File.AppendAllText(Path.Combine(OutputDirectory, file), line + '\n');
+        }
+    }
+
+    /// <summary>Copies the log files of a cluster before its directory is deleted.</summary>
+    public static void SaveLogs(TestCluster cluster)
+    {
+        var test = string.Concat((TestContext.Current.Test?.TestDisplayName ?? "test").Split('.')[^1].Take(100));
+        var target = Directory
+            .CreateDirectory(Path.Combine(OutputDirectory, test.Replace('/', '_'), cluster.Scope))
+            .FullName;
+        var logs = Directory.EnumerateFiles(cluster.RootDirectory, "*.log", SearchOption.AllDirectories);
+
+        // Skip empty files, because they may be named pipes and reading one would block.
+        foreach (var log in logs.Where(file => new FileInfo(file).Length > 0))
+        {
+            var name = Path.GetRelativePath(cluster.RootDirectory, log).Replace('/', '-');
+            File.Copy(log, Path.Combine(target, name), overwrite: true);
+        }
+    }
+}

@@ -1,8 +1,0 @@
-namespace HaAgent.EndToEnd.Tests;
-
-/// <summary>
-/// The collection of tests that measure times or load the whole machine. They run one at a time, after all other tests.
-/// The other tests mostly wait for leases to expire, so they run in parallel.
-/// </summary>
-[CollectionDefinition(nameof(Undisturbed), DisableParallelization = true)]
-public sealed class Undisturbed;

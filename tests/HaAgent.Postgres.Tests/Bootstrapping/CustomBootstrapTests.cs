@@ -1,0 +1,204 @@
+using System.Text.Json.Nodes;
+using HaAgent.Core.Server;
+using HaAgent.Postgres.Tests.Replicas;
+using HaAgent.Postgres.Tests.Support;
+using HaAgent.Testing;
+
+namespace HaAgent.Postgres.Tests.Bootstrapping;
+
+/// <summary>A custom <c>bootstrap.method</c>, with recovery to a point in time.</summary>
+public class CustomBootstrapTests
+{
+    [Fact]
+    public async Task RecoversToTargetAndSetsConfiguredPasswords()
+    {
+        await using var a = await StartArchivingPrimaryAsync();
+        var target = await WriteAroundTargetAsync(a);
+        await using var b = await OpenAsync(
+            a,
+            new() { ["restore_command"] = $"cp '{a.RootDirectory}/archive/%f' %p", ["recovery_target_name"] = target }
+        );
+
+        TestServer.AssertSucceeded(await b.Server.InitializeAsync(TestServer.Cancellation));
+        Assert.IsType<ServerProcess.None>(b.Server.Latest.Process);
+        await Eventually.HoldsAsync(
+            "the incomplete cluster is marked as unfinished",
+            TestServer.WaitTimeout,
+            () => b.Server.Latest.Directory is DataDirectory.Initialized { IsUnfinished: true },
+            TestServer.Cancellation
+        );
+        await b.StartAsync(asPrimary: true);
+        TestServer.AssertSucceeded(await b.Server.FinishInitializeAsync(TestServer.Cancellation));
+
+        Assert.Equal("before", await b.QueryAsync("SELECT string_agg(x, ' ') FROM t", password: "new password"));
+        Assert.Equal(2u, (await b.ProbeAsync()).Timeline.Value);
+        Assert.Equal(
+            ["--scope=demo", $"--datadir={b.Options.DataDirectory}", "--retries=3"],
+            await File.ReadAllLinesAsync(Path.Combine(a.RootDirectory, "restore.args"), TestServer.Cancellation)
+        );
+        // post_bootstrap ran after the promotion.
+        Assert.Equal(
+            "f",
+            await File.ReadAllTextAsync(Path.Combine(a.RootDirectory, "post.recovery"), TestServer.Cancellation)
+        );
+        Assert.DoesNotContain("new password", b.Log.ToString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task ReportsErrorAndCleansUp_WhenTargetIsUnreachable()
+    {
+        await using var a = await StartArchivingPrimaryAsync();
+        await using var b = await OpenAsync(
+            a,
+            new()
+            {
+                ["restore_command"] = $"cp '{a.RootDirectory}/archive/%f' %p",
+                ["recovery_target_name"] = "never made",
+            }
+        );
+
+        var result = await b.Server.InitializeAsync(TestServer.Cancellation);
+
+        Assert.False(result.Succeeded);
+        Assert.Contains(
+            "recovery ended before configured recovery target was reached",
+            result.Detail,
+            StringComparison.Ordinal
+        );
+        Assert.Contains(
+            "The incomplete data directory was removed. Correct bootstrap.restore",
+            result.Detail,
+            StringComparison.Ordinal
+        );
+        Assert.Empty(Directory.EnumerateFileSystemEntries(b.Options.DataDirectory));
+        Assert.False(File.Exists(b.Options.DataDirectory + ".haagent-creating"));
+    }
+
+    [Fact]
+    public async Task StopsServer_WhenCanceledDuringRecovery()
+    {
+        await using var a = await StartArchivingPrimaryAsync();
+        await using var b = await OpenAsync(
+            a,
+            new() { ["restore_command"] = $"touch '{a.RootDirectory}/asked'; sleep 1000" }
+        );
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(TestServer.Cancellation);
+        var bootstrap = b.Server.InitializeAsync(cancellation.Token);
+        await Eventually.HoldsAsync(
+            "restore_command is running",
+            TestServer.WaitTimeout,
+            () => File.Exists(Path.Combine(a.RootDirectory, "asked")),
+            TestServer.Cancellation
+        );
+
+        await cancellation.CancelAsync();
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => bootstrap);
+        Assert.IsType<ServerProcess.None>(b.Server.Latest.Process);
+        Assert.Empty(Directory.EnumerateFileSystemEntries(b.Options.DataDirectory));
+    }
+
+    [Fact]
+    public async Task FailsBeforeRestore_WhenTargetActionIsNotPromote()
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        await using var b = await OpenAsync(
+            a,
+            new() { ["restore_command"] = "false", ["recovery_target_action"] = "pause" }
+        );
+
+        var result = await b.Server.InitializeAsync(TestServer.Cancellation);
+
+        Assert.StartsWith(
+            "recovery_target_action = 'pause' in bootstrap.restore.recovery_conf: ",
+            result.Detail,
+            StringComparison.Ordinal
+        );
+        Assert.False(File.Exists(Path.Combine(a.RootDirectory, "restore.args")));
+    }
+
+    [Fact]
+    public async Task NeedsNoRecoverySettings_WhenBackupIsSelfContained()
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        await a.QueryAsync("CREATE TABLE t AS SELECT 'all' AS x");
+        await using var b = await OpenAsync(
+            a,
+            recovery: null,
+            script: """pg_basebackup --pgdata="$DIRECTORY" --dbname="$SOURCE" --checkpoint=fast"""
+        );
+
+        TestServer.AssertSucceeded(await b.Server.InitializeAsync(TestServer.Cancellation));
+        await b.StartAsync(asPrimary: true);
+
+        Assert.Equal("all", await b.QueryAsync("SELECT x FROM t", password: "new password"));
+    }
+
+    /// <summary>Starts a primary with a WAL archive, and takes a base backup of it.</summary>
+    private static async Task<TestServer> StartArchivingPrimaryAsync()
+    {
+        var a = await TestServer.StartPrimaryAsync(change: configuration =>
+        {
+            var parameters = configuration["postgresql"]!["parameters"]!;
+            var archive = Path.Combine((string)parameters["unix_socket_directories"]!, "archive");
+            Directory.CreateDirectory(archive);
+            parameters["archive_mode"] = true;
+            parameters["archive_command"] = $"cp %p '{archive}/%f.part' && mv '{archive}/%f.part' '{archive}/%f'";
+        });
+        await a.QueryAsync("CREATE TABLE t (x text)");
+        await using var backup = await TestServer.OpenAsync("backup", rootDirectory: a.RootDirectory);
+        TestServer.AssertSucceeded(await backup.Server.CreateReplicaAsync(new(a.Upstream), TestServer.Cancellation));
+        return a;
+    }
+
+    /// <summary>Inserts a row before and a row after a restore point, and archives both.</summary>
+    /// <returns>The name of the restore point.</returns>
+    private static async Task<string> WriteAroundTargetAsync(TestServer a)
+    {
+        await a.QueryAsync("INSERT INTO t VALUES ('before')");
+        await a.QueryAsync("SELECT pg_create_restore_point('here')");
+        await a.QueryAsync("INSERT INTO t VALUES ('after')");
+        var file = await a.QueryAsync("SELECT pg_walfile_name(pg_switch_wal())");
+        await Eventually.HoldsAsync(
+            "the WAL is archived",
+            TestServer.WaitTimeout,
+            () => File.Exists(Path.Combine(a.RootDirectory, "archive", file!)),
+            TestServer.Cancellation
+        );
+        return "here";
+    }
+
+    private static Task<TestServer> OpenAsync(
+        TestServer a,
+        JsonObject? recovery,
+        string script = """cp -a "${DIRECTORY%/*}/backup/." "$DIRECTORY" """
+    ) => TestServer.OpenAsync("b", rootDirectory: a.RootDirectory, change: configuration =>
+        {
+            var directory = (string)configuration["postgresql"]!["data_dir"]!;
+            configuration["postgresql"]!["authentication"]!["superuser"]!["password"] = "new password";
+            var source =
+                $"SOURCE=\"host='{a.RootDirectory}' port={a.Options.Port} user=postgres "
+                + $"password='{a.Options.Superuser.Password}'\"";
+            configuration["bootstrap"] = new JsonObject
+            {
+                ["method"] = "restore",
+                ["restore"] = new JsonObject
+                {
+                    ["command"] = CustomReplicaMethodTests.WriteScript(
+                        a.RootDirectory,
+                        "restore",
+                        directory,
+                        $"{source}\nprintf '%s\\n' \"$@\" >\"$0.args\"\n{script}"
+                    ),
+                    ["retries"] = 3,
+                    ["recovery_conf"] = recovery,
+                },
+                ["post_bootstrap"] = CustomReplicaMethodTests.WriteScript(
+                    a.RootDirectory,
+                    "post",
+                    directory,
+                    "psql --no-align --tuples-only --dbname=\"$1\" --command='SELECT pg_is_in_recovery()' | tr -d '\\n' >\"$0.recovery\""
+                ),
+            };
+        });
+}

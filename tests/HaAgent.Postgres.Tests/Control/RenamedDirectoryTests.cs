@@ -1,0 +1,22 @@
+using HaAgent.Postgres.Processes;
+using HaAgent.Postgres.Tests.Support;
+
+namespace HaAgent.Postgres.Tests.Control;
+
+public class RenamedDirectoryTests
+{
+    [Fact]
+    public async Task KillsServer_WhenDataDirectoryWasRenamedUnderIt()
+    {
+        await using var server = await TestServer.StartPrimaryAsync();
+        await server.RestartAgentAsync(); // returns only after the agent has seen the server in its directory
+        var renamed = server.Options.DataDirectory + ".old";
+        Directory.Move(server.Options.DataDirectory, renamed);
+        Assert.NotEmpty(ProcScan.FindServerProcesses([renamed]));
+
+        server.Server.Kill();
+
+        Assert.True(await server.Server.WaitForExitAsync(TestServer.DeadlineIn(30), TestServer.Cancellation));
+        Assert.Empty(ProcScan.FindServerProcesses([renamed]));
+    }
+}

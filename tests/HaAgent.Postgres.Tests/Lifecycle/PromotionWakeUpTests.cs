@@ -1,0 +1,64 @@
+using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
+using System.Text.Json.Nodes;
+using HaAgent.Core.Server;
+using HaAgent.Postgres.Processes;
+using HaAgent.Postgres.Tests.Support;
+using HaAgent.Testing;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.Postgres.Tests.Lifecycle;
+
+public class PromotionWakeUpTests
+{
+    /// <summary>
+    /// In a fast switchover, the promotion request can arrive while the standby is reconnecting to the old primary.
+    /// PostgreSQL then sleeps for <c>wal_retrieve_retry_interval</c> before it promotes.
+    /// </summary>
+    [Fact]
+    public async Task PromotesWithoutWaitingForRetryInterval()
+    {
+        using var primary = new TcpListener(IPAddress.Loopback, 0);
+        primary.Start();
+        await using var a = await TestServer.StartPrimaryAsync(change: configuration =>
+            configuration["postgresql"]!["parameters"]!["wal_retrieve_retry_interval"] = (JsonNode)"60s"
+        );
+        await a.StopAsync();
+        var connecting = primary.AcceptTcpClientAsync(TestServer.Cancellation);
+        await a.StartAsync(asPrimary: false, new(new("gone"), $"postgres://{primary.LocalEndpoint}/postgres"));
+        var connection = await connecting;
+
+        // A stopped postmaster starts no walreceiver, which extends a window that otherwise lasts a few milliseconds.
+        LinuxProcesses.Send(a.Pid, Signal.Stop);
+        connection.Dispose();
+        await Eventually.HoldsAsync(
+            "the walreceiver has exited",
+            TestServer.WaitTimeout,
+            () =>
+                !ProcScan
+                    .GetChildTitles(a.Pid)
+                    .Exists(title => title.Contains("walreceiver", StringComparison.Ordinal)),
+            TestServer.Cancellation
+        );
+        var startedAt = Stopwatch.GetTimestamp();
+        var promotion = a.Server.PromoteAsync(default, TestServer.DeadlineIn(5), TestServer.Cancellation);
+        await Eventually.HoldsAsync(
+            "the promotion was requested",
+            TestServer.WaitTimeout,
+            () => File.Exists(Path.Combine(a.Options.DataDirectory, "promote")),
+            TestServer.Cancellation
+        );
+        LinuxProcesses.Send(a.Pid, Signal.Continue);
+
+        TestServer.AssertSucceeded(await promotion);
+        Assert.True(
+            await a.Server.WaitForControlStateAsync(
+                [ControlState.InProduction],
+                TestServer.DeadlineIn(90),
+                TestServer.Cancellation
+            )
+        );
+        Assert.InRange(Stopwatch.GetElapsedTime(startedAt), TimeSpan.Zero, TimeSpan.FromSeconds(30));
+    }
+}

@@ -1,0 +1,107 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Server;
+using HaAgent.Postgres.Persistence;
+using HaAgent.Postgres.Tests.Support;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.Postgres.Tests.Persistence;
+
+public sealed class NodeRecordFileTests
+{
+    private static readonly NodeRecord Record = new()
+    {
+        SystemIdentifier = "7710413840860529352",
+        CopyId = "inode:12",
+        Reached = new(new(3), new(0xF000_0000_0000_0028)),
+        IsUnverified = true,
+        HasNewerHistory = true,
+        ClusterTimeline = new(4),
+        Dcs = new(ulong.MaxValue, 17),
+        Sync = new(new("a"), 1, ["b", "c \"é\""], new(9)),
+    };
+
+    /// <summary>Otherwise the round trip below would not notice a new property that is not saved.</summary>
+    [Fact]
+    public void SampleSetsEveryProperty() =>
+        Assert.All(typeof(NodeRecord).GetProperties(), property =>
+            Assert.NotEqual(property.GetValue(new NodeRecord()), property.GetValue(Record))
+        );
+
+    [Fact]
+    public async Task KeepsLastRecord_WhenDataDirectoryIsRemoved()
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        using var file = await OpenAsync(a);
+        Assert.Null(file.Read());
+        var saves = await Task.WhenAll(
+            file.SaveAsync(new(), TestServer.Cancellation),
+            file.SaveAsync(Record, TestServer.Cancellation)
+        );
+        Assert.All(saves, TestServer.AssertSucceeded);
+        await a.StopAsync();
+        TestServer.AssertSucceeded(
+            await a.Server.DiscardDataDirectoryAsync(DiscardReason.Requested, TestServer.Cancellation)
+        );
+        Assert.IsType<DataDirectory.Empty>(a.Server.Latest.Directory);
+
+        using var reopened = await OpenAsync(a);
+        var read = reopened.Read()!;
+        Assert.Equal(Record.Sync.Voters.ToArray(), read.Sync.Voters.ToArray());
+        Assert.Equal(
+            Record with
+            {
+                Sync = Record.Sync with { Voters = read.Sync.Voters, Version = DcsVersion.Absent },
+            },
+            read
+        );
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("[]")]
+    [InlineData("{}")]
+    [InlineData("""{"system_identifier":null}""")]
+    [InlineData("""{"system_identifier":"1","copy_id":"","timeline":-1}""")]
+    [InlineData("""{"system_identifier":"\ud800"}""")]
+    public async Task LogsAndIgnoresCorruptFile(string content)
+    {
+        await using var a = await TestServer.OpenAsync();
+        await File.WriteAllTextAsync(GetPath(a), content, TestServer.Cancellation);
+        using var file = await OpenAsync(a);
+        Assert.Null(file.Read());
+        Assert.Single(a.Log.Lines, line => line.Contains(GetPath(a), StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task ReturnsError_WhenFileCannotBeWritten()
+    {
+        await using var a = await TestServer.OpenAsync();
+        Directory.CreateDirectory(GetPath(a));
+        using var file = await OpenAsync(a);
+        var result = await file.SaveAsync(Record, TestServer.Cancellation);
+        Assert.False(result.Succeeded);
+        Assert.Contains(GetPath(a), result.Detail, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task DoesNotBlock_WhenDiskHangs()
+    {
+        await using var a = await TestServer.OpenAsync();
+
+        // Opening a FIFO blocks until there is a writer.
+        (await CommandRunner.RunAsync("/usr/bin/mkfifo", [GetPath(a)], TestServer.WaitTimeout)).EnsureSuccess();
+        using var file = await OpenAsync(a);
+        Assert.Null(file.Read());
+
+        using var cancellation = new CancellationTokenSource();
+        var saving = file.SaveAsync(Record, cancellation.Token);
+        Assert.False(saving.IsCompleted);
+        await cancellation.CancelAsync();
+        Assert.False((await saving).Succeeded);
+    }
+
+    private static string GetPath(TestServer server) => server.Options.DataDirectory + ".haagent-record";
+
+    private static Task<NodeRecordFile> OpenAsync(TestServer server) =>
+        NodeRecordFile.OpenAsync(server.Options, TestServer.Clock, server.Log);
+}

@@ -1,0 +1,120 @@
+using HaAgent.Core.Server;
+using HaAgent.Postgres.Tests.Support;
+using HaAgent.Testing;
+using HaAgent.Testing.Postgres;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.Postgres.Tests.Rewind;
+
+/// <summary>
+/// After an interrupted rewind, the data directory looks complete but contains pages from two histories.
+/// </summary>
+public class InterruptedRewindTests
+{
+    private const string BeginsToCopy =
+        "echo 'pg_rewind: need to copy 35 MB (total source directory size is 60 MB)' >&2";
+
+    [Theory]
+    [InlineData(BeginsToCopy + "; exit 1")]
+    [InlineData(BeginsToCopy + "; kill -9 $$")]
+    [InlineData("kill -9 $$")] // The tool's progress is unknown.
+    [InlineData(
+        "yes 'pg_rewind: 1/2 kB (50%) copied' | head -n 20000 >&2; echo 'pg_rewind: error: connection lost' >&2; exit 1"
+    )] // The start of the output is truncated.
+    public async Task RequiresReinitialization(string tool)
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        await using var b = await a.StartReplicaAsync("b");
+        await b.StopAsync();
+        await using var c = await OpenWithFakeRewindAsync(b, tool);
+        Assert.Equal(RewindOutcome.Failed, (await c.Server.RewindAsync(a.Upstream, TestServer.Cancellation)).Outcome);
+        await Eventually.HoldsAsync(
+            "the directory is reported as damaged",
+            TestServer.WaitTimeout,
+            () => c.Server.Latest.Directory is DataDirectory.Initialized { IsDamaged: true },
+            TestServer.Cancellation
+        );
+
+        // The real pg_rewind would find nothing to do, because the control file is unchanged.
+        var again = await b.Server.RewindAsync(a.Upstream, TestServer.Cancellation);
+        Assert.Equal(RewindOutcome.Failed, again.Outcome);
+        Assert.Contains("must be reinitialized", again.Detail, StringComparison.Ordinal);
+
+        TestServer.AssertSucceeded(
+            await b.Server.DiscardDataDirectoryAsync(DiscardReason.RewindFailed, TestServer.Cancellation)
+        );
+        TestServer.AssertSucceeded(await b.Server.CreateReplicaAsync(new(a.Upstream), TestServer.Cancellation));
+        await Eventually.HoldsAsync(
+            "the new replica is intact",
+            TestServer.WaitTimeout,
+            () => b.Server.Latest.Directory is DataDirectory.Initialized { IsDamaged: false },
+            TestServer.Cancellation
+        );
+    }
+
+    [Fact]
+    public async Task KeepsDirectoryUsable_WhenToolFailedBeforeCopying()
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        await using var b = await a.StartReplicaAsync("b");
+        await b.StopAsync();
+        await using var c = await OpenWithFakeRewindAsync(
+            b,
+            "echo 'pg_rewind: error: could not find previous WAL record' >&2; exit 1"
+        );
+        Assert.Equal(RewindOutcome.Failed, (await c.Server.RewindAsync(a.Upstream, TestServer.Cancellation)).Outcome);
+        Assert.Equal(
+            RewindOutcome.NotNeeded,
+            (await b.Server.RewindAsync(a.Upstream, TestServer.Cancellation)).Outcome
+        );
+    }
+
+    [Fact]
+    public async Task RealToolAnnouncesStartOfCopying()
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        await using var b = await a.StartReplicaAsync("b");
+        await a.StopAsync();
+        TestServer.AssertSucceeded(
+            await b.Server.PromoteAsync(default, TestServer.DeadlineIn(5), TestServer.Cancellation)
+        );
+        Assert.True(
+            await b.Server.WaitForControlStateAsync(
+                [ControlState.InProduction],
+                TestServer.DeadlineIn(20),
+                TestServer.Cancellation
+            )
+        );
+        Assert.True((await b.Server.CheckpointAsync(TimeSpan.FromSeconds(20), TestServer.Cancellation)).Succeeded);
+        await a.StartAsync(asPrimary: true);
+        await a.QueryAsync("CREATE TABLE lost()");
+        await a.StopAsync();
+        var outputFile = Path.Combine(Path.GetDirectoryName(a.Options.DataDirectory)!, "output");
+        var rewind = ShellText.Quote(Path.Combine(PostgresInstallation.BinDirectory, "pg_rewind"));
+        await using var c = await OpenWithFakeRewindAsync(a, $"{rewind} \"$@\" 2>{ShellText.Quote(outputFile)}");
+        var rewound = await c.Server.RewindAsync(b.Upstream, TestServer.Cancellation);
+        Assert.True(rewound.Outcome == RewindOutcome.Done, rewound.Detail);
+        Assert.Contains(
+            "need to copy",
+            await File.ReadAllTextAsync(outputFile, TestServer.Cancellation),
+            StringComparison.Ordinal
+        );
+        Assert.False(((DataDirectory.Initialized)c.Server.Latest.Directory).IsDamaged);
+    }
+
+    /// <summary>
+    /// Opens the same data directory with an agent that runs <paramref name="script"/> instead of <c>pg_rewind</c>.
+    /// </summary>
+    private static async Task<TestServer> OpenWithFakeRewindAsync(TestServer server, string script)
+    {
+        var directory = Path.GetDirectoryName(server.Options.DataDirectory)!;
+        var tool = Path.Combine(directory, $"tool-{Guid.NewGuid():N}");
+        await File.WriteAllTextAsync(tool, $"#!/bin/sh\n{script}\n", TestServer.Cancellation);
+        File.SetUnixFileMode(tool, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        return await TestServer.OpenAsync(
+            server.Options.Name,
+            c => c["postgresql"]!["bin_name"] = new System.Text.Json.Nodes.JsonObject { ["pg_rewind"] = tool },
+            rootDirectory: directory
+        );
+    }
+}

@@ -1,0 +1,69 @@
+using System.Text.Json.Nodes;
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+using HaAgent.Postgres.Runtime;
+
+namespace HaAgent.Postgres.Tests.Runtime;
+
+public class ReadingCacheTests
+{
+    [Fact]
+    public void IgnoresChangesOfOnlyTimesAndLsns()
+    {
+        var answered = new SqlReading.Answered
+        {
+            QueriedAt = new(1),
+            InRecovery = true,
+            Replayed = new(100),
+        };
+        var before = PostgresReading.NotProbed with { Process = new ServerProcess.Running(1, new(0)), Sql = answered };
+
+        Assert.False(
+            ReadingCache.IsSignificantChange(
+                before,
+                before with
+                {
+                    Sql = answered with { QueriedAt = new(2), Replayed = new(200) },
+                }
+            )
+        );
+        Assert.False(
+            ReadingCache.IsSignificantChange(
+                before with
+                {
+                    Sql = new SqlReading.Unknown("a"),
+                },
+                before with
+                {
+                    Sql = new SqlReading.Unknown("b"),
+                }
+            )
+        );
+        Assert.True(
+            ReadingCache.IsSignificantChange(before, before with { Sql = answered with { InRecovery = false } })
+        );
+        Assert.True(ReadingCache.IsSignificantChange(before, before with { Sql = new SqlReading.Unknown("") }));
+        Assert.True(ReadingCache.IsSignificantChange(before, before with { Process = new ServerProcess.None() }));
+        Assert.True(
+            ReadingCache.IsSignificantChange(
+                before,
+                before with
+                {
+                    Sql = answered with { WalSenders = [new(1, "u", "b", null, "streaming", "async", 0, Lsn.Unknown)] },
+                }
+            )
+        );
+    }
+
+    [Fact]
+    public void IgnoresOlderResultsAndResultsOfExitedServer()
+    {
+        var cache = new ReadingCache();
+        cache.UpdateSql(new SqlReading.Answered { QueriedAt = new(1), InRecovery = true }, 150000);
+        Assert.IsType<SqlReading.Unknown>(cache.Latest.Sql);
+        cache.Update(reading => reading with { Process = new ServerProcess.Running(1, new(0)) });
+        cache.UpdateSql(new SqlReading.Answered { QueriedAt = new(5), InRecovery = false }, 150000);
+        cache.UpdateSql(new SqlReading.Answered { QueriedAt = new(3), InRecovery = true }, 150000);
+        Assert.False(cache.Latest.InRecovery);
+    }
+}

@@ -1,0 +1,48 @@
+using HaAgent.Core.Server;
+using HaAgent.Postgres.Tests.Support;
+using HaAgent.Testing;
+
+namespace HaAgent.Postgres.Tests.Runtime;
+
+/// <summary>Tests the identifiers of a data directory and of the standby behind a walsender.</summary>
+public sealed class ServerIdentityTests
+{
+    [Fact]
+    public async Task CopyIdSurvivesRestartButNotCopying()
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        await a.RestartAgentAsync();
+        var id = GetCopyId(a);
+        Assert.NotEmpty(id);
+        await a.StopAsync();
+        await a.StartAsync(asPrimary: true);
+        await a.RestartAgentAsync();
+        Assert.Equal(id, GetCopyId(a));
+
+        await a.StopAsync();
+        var control = Path.Combine(a.Options.DataDirectory, "global", "pg_control");
+        File.Copy(control, control + ".copy");
+        File.Move(control + ".copy", control, overwrite: true);
+        await a.RestartAgentAsync();
+        Assert.NotEqual(id, GetCopyId(a));
+    }
+
+    [Fact]
+    public async Task WalSenderReportsItsSlot()
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        TestServer.AssertSucceeded(
+            await a.Server.ChangeSlotsAsync([new SlotChange.CreatePhysical("a")], TestServer.Cancellation)
+        );
+        await using var b = await a.StartReplicaAsync("b");
+        await Eventually.HoldsAsync(
+            "the walsender holds the slot of the standby",
+            TestServer.WaitTimeout,
+            async () => (await a.ProbeAsync()).WalSenders is [{ ApplicationName: "b", Slot: "b" }],
+            TestServer.Cancellation
+        );
+    }
+
+    private static string GetCopyId(TestServer server) =>
+        Assert.IsType<DataDirectory.Initialized>(server.Server.Latest.Directory).CopyId;
+}

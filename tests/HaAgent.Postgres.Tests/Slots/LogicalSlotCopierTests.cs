@@ -1,0 +1,161 @@
+using System.Text.Json.Nodes;
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+using HaAgent.Postgres.Tests.Support;
+using HaAgent.Testing;
+
+namespace HaAgent.Postgres.Tests.Slots;
+
+/// <summary>
+/// PostgreSQL cannot create a slot at a past LSN, so the agent copies the slot's state file from the primary.
+/// </summary>
+public class LogicalSlotCopierTests
+{
+    private static readonly PermanentSlot Reports = new("reports", "postgres", "pgoutput");
+
+    [Fact]
+    public async Task LetsSubscriberContinueOnPromotedReplica()
+    {
+        await using var primary = await TestServer.StartPrimaryAsync(dynamicConfig: CreateDynamicConfig());
+        await using var replica = await primary.StartReplicaAsync("b", dynamicConfig: CreateDynamicConfig());
+        TestServer.AssertSucceeded(
+            await primary.Server.ChangeSlotsAsync(
+                [new SlotChange.CreateLogical("reports", "postgres", "pgoutput")],
+                TestServer.Cancellation
+            )
+        );
+        await primary.QueryAsync("CREATE TABLE t (i int)");
+        await primary.QueryAsync("CREATE PUBLICATION p FOR TABLE t");
+        Assert.Equal("on", await replica.QueryAsync("SHOW hot_standby_feedback"));
+
+        var leaderSlots = await replica.Server.QueryLeaderSlotsAsync(
+            primary.Upstream,
+            "b",
+            [Reports, new("others", "postgres", "pgoutput")],
+            TestServer.Cancellation
+        );
+        Assert.Equal("", leaderSlots.Detail);
+        Assert.Equal(("reports", ""), (Assert.Single(leaderSlots.Slots).Name, leaderSlots.Slots[0].UnusableReason));
+        // The copy fails while the server is running.
+        Assert.False(
+            (await replica.Server.CopySlotsAsync(primary.Upstream, [Reports], TestServer.Cancellation)).Succeeded
+        );
+
+        await replica.StopAsync();
+        TestServer.AssertSucceeded(
+            await replica.Server.CopySlotsAsync(primary.Upstream, [Reports], TestServer.Cancellation)
+        );
+        // A second copy replaces the first.
+        TestServer.AssertSucceeded(
+            await replica.Server.CopySlotsAsync(primary.Upstream, [Reports], TestServer.Cancellation)
+        );
+        await replica.StartAsync(asPrimary: false, primary.Upstream);
+        Assert.True(Assert.Single((await replica.ProbeAsync()).Slots).Matches(Reports));
+
+        await primary.QueryAsync("INSERT INTO t VALUES (1)");
+        Assert.True(
+            Lsn.TryParse(await primary.QueryAsync("SELECT pg_current_wal_flush_lsn()::text"), out var confirmed)
+        );
+        await primary.QueryAsync("INSERT INTO t VALUES (2)");
+        Assert.True(Lsn.TryParse(await primary.QueryAsync("SELECT pg_current_wal_flush_lsn()::text"), out var end));
+        await Eventually.HoldsAsync(
+            "the replica has replayed both rows",
+            TestServer.WaitTimeout,
+            async () => (await replica.ProbeAsync()).Replayed >= end,
+            TestServer.Cancellation
+        );
+
+        TestServer.AssertSucceeded(
+            await replica.Server.ChangeSlotsAsync(
+                [new SlotChange.AdvanceLogical("reports", "postgres", confirmed)],
+                TestServer.Cancellation
+            )
+        );
+        Assert.Equal(confirmed, Assert.Single((await replica.ProbeAsync()).Slots).ConfirmedFlush);
+
+        await primary.StopAsync();
+        await replica.QueryAsync("SELECT pg_promote()");
+        const string Insert = "get_byte(data, 0) = ascii('I')";
+        Assert.Equal(
+            "1",
+            await replica.QueryAsync(
+                $"SELECT count(*) FROM pg_logical_slot_get_binary_changes('reports', NULL, NULL, 'proto_version', '1', 'publication_names', 'p') WHERE {Insert}"
+            )
+        );
+    }
+
+    /// <summary>PostgreSQL would not start with the slot, or would not find the slot's WAL.</summary>
+    [Fact]
+    public async Task RejectsCopy_WhenServerCouldNotUseSlot()
+    {
+        await using var primary = await TestServer.StartPrimaryAsync(dynamicConfig: CreateDynamicConfig());
+        TestServer.AssertSucceeded(
+            await primary.Server.ChangeSlotsAsync(
+                [new SlotChange.CreateLogical("reports", "postgres", "pgoutput")],
+                TestServer.Cancellation
+            )
+        );
+        // A base backup starts in a new WAL segment, so the replica lacks the slot's WAL.
+        await using var replica = await primary.StartReplicaAsync("b", dynamicConfig: CreateDynamicConfig());
+        Assert.Equal("", await GetCopyProblemAsync()); // the primary has the WAL
+        var segment = await primary.QueryAsync(
+            "SELECT pg_walfile_name(restart_lsn) FROM pg_replication_slots WHERE slot_name = 'reports'"
+        );
+        File.Delete(Path.Combine(primary.Options.DataDirectory, "pg_wal", segment!));
+        Assert.Contains($"WAL segment {segment}", await GetCopyProblemAsync(), StringComparison.Ordinal);
+
+        replica.Server.Configure(replica.Options, []);
+        Assert.Contains("wal_level", await GetCopyProblemAsync(), StringComparison.Ordinal);
+
+        async Task<string> GetCopyProblemAsync() =>
+            Assert
+                .Single(
+                    (
+                        await replica.Server.QueryLeaderSlotsAsync(
+                            primary.Upstream,
+                            "b",
+                            [Reports],
+                            TestServer.Cancellation
+                        )
+                    ).Slots
+                )
+                .UnusableReason;
+    }
+
+    [Fact]
+    public async Task RejectsCopy_WhenPluginIsMissing()
+    {
+        await using var primary = await TestServer.StartPrimaryAsync(dynamicConfig: CreateDynamicConfig());
+        await using var replica = await primary.StartReplicaAsync("b", dynamicConfig: CreateDynamicConfig());
+        TestServer.AssertSucceeded(
+            await primary.Server.ChangeSlotsAsync(
+                [new SlotChange.CreateLogical("reports", "postgres", "pgoutput")],
+                TestServer.Cancellation
+            )
+        );
+        await replica.QueryAsync("ALTER SYSTEM SET dynamic_library_path = '/nowhere'");
+        await replica.QueryAsync("SELECT pg_reload_conf()");
+        await Eventually.HoldsAsync(
+            "the replica rejects the copy and names the plugin",
+            TestServer.WaitTimeout,
+            async () =>
+                (await replica.Server.QueryLeaderSlotsAsync(primary.Upstream, "b", [Reports], TestServer.Cancellation))
+                    .Slots.Single()
+                    .UnusableReason.Contains("pgoutput", StringComparison.Ordinal),
+            TestServer.Cancellation
+        );
+    }
+
+    private static JsonObject CreateDynamicConfig() =>
+        JsonNode
+            .Parse(
+                """
+                {
+                  "slots": {"reports": {"database": "postgres", "plugin": "pgoutput"}},
+                  "postgresql": {"parameters": {"wal_level": "logical"}}
+                }
+                """
+            )!
+            .AsObject();
+}

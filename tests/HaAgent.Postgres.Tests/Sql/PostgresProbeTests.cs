@@ -1,0 +1,63 @@
+using HaAgent.Core.Server;
+using HaAgent.Guard.Linux;
+using HaAgent.Postgres.Control;
+using HaAgent.Postgres.Tests.Support;
+using HaAgent.Testing;
+using Npgsql;
+
+namespace HaAgent.Postgres.Tests.Sql;
+
+public class PostgresProbeTests
+{
+    /// <summary>
+    /// A locked view blocks the prepare, and a stopped postmaster blocks Npgsql's cancel request. When both resume, the
+    /// connection must not have been closed yet, or Npgsql would crash this process.
+    /// </summary>
+    [Fact]
+    public async Task SurvivesTimeoutDuringPrepare()
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        await using var source = a.CreateDataSource();
+        await using var other = await source.OpenConnectionAsync(TestServer.Cancellation);
+        await QueryAsync(other, "SET allow_system_table_mods = on");
+        await QueryAsync(other, "BEGIN");
+        await QueryAsync(other, "ALTER VIEW pg_catalog.pg_stat_replication RENAME TO pg_stat_locked");
+
+        await using var probe = a.CreateProbe();
+        var pidFile = PostmasterPidFile.TryRead(a.Options.DataDirectory);
+        // The deadline is just below the statement timeout of 2 s.
+        var probing = probe.ProbeAsync(pidFile, process: a, TestServer.DeadlineIn(1.9));
+        await Eventually.HoldsAsync(
+            "a new connection waits for the view",
+            TestServer.WaitTimeout,
+            async () =>
+            {
+                // Otherwise the transaction keeps seeing the same statistics snapshot.
+                await QueryAsync(other, "SELECT pg_stat_clear_snapshot()");
+                return await QueryAsync(
+                    other,
+                    "SELECT count(*) FROM pg_stat_activity WHERE backend_start > now() AND wait_event_type = 'Lock'"
+                )
+                    is > 0L;
+            },
+            TestServer.Cancellation
+        );
+        using var postmaster = PidFd.TryOpen(a.Pid)!;
+        postmaster.Send(PidFd.SigStop);
+        Assert.IsType<SqlReading.Unknown>((await probing).Reading);
+
+        postmaster.Send(PidFd.SigCont);
+        await QueryAsync(other, "ROLLBACK");
+        Assert.IsType<SqlReading.Answered>(
+            (await probe.ProbeAsync(pidFile, process: a, TestServer.DeadlineIn(5))).Reading
+        );
+    }
+
+    private static async Task<object?> QueryAsync(NpgsqlConnection connection, string sql)
+    {
+#pragma warning disable CA2100 // the test's own SQL
+        await using var command = new NpgsqlCommand(sql, connection);
+#pragma warning restore CA2100
+        return await command.ExecuteScalarAsync(TestServer.Cancellation);
+    }
+}

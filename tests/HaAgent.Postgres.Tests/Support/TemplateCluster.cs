@@ -1,0 +1,70 @@
+using System.Reflection;
+using System.Runtime.InteropServices;
+using HaAgent.Postgres.Tests.Support;
+using HaAgent.Testing;
+
+[assembly: AssemblyFixture(typeof(TemplateCluster))]
+
+namespace HaAgent.Postgres.Tests.Support;
+
+/// <summary>
+/// The assembly fixture. It switches from root to the service user, and provides a cluster that tests copy, which is
+/// much faster than initdb.
+/// </summary>
+public sealed class TemplateCluster : IDisposable
+{
+    private static readonly Lazy<string> RootDirectory = new(() => TestServer.CreateTempDirectory());
+
+    private static readonly Lazy<Task<string>> Template = new(async () =>
+    {
+        await using var server = await TestServer.StartPrimaryAsync(
+            "template",
+            rootDirectory: RootDirectory.Value,
+            fresh: true
+        );
+        await server.StopAsync();
+        return server.Options.DataDirectory;
+    });
+
+    private readonly bool _startedAsRoot = ServiceUser.IsRoot;
+
+    /// <summary>Runs before the first test, but after the test runner has opened its own files.</summary>
+    public TemplateCluster()
+    {
+        if (_startedAsRoot)
+        {
+            LoadAllLibraries();
+            ServiceUser.Become();
+        }
+    }
+
+    public static Task<string> GetDirectoryAsync() => Template.Value;
+
+    public void Dispose()
+    {
+        if (RootDirectory.IsValueCreated)
+        {
+            Directory.Delete(RootDirectory.Value, recursive: true);
+        }
+
+        // The test runner returns to its original directory and writes its report, which may both require root.
+        if (_startedAsRoot)
+        {
+            ServiceUser.Revert();
+        }
+    }
+
+    /// <summary>The runtime loads libraries on first use, but the service user may have no access to them.</summary>
+    private static void LoadAllLibraries()
+    {
+        foreach (var file in ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(':'))
+        {
+            Assembly.Load(Path.GetFileNameWithoutExtension(file));
+        }
+
+        foreach (var file in Directory.GetFiles(RuntimeEnvironment.GetRuntimeDirectory(), "libSystem.*.so"))
+        {
+            NativeLibrary.TryLoad(file, out _);
+        }
+    }
+}

@@ -1,0 +1,97 @@
+using System.Text.Json.Nodes;
+using HaAgent.Core.Formats;
+using HaAgent.Postgres.ConfigFiles;
+using HaAgent.Postgres.Control;
+using HaAgent.Postgres.Rewind;
+using HaAgent.Postgres.Wal;
+
+namespace HaAgent.Postgres.Tests;
+
+public class ToolOutputParsingTests
+{
+    [Fact]
+    public void ParsesWalDumpRecordsAndEnd()
+    {
+        var dump = WalDump.Parse(
+            "rmgr: XLOG        len (rec/tot):    114/   114, tx:          0, lsn: 0/02000028, prev 0/01FFFFE8, desc: CHECKPOINT_SHUTDOWN redo 0/2000028; tli 1; shutdown\n",
+            "pg_waldump: error: error in WAL record at 0/2000028: invalid record length at 0/20000A0: wanted 24, got 0\n"
+        );
+        var record = Assert.Single(dump.Records);
+        Assert.True(record.IsShutdownCheckpoint);
+        Assert.Equal(
+            ("0/2000028", "0/1FFFFE8", "0/20000A0"),
+            (record.Position.ToString(), record.Previous.ToString(), dump.End.ToString())
+        );
+        Assert.False(WalDump.Parse("", "could not find file").End.IsKnown);
+        Assert.True(
+            WalDump
+                .Parse(
+                    "rmgr: XLOG        len (rec/tot):     24/    24, tx:          0, lsn: 0/01FFFFE8, prev 0/01FFFFB0, desc: SWITCH \n",
+                    ""
+                )
+                .Records[0]
+                .IsSwitch
+        );
+    }
+
+    [Fact]
+    public void FindsMissingSegmentInRewindError() =>
+        Assert.Equal(
+            "00000001000000000000000A",
+            WalArchiveCommands.ParseMissingSegment(
+                "pg_rewind: error: could not open file \"/data/a/pg_wal/00000001000000000000000A\": No such file or directory"
+            )
+        );
+
+    [Fact]
+    public void ExpandsArchiveCommandPlaceholders() =>
+        Assert.Equal(
+            "cp 00 pg_wal/00 000000010000000000000001 % %x %",
+            WalArchiveCommands.ExpandPlaceholders("cp %f %p %r %% %x %", "00", "pg_wal/00")
+        );
+
+    [Fact]
+    public void ParsesPostmasterOpts() =>
+        Assert.Equal(
+            [("config_file", "/a b/postgresql.conf"), ("max_connections", "100"), ("cluster_name", "it's")],
+            SingleUserRecovery.ParseOptions(
+                "/bin/postgres \"-D\" \"/a b\" \"--config-file=/a b/postgresql.conf\" \"--max_connections=100\" \"--cluster_name=it's\"\n"
+            )
+        );
+
+    [Fact]
+    public void ParsesHistoryFileWithComments()
+    {
+        var lines = TimelineHistory.Parse("# comment\n\n1\t0/3000148\tno recovery target specified\n2\t1/A\n");
+        Assert.Equal(
+            [(1u, "0/3000148"), (2u, "1/A")],
+            lines.Select(line => (line.ParentTimeline.Value, line.SwitchPoint.ToString()))
+        );
+        Assert.Equal("0000000A.history", TimelineHistory.GetFileName(new(10)));
+    }
+
+    [Theory]
+    [InlineData("a 'b c' \"d \\\" e\" f\\ g ''", new[] { "a", "b c", "d \" e", "f g", "" })]
+    [InlineData("  ", new string[0])]
+    public void SplitsCommandLikeShell(string command, string[] arguments) =>
+        Assert.Equal(arguments, ShellArguments.Split(command));
+
+    [Fact]
+    public void RejectsCommandWithUnclosedQuote() => Assert.Throws<FormatException>(() => ShellArguments.Split("a 'b"));
+
+    [Fact]
+    public void FindsParameterNameInEachErrorFormat() =>
+        Assert.Equal(
+            ["work_mem", "foo", "fsync", "max_connections", "a.1"],
+            ParameterDryRun.ParseParameterNames(
+                """
+                LOG:  invalid value for parameter "work_mem": "1 parsec"
+                LOG:  unrecognized configuration parameter "foo" in file "/tmp/trial.conf" line 8
+                LOG:  parameter "fsync" requires a Boolean value
+                LOG:  999999 is outside the valid range for parameter "max_connections" (1 .. 262143)
+                LOG:  invalid configuration parameter name "a.1"
+                FATAL:  configuration file "/tmp/trial.conf" contains errors
+                """
+            )
+        );
+}

@@ -1,0 +1,269 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+using HaAgent.Postgres.Tests.Support;
+using HaAgent.Postgres.Wal;
+using HaAgent.Testing;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.Postgres.Tests.Wal;
+
+/// <summary>Compares <see cref="DataDirectory.Initialized.WalEnd"/> with what PostgreSQL reports.</summary>
+public sealed class WalEndTests
+{
+    private const ulong SegmentSize = 16 << 20;
+
+    /// <summary>Record header, data header, message header and the prefix "p".</summary>
+    private const int LongMessageOverhead = 24 + 5 + 24 + 2;
+
+    [Fact]
+    public async Task IsEndOfShutdownCheckpoint_AfterCleanStop()
+    {
+        await using var a = await PrimaryAsync();
+        Assert.Null(GetDirectoryReading(a).WalEnd);
+        await a.StopAsync();
+        var end = await WaitForWalEndAsync(a);
+
+        // A standby without an upstream replays exactly what is there.
+        await a.StartAsync(asPrimary: false);
+        Assert.Null(GetDirectoryReading(a).WalEnd);
+        Assert.Equal(new(new(1), await QueryLsnAsync(a, "pg_last_wal_replay_lsn()")), end);
+    }
+
+    [Theory]
+    [InlineData(10)]
+    [InlineData(20_000)]
+    [InlineData(3_000_000)]
+    public async Task IsFlushLsn_AfterKill(int lastMessageBytes)
+    {
+        await using var a = await IdlePrimaryAsync();
+        await CommitAsync(a, lastMessageBytes);
+        await AssertEndIsFlushLsnAsync(a);
+    }
+
+    [Fact]
+    public async Task IsEndOfSegment_AfterSwitch()
+    {
+        await using var a = await IdlePrimaryAsync();
+        await CommitAsync(a, 10);
+        await a.QueryAsync("SELECT pg_switch_wal()");
+        await AssertEndIsFlushLsnAsync(a);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(8)]
+    [InlineData(16)]
+    [InlineData(24)]
+    public async Task IsEndOfSegment_WhenSwitchRecordIsAtPageBoundary(int bytesLeftInPage)
+    {
+        await using var a = await IdlePrimaryAsync();
+        await FillPageAsync(a, bytesLeftInPage);
+        await a.QueryAsync("SELECT pg_switch_wal()");
+        await AssertEndIsFlushLsnAsync(a);
+    }
+
+    [Fact]
+    public async Task IsEndOfLastPage_WhenLastRecordIsIncomplete()
+    {
+        await using var a = await IdlePrimaryAsync();
+        await a.QueryAsync("SELECT pg_switch_wal()");
+        await CommitAsync(a, 50_000);
+        var flushed = await KillAsync(a);
+        var lostPage = flushed.Value / Lsn.PageSize * Lsn.PageSize;
+        using (var segment = File.OpenHandle(GetSegmentPath(a, flushed), access: FileAccess.Write))
+        {
+            var offset = (long)(lostPage % SegmentSize);
+            await RandomAccess.WriteAsync(segment, new byte[Lsn.PageSize], offset, TestServer.Cancellation);
+        }
+
+        Assert.Equal(new(lostPage), Read(a).Lsn);
+    }
+
+    [Fact]
+    public async Task IsOnNewTimeline_AfterPromotionWithoutCheckpoint()
+    {
+        await using var a = await PrimaryAsync();
+        await a.StopAsync();
+        await a.StartAsync(asPrimary: false);
+
+        // After a promotion PostgreSQL begins a checkpoint at once.
+        var checkpointer = await a.QueryAsync("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'");
+        LinuxProcesses.Send(int.Parse(checkpointer!, CultureInfo.InvariantCulture), Signal.Stop);
+        await a.QueryAsync("SELECT pg_promote()");
+        await FreezeBackgroundWriterAsync(a);
+        await CommitAsync(a, 10);
+
+        await AssertEndIsFlushLsnAsync(a, timeline: 2);
+        Assert.Equal(new(1), GetDirectoryReading(a).Checkpoint.Timeline);
+    }
+
+    [Fact]
+    public async Task IgnoresRecycledSegments_WithSmallSegmentsBehindSymlink()
+    {
+        await using var a = await TestServer.StartPrimaryAsync(
+            change: configuration =>
+            {
+                DisableAutovacuum(configuration);
+                configuration["bootstrap"]!["initdb"]!.AsArray().Add(JsonNode.Parse("""{"wal-segsize":"1"}"""));
+            },
+            dynamicConfig: JsonNode.Parse("""{"postgresql":{"parameters":{"wal_keep_size":"16MB"}}}""")!.AsObject(),
+            fresh: true
+        );
+        await a.StopAsync();
+        var (link, target) = (GetWalDirectory(a), Path.Combine(a.RootDirectory, "wal"));
+        Directory.Move(link, target);
+        Directory.CreateSymbolicLink(link, target);
+        await a.StartAsync(asPrimary: true);
+        await CommitAsync(a, 24_000_000);
+        await a.QueryAsync("CHECKPOINT");
+        await FreezeBackgroundWriterAsync(a);
+
+        // This record spans two recycled segments.
+        await CommitAsync(a, 1 << 20);
+
+        Assert.Equal(
+            "True",
+            await a.QueryAsync("SELECT max(name) > pg_walfile_name(pg_current_wal_lsn()) FROM pg_ls_waldir()")
+        );
+        await AssertEndIsFlushLsnAsync(a);
+    }
+
+    [Fact]
+    public async Task IsReceivedLsn_OnStoppedStandbyWithOldRecordsInLastPage()
+    {
+        await using var a = await PrimaryAsync();
+        await using var b = await a.StartReplicaAsync("b");
+        await FreezeBackgroundWriterAsync(a);
+        await FillPageAsync(a, bytesLeft: 16);
+        await CommitAsync(a, 100);
+        var flushed = await QueryLsnAsync(a, "pg_current_wal_flush_lsn()");
+        await Eventually.HoldsAsync(
+            "the standby has the WAL",
+            TestServer.WaitTimeout,
+            async () => await QueryLsnAsync(b, "pg_last_wal_receive_lsn()") == flushed,
+            TestServer.Cancellation
+        );
+        await b.StopAsync();
+        Assert.Equal(new(new(1), flushed), await WaitForWalEndAsync(b));
+
+        // Write what a recycled segment may contain at this position: the header of an older record.
+        var leftover = new byte[24];
+        BitConverter.TryWriteBytes(leftover, 64);
+        BitConverter.TryWriteBytes(leftover.AsSpan(8), flushed.Value - SegmentSize - 40);
+        using (var segment = File.OpenHandle(GetSegmentPath(b, flushed), access: FileAccess.Write))
+        {
+            await RandomAccess.WriteAsync(
+                segment,
+                leftover,
+                (long)(flushed.Value % SegmentSize),
+                TestServer.Cancellation
+            );
+        }
+
+        Assert.Equal(flushed, Read(b).Lsn);
+    }
+
+    [Fact]
+    public async Task IsUnknown_WhenWalIsForeignTruncatedOrMissing()
+    {
+        await using var a = await PrimaryAsync();
+        await a.StopAsync();
+        Assert.Equal(WalPosition.Unknown, WalEndReader.Read(a.Options.DataDirectory, systemIdentifier: "1"));
+
+        foreach (var file in Directory.GetFiles(GetWalDirectory(a)))
+        {
+            await File.WriteAllTextAsync(file, "short", TestServer.Cancellation);
+        }
+
+        Assert.Equal(WalPosition.Unknown, Read(a));
+        Directory.Delete(GetWalDirectory(a), recursive: true);
+        Assert.Equal(WalPosition.Unknown, Read(a));
+    }
+
+    private static async Task<TestServer> IdlePrimaryAsync()
+    {
+        var server = await PrimaryAsync();
+        await FreezeBackgroundWriterAsync(server);
+        return server;
+    }
+
+    private static Task<TestServer> PrimaryAsync() => TestServer.StartPrimaryAsync(change: DisableAutovacuum);
+
+    private static void DisableAutovacuum(JsonObject configuration) =>
+        configuration["postgresql"]!["parameters"]!["autovacuum"] = false;
+
+    private static DataDirectory.Initialized GetDirectoryReading(TestServer server) =>
+        Assert.IsType<DataDirectory.Initialized>(server.Server.Latest.Directory);
+
+    private static string GetWalDirectory(TestServer server) => Path.Combine(server.Options.DataDirectory, "pg_wal");
+
+    private static string GetSegmentPath(TestServer server, Lsn lsn) =>
+        Path.Combine(GetWalDirectory(server), $"00000001{lsn.Value / SegmentSize:X16}");
+
+    private static WalPosition Read(TestServer server) =>
+        WalEndReader.Read(server.Options.DataDirectory, GetDirectoryReading(server).SystemIdentifier);
+
+    private static async Task<Lsn> QueryLsnAsync(TestServer server, string expression) =>
+        Lsn.TryParse(await server.QueryAsync($"SELECT ({expression})::text"), out var lsn) ? lsn : Lsn.Unknown;
+
+    private static Task<string?> CommitAsync(TestServer server, int bytes) =>
+        server.QueryAsync($"SELECT pg_logical_emit_message(true, 'p', repeat('x', {bytes}))::text");
+
+    /// <summary>Writes one record that leaves this many bytes in the second page of a new segment.</summary>
+    private static async Task FillPageAsync(TestServer server, int bytesLeft)
+    {
+        await server.QueryAsync("SELECT pg_switch_wal()");
+        var bytes = (2 * Lsn.PageSize) - 40 - 24 - LongMessageOverhead - bytesLeft;
+        var end = await QueryLsnAsync(server, $"pg_logical_emit_message(false, 'p', repeat('x', {bytes}))");
+        Assert.Equal((ulong)((2 * Lsn.PageSize) - bytesLeft), end.Value % SegmentSize);
+    }
+
+    /// <summary>The background writer would log the running transactions at any moment.</summary>
+    private static async Task FreezeBackgroundWriterAsync(TestServer server)
+    {
+        var pid = await Eventually.FindAsync(
+            "an idle background writer",
+            TestServer.WaitTimeout,
+            () => server.QueryAsync("SELECT pid FROM pg_stat_activity WHERE wait_event ILIKE 'BgWriter%'"),
+            TestServer.Cancellation
+        );
+        LinuxProcesses.Send(int.Parse(pid, CultureInfo.InvariantCulture), Signal.Stop);
+    }
+
+    /// <returns>The flush LSN before the kill.</returns>
+    private static async Task<Lsn> KillAsync(TestServer server)
+    {
+        var flushed = await QueryLsnAsync(server, "pg_current_wal_flush_lsn()");
+        server.Server.Kill();
+        await WaitForWalEndAsync(server);
+        return flushed;
+    }
+
+    private static async Task AssertEndIsFlushLsnAsync(TestServer server, uint timeline = 1)
+    {
+        var flushed = await KillAsync(server);
+        Assert.Equal(new WalPosition(new(timeline), flushed), GetDirectoryReading(server).WalEnd);
+    }
+
+    /// <summary>
+    /// Waits for the WAL end through the <c>Changed</c> event alone, without requesting a probe, as the event loop
+    /// does.
+    /// </summary>
+    private static async Task<WalPosition> WaitForWalEndAsync(TestServer server)
+    {
+        var end = new TaskCompletionSource<WalPosition>(TaskCreationOptions.RunContinuationsAsynchronously);
+        server.Server.Changed += Check;
+        Check();
+        return await end.Task.WaitAsync(TestServer.WaitTimeout, TestServer.Cancellation);
+
+        void Check()
+        {
+            if (server.Server.Latest.Directory is DataDirectory.Initialized { WalEnd: { } found })
+            {
+                end.TrySetResult(found);
+            }
+        }
+    }
+}

@@ -1,0 +1,26 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Dcs.Tests;
+
+namespace HaAgent.Simulation.Tests.Etcd;
+
+/// <summary>
+/// Runs the DCS contract tests against the simulated etcd, to show that it behaves like the real one.
+/// </summary>
+public abstract class SimEtcdContractTests(int members) : DcsContract
+{
+    private readonly SimEtcdFixture _fixture = new(members);
+
+    protected override TimeProvider Clock => _fixture.Clock;
+
+    protected override IDcs Start(string name) => _fixture.StartClient(name);
+
+    protected override Task RunAsync(Func<Task> test)
+    {
+        _fixture.Run(test);
+        return Task.CompletedTask;
+    }
+}
+
+public sealed class SingleMemberSimEtcdContractTests() : SimEtcdContractTests(1);
+
+public sealed class ThreeMemberSimEtcdContractTests() : SimEtcdContractTests(3);

@@ -1,0 +1,31 @@
+using HaAgent.Core.Reasons;
+using HaAgent.Simulation.Running;
+
+namespace HaAgent.Simulation.Tests.Scenarios;
+
+/// <summary>Runs the scenarios that cover the decisions that random histories rarely reach.</summary>
+public class RuleScenarioTests
+{
+    private const string ScenarioDirectory = "Rules";
+
+    public static TheoryData<string> ScenarioNames => ScenarioFiles.List(ScenarioDirectory);
+
+    [Fact]
+    public void CoversEveryScenarioOnlyDecision()
+    {
+        var made = ScenarioFiles
+            .GetDecisions(ScenarioDirectory)
+            .Union(ScenarioFiles.GetDecisions("Regressions"))
+            .ToHashSet();
+        Assert.Empty(DecisionCatalog.ScenarioOnly.Except(made));
+        Assert.Empty(made.Except(DecisionCatalog.All));
+    }
+
+    [Fact]
+    public void ListsEveryReasonInDecisionCatalog() =>
+        Assert.Empty(Enum.GetValues<ReasonId>().Except(DecisionCatalog.All.Select(kind => kind.Reason)));
+
+    [Theory]
+    [MemberData(nameof(ScenarioNames))]
+    public void PassesScenario(string scenario) => ScenarioFiles.Run(ScenarioDirectory, scenario, seeds: 3);
+}

@@ -1,0 +1,66 @@
+using HaAgent.Simulation.Cluster;
+
+namespace HaAgent.Simulation.Checkers;
+
+/// <summary>
+/// Checks invariants S5 and S6. S5: a data directory that has served the cluster is rewound or removed only if another
+/// server was recently primary. S6: an agent removes a data directory only if it has recently read the DCS.
+/// </summary>
+/// <remarks>S6 does not apply to a rewind, because pg_rewind connects to the primary itself.</remarks>
+internal sealed class DataRemovalChecker(SimCluster cluster)
+{
+    /// <summary>The time allowed between an observation and the destructive action that relies on it.</summary>
+    private static readonly TimeSpan MaxEvidenceAge = TimeSpan.FromSeconds(15);
+
+    public const string Removed = "removed";
+
+    private readonly Dictionary<SimNode, TimeSpan> _lastSeenAsPrimary = [];
+
+    public long CheckCount { get; private set; }
+
+    /// <summary>Called before each round of client writes.</summary>
+    public void Sample()
+    {
+        foreach (var node in cluster.Nodes)
+        {
+            if (node.Server.Instance is { IsInRecovery: false, Postmaster.IsDead: false })
+            {
+                _lastSeenAsPrimary[node] = cluster.World.Time.Now;
+            }
+        }
+    }
+
+    public void OnDataDestroyed(SimNode node, string action)
+    {
+        CheckCount++;
+        Sample();
+        if (
+            action == Removed
+            && node.Agent is { } agent
+            && cluster.World.Time.Now - agent.LastDcsResponseAt > MaxEvidenceAge
+        )
+        {
+            cluster.Violations.Add(
+                "S6",
+                $"the data directory of {node} was {action} by an agent that had no recent response from the DCS"
+            );
+        }
+
+        foreach (var (other, at) in _lastSeenAsPrimary)
+        {
+            if (
+                other != node
+                && other.Server.Directory.SystemIdentifier == node.Server.Directory.SystemIdentifier
+                && cluster.World.Time.Now - at <= MaxEvidenceAge
+            )
+            {
+                return;
+            }
+        }
+
+        cluster.Violations.Add(
+            "S5",
+            $"the data directory of {node} was {action}, but no other server of this cluster was recently primary"
+        );
+    }
+}

@@ -1,0 +1,217 @@
+using System.Text.Json;
+using HaAgent.Core.Model;
+using HaAgent.Core.Reasons;
+using HaAgent.Simulation.Cluster;
+using HaAgent.Simulation.Postgres;
+
+namespace HaAgent.Simulation.Checkers;
+
+/// <summary>
+/// Checks the invariant "race": the winner of an election has all the WAL of every eligible replica that it could have
+/// polled.
+/// </summary>
+internal sealed class ElectionChecker(SimCluster cluster, InvariantExemptions exemptions)
+{
+    /// <summary>The reason with which a replica acquires the lock in an election, as opposed to a switchover.</summary>
+    public const ReasonId ElectionReason = ReasonId.AcquiringAsBestCandidate;
+
+    /// <summary>A member that was unreachable within this time may have missed the poll.</summary>
+    private static readonly TimeSpan StabilityWindow = TimeSpan.FromSeconds(15);
+
+    private readonly Dictionary<(SimNode From, SimNode To), TimeSpan> _unreachableAt = [];
+    private readonly Dictionary<SimNode, (WalBranch Branch, Lsn End)> _positionsAtLockLoss = [];
+
+    // The final positions of the last leader that accepted writes and of the last holder of the lock. Until a server
+    // accepts writes again, the winner may continue either history.
+    private (WalBranch Branch, Lsn End)? _lastPrimaryPosition;
+    private (WalBranch Branch, Lsn End)? _lastLeaderPosition;
+
+    private SimNode? _lastPrimary;
+
+    public void OnBecameWritable(SimNode node) => _lastPrimary = node;
+
+    /// <summary>Called before each round of client writes.</summary>
+    public void Sample()
+    {
+        foreach (var peer in cluster.Nodes)
+        {
+            var canRespond = CanRespond(peer);
+            foreach (var poller in cluster.Nodes)
+            {
+                if (poller != peer && !(canRespond && CanPoll(poller, peer)))
+                {
+                    _unreachableAt[(poller, peer)] = cluster.World.Time.Now;
+                }
+            }
+        }
+    }
+
+    /// <summary>Called when the leader key is deleted or expires.</summary>
+    public void OnLockLost(SimNode? leader)
+    {
+        var last = leader is null ? null : GetPosition(leader);
+        _lastPrimaryPosition = leader is null || leader == _lastPrimary ? last : _lastPrimaryPosition;
+        // A leader that never accepted writes and has no WAL of its own is not a useful reference, because another
+        // member may have more of the last primary's WAL.
+        _lastLeaderPosition =
+            last is { } leaderPosition
+            && _lastPrimaryPosition?.Branch.Includes(
+                leaderPosition.Branch,
+                leaderPosition.End,
+                _lastPrimaryPosition.Value.End
+            ) == true
+                ? _lastPrimaryPosition
+                : last;
+        _positionsAtLockLoss.Clear();
+        foreach (var node in cluster.Nodes)
+        {
+            if (node != leader && GetPosition(node) is { } position)
+            {
+                _positionsAtLockLoss[node] = position;
+            }
+        }
+    }
+
+    /// <summary>Called when a node acquires the leader lock that it did not hold before.</summary>
+    public void OnLockAcquired(SimNode winner)
+    {
+        if (winner.LastReason != ElectionReason || exemptions.IsLockUnreliable)
+        {
+            return;
+        }
+
+        if (
+            _lastPrimaryPosition is not { } reference
+            || _lastLeaderPosition is not { } leaderPosition
+            || GetPosition(winner) is not { } winnerPosition
+        )
+        {
+            return;
+        }
+
+        Sample();
+        if (
+            FindBetterCandidate(winner, winnerPosition, leaderPosition) is not null
+            && FindBetterCandidate(winner, winnerPosition, reference) is var (node, peerPosition)
+        )
+        {
+            cluster.Violations.Add(
+                "race",
+                string.Create(
+                    System.Globalization.CultureInfo.InvariantCulture,
+                    $"{winner} won the election at {winnerPosition.End}, but the reachable member {node} had WAL up to {peerPosition}"
+                )
+            );
+        }
+
+        cluster.World.Count("elections checked");
+    }
+
+    private (SimNode Node, Lsn End)? FindBetterCandidate(
+        SimNode winner,
+        (WalBranch Branch, Lsn End) winnerPosition,
+        (WalBranch Branch, Lsn End) reference
+    )
+    {
+        if (HasDuplicateTimeline(reference.Branch, winnerPosition.Branch))
+        {
+            return null; // An agent cannot distinguish two timelines that have the same ID.
+        }
+
+        if (
+            cluster.Etcd.WasRolledBack
+            && !reference.Branch.Includes(winnerPosition.Branch, winnerPosition.End, reference.End)
+            && !IsInDcsHistory(winnerPosition.Branch)
+        )
+        {
+            return null; // The DCS has lost the point at which the timelines diverged.
+        }
+
+        foreach (var (node, peerPosition) in _positionsAtLockLoss)
+        {
+            // WAL that the leader did not write is on an abandoned timeline and does not count.
+            var hasMoreWal =
+                !winnerPosition.Branch.Includes(peerPosition.Branch, peerPosition.End, winnerPosition.End)
+                && reference.Branch.Includes(peerPosition.Branch, peerPosition.End, reference.End);
+            var reachableFor =
+                cluster.World.Time.Now - _unreachableAt.GetValueOrDefault((winner, node), TimeSpan.MinValue / 2);
+            var isOtherCandidate = node != winner && IsEligible(node);
+            if (isOtherCandidate && hasMoreWal && reachableFor >= StabilityWindow)
+            {
+                return (node, peerPosition.End);
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>
+    /// Returns false for a node that must not win regardless of its WAL position: it is tagged <c>nofailover</c>, its
+    /// data was reverted, or it is not a synchronous standby while <c>/sync</c> has quorum 0.
+    /// </summary>
+    public bool IsEligible(SimNode node)
+    {
+        if (node.Agent is { StatusBoard.Latest.Settings.Tags.NoFailover: true } || node.Server.Directory.IsReverted)
+        {
+            return false;
+        }
+
+        if (cluster.Synchronous.Mode == "off" || cluster.Etcd.Find(SimCluster.Prefix + "sync") is not { } stored)
+        {
+            return true;
+        }
+
+        var sync = SyncKeyValue.Parse(stored.Value);
+        return sync.Quorum > 0 || sync.Leader == node.Name || sync.Standbys.Contains(node.Name);
+    }
+
+    /// <summary>
+    /// Returns true if <paramref name="history"/> contains a different timeline with the same ID as
+    /// <paramref name="timeline"/>.
+    /// </summary>
+    public static bool HasDuplicateTimeline(WalBranch? history, WalBranch? timeline)
+    {
+        for (var ancestor = history; ancestor is not null; ancestor = ancestor.Parent)
+        {
+            if (ancestor != timeline && ancestor.TimelineId == timeline?.TimelineId)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Returns true if the <c>/history</c> key has an entry for this timeline.</summary>
+    private bool IsInDcsHistory(WalBranch branch)
+    {
+        if (cluster.Etcd.Find(SimCluster.Prefix + "history") is not { } stored)
+        {
+            return false;
+        }
+
+        using var lines = JsonDocument.Parse(stored.Value);
+        return lines.RootElement.EnumerateArray().Any(line => line[0].GetUInt32() == branch.TimelineId.Value);
+    }
+
+    private static (WalBranch Branch, Lsn End)? GetPosition(SimNode node) =>
+        node.Server.Directory is { Branch: { } branch, Flushed: var end } ? (branch, end) : null;
+
+    /// <summary>Returns true if the node can report its WAL position and could become leader itself.</summary>
+    private bool CanRespond(SimNode node) =>
+        node
+            is {
+                IsDown: false,
+                Guard.CannotStart: false,
+                Agent.Process.IsFrozen: false,
+                Host.IsFrozen: false,
+                Server: { Faults.IsDiskHung: false, Instance: { IsInRecovery: true } run }
+            }
+        && run.CanServeNewConnections
+        && cluster.Etcd.IsQuorumReachableFrom(node.Name);
+
+    private bool CanPoll(SimNode poller, SimNode peer) =>
+        poller is { Host.IsFrozen: false, Agent.Process.IsFrozen: false }
+        && cluster.World.Network.IsLinkHealthy(poller.Name, peer.Name)
+        && cluster.World.Network.IsLinkHealthy(peer.Name, poller.Name);
+}

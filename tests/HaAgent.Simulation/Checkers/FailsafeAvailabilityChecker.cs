@@ -1,0 +1,85 @@
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Reasons;
+using HaAgent.Simulation.Agents;
+using HaAgent.Simulation.Cluster;
+
+namespace HaAgent.Simulation.Checkers;
+
+/// <summary>Checks that in failsafe mode a DCS outage does not stop a primary that can reach all members.</summary>
+internal sealed class FailsafeAvailabilityChecker(SimCluster cluster, InvariantExemptions exemptions)
+{
+    private readonly Dictionary<SimNode, TimeSpan> _lastDisturbedAt = [];
+    private readonly Dictionary<SimNode, NodeState> _states = [];
+    private string? _leader;
+
+    public void OnEventApplied(SimAgent agent, NodeEvent nodeEvent, NodeState newState)
+    {
+        if (cluster.Find(agent.Process.Host.Name) is { } node)
+        {
+            _states[node] = newState;
+        }
+    }
+
+    /// <summary>Called before each round of client writes.</summary>
+    public void Sample()
+    {
+        var isDisturbed =
+            !cluster.IsFailsafe
+            || exemptions.IsLockUnreliable
+            || cluster.Nodes.Any(node => !IsHealthy(node))
+            || cluster.Leader is { } leader && leader != _leader;
+        _leader = cluster.Leader ?? _leader;
+        foreach (var node in cluster.Nodes)
+        {
+            if (isDisturbed || !CanReachAllMembers(node) || !IsSteadyFailsafePrimary(node))
+            {
+                _lastDisturbedAt[node] = cluster.World.Time.Now;
+            }
+        }
+    }
+
+    public void OnFenced(SimNode node, ReasonId reason)
+    {
+        if (reason is not (ReasonId.LeaseAboutToExpire or ReasonId.WriteAuthorityExpired))
+        {
+            return;
+        }
+
+        var undisturbedFor = cluster.World.Time.Now - _lastDisturbedAt.GetValueOrDefault(node, TimeSpan.Zero);
+        if (
+            undisturbedFor > TimeSpan.FromSeconds(cluster.LongestTtl)
+            && cluster.World.Time.Now - cluster.LastRequestAt > TimeSpan.FromSeconds(cluster.LongestTtl)
+        )
+        {
+            cluster.Violations.Add(
+                "availability",
+                $"{node} was fenced ({reason}) although every member could have given a failsafe promise"
+            );
+        }
+    }
+
+    private bool IsSteadyFailsafePrimary(SimNode node) =>
+        _states.TryGetValue(node, out var state)
+        && state is { Failsafe.WrittenMembers: not null, IsShutdownRequested: false, Operation: null }
+        && node.Server.IsWritable;
+
+    private static bool IsHealthy(SimNode node) =>
+        node
+            is {
+                IsDown: false,
+                Host: { IsFrozen: false, HasExpiredCertificate: false },
+                Agent.Process.IsFrozen: false,
+                Server.Faults.IsDiskHung: false,
+                Guard.CannotStart: false
+            };
+
+    private bool CanReachAllMembers(SimNode node) =>
+        cluster.Nodes.All(other =>
+            other == node
+            || (
+                cluster.World.Network.IsLinkHealthy(node.Name, other.Name)
+                && cluster.World.Network.IsLinkHealthy(other.Name, node.Name)
+            )
+        );
+}

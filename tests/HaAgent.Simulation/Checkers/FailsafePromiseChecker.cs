@@ -1,0 +1,69 @@
+using System.Globalization;
+using System.Text.Json;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Simulation.Agents;
+using HaAgent.Simulation.Cluster;
+using HaAgent.Simulation.Kernel;
+
+namespace HaAgent.Simulation.Checkers;
+
+/// <summary>
+/// Checks that a primary runs without the DCS only while every member in <c>/failsafe</c> has a failsafe promise on
+/// disk. A missing promise leads to two primaries only together with a second fault, so this check finds it earlier
+/// than S1 does.
+/// </summary>
+internal sealed class FailsafePromiseChecker(SimCluster cluster, InvariantExemptions exemptions)
+{
+    /// <summary>Each clock may drift by 0.1% over the longest lease.</summary>
+    private static readonly TimeSpan ClockDriftTolerance = TimeSpan.FromSeconds(0.1);
+
+    private readonly Dictionary<SimHost, TimeSpan> _failsafeUntil = [];
+
+    /// <summary>Returns true while the node may accept writes because of the other members' promises.</summary>
+    public bool HasFailsafeAuthority(SimNode node) =>
+        _failsafeUntil.GetValueOrDefault(node.Host) > cluster.World.Time.Now;
+
+    public void OnEventApplied(SimAgent agent, NodeEvent nodeEvent, NodeState state)
+    {
+        if (
+            nodeEvent is not FailsafeResponsesReceived { PromisedFor: not null }
+            || state.Leadership.Authority is not WriteAuthority.FailsafePromises { Until: var until }
+            || exemptions.IsLockUnreliable
+        )
+        {
+            return;
+        }
+
+        cluster.World.Count("failsafe promises received");
+        var host = agent.Process.Host;
+        var assumed = host.ToSimulationTime(until - new Instant(host.Boottime));
+        _failsafeUntil[host] = cluster.World.Time.Now + assumed;
+        foreach (var node in cluster.Nodes.Where(node => node.Host != host && IsListed(node)))
+        {
+            if (node.PromiseFile.RemainingTime + ClockDriftTolerance < assumed)
+            {
+                cluster.Violations.Add(
+                    "failsafe",
+                    string.Create(
+                        CultureInfo.InvariantCulture,
+                        $"{host} stays primary in failsafe mode for {assumed.TotalSeconds:0.000} s, but the promise "
+                            + $"of {node} lasts only {Math.Max(0, node.PromiseFile.RemainingTime.TotalSeconds):0.000} s"
+                    )
+                );
+            }
+        }
+    }
+
+    private bool IsListed(SimNode node)
+    {
+        if (cluster.Etcd.Find(SimCluster.Prefix + "failsafe") is not { } stored)
+        {
+            return false;
+        }
+
+        using var list = JsonDocument.Parse(stored.Value);
+        return list.RootElement.TryGetProperty(node.Name, out _);
+    }
+}

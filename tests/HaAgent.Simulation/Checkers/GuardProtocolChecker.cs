@@ -1,0 +1,48 @@
+using HaAgent.Guard.Deadlines;
+using HaAgent.Simulation.Cluster;
+
+namespace HaAgent.Simulation.Checkers;
+
+/// <summary>
+/// Checks that agents write the lease guard's deadline record as ADR 10 specifies. After a wrong write, nothing would
+/// stop the primary if the agent froze later.
+/// </summary>
+internal sealed class GuardProtocolChecker(SimCluster cluster, InvariantExemptions exemptions)
+{
+    public long CheckCount { get; private set; }
+
+    /// <summary>
+    /// Called when an agent writes the deadline record. An agent must never overwrite the fired state.
+    /// </summary>
+    public void OnRecordWritten(SimNode node, DeadlineState before, DeadlineState after)
+    {
+        CheckCount++;
+        if (before == DeadlineState.Fired)
+        {
+            cluster.Violations.Add("guard", $"the agent of {node} changed the deadline record from Fired to {after}");
+        }
+
+        var wasDisarmed = before == DeadlineState.Armed && after == DeadlineState.Disarmed;
+        if (wasDisarmed && node.Server.IsWritable && !exemptions.IsLockUnreliable)
+        {
+            cluster.Violations.Add(
+                "guard",
+                $"the agent of {node} disarmed its guard while PostgreSQL accepts writes ({node.ServerState})"
+            );
+        }
+    }
+
+    public void OnPromoteIssued(SimNode node) => RequireArmedGuard(node, "was promoted");
+
+    public void OnBecameWritable(SimNode node) => RequireArmedGuard(node, "accepts writes");
+
+    private void RequireArmedGuard(SimNode node, string action)
+    {
+        CheckCount++;
+        var isExempt = exemptions.IsLockUnreliable || cluster.IsBootstrapping || node.Agent is null;
+        if (node.Guard.State == DeadlineState.Disarmed && !isExempt)
+        {
+            cluster.Violations.Add("guard", $"{node} {action} and its guard is disarmed");
+        }
+    }
+}

@@ -1,0 +1,84 @@
+using HaAgent.Core.Reasons;
+using HaAgent.Simulation.Cluster;
+using HaAgent.Simulation.Postgres;
+
+namespace HaAgent.Simulation.Checkers;
+
+/// <summary>
+/// Checks two invariants: a handover that a candidate confirmed loses no acknowledged commit ("hand-over"), and the
+/// winner of an election does not lag by more than <c>maximum_lag_on_failover</c> ("lag").
+/// </summary>
+internal sealed class HandoverChecker(SimCluster cluster, InvariantExemptions exemptions)
+{
+    /// <summary>The time within which a candidate that has confirmed must be promoted.</summary>
+    private static readonly TimeSpan TakeoverTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly Dictionary<SimPostgresServer, CommitAck> _lastAck = [];
+    private (SimNode From, CommitAck Last, TimeSpan At)? _pendingHandover;
+
+    public long CheckCount { get; private set; }
+
+    /// <summary>Called when the leader deletes the leader key.</summary>
+    public void OnLockReleased(SimNode node)
+    {
+        // The iteration that released the lock has ended, so use the last recorded reason. Ignore a commit that is no
+        // longer in this server's history: it belongs to an earlier handover.
+        _pendingHandover =
+            node.LastReason == ReasonId.HandoverConfirmed
+            && _lastAck.TryGetValue(node.Server, out var last)
+            && node.Server.Contains(last)
+                ? (node, last, cluster.World.Time.Now)
+                : null;
+    }
+
+    public void OnCommitAcknowledged(CommitAck ack) => _lastAck[ack.Server] = ack;
+
+    public void OnLockAcquired(SimNode node, long? optime)
+    {
+        // The data directory may have been lost while the request for the lock was in flight.
+        var wonElection = node.LastReason == ElectionChecker.ElectionReason && !exemptions.IsLockUnreliable;
+        if (wonElection && optime is { } last && node.Server.Directory.Branch is not null)
+        {
+            CheckCount++;
+            var lag = last - (long)node.Server.Directory.Flushed.Value;
+            if (lag > cluster.MaximumLag)
+            {
+                cluster.Violations.Add(
+                    "lag",
+                    $"{node} won the election although it was {lag} bytes behind the leader's last position"
+                );
+            }
+        }
+    }
+
+    public void OnBecameWritable(SimNode node)
+    {
+        if (_pendingHandover is not { } handover || handover.From == node)
+        {
+            return;
+        }
+
+        CheckCount++;
+        _pendingHandover = null;
+        if (cluster.World.Time.Now - handover.At > TakeoverTimeout)
+        {
+            return; // The candidate did not take over. As in any failover, unreplicated commits may be lost.
+        }
+
+        // An agent cannot distinguish two timelines that have the same ID.
+        if (
+            !node.Server.Contains(handover.Last)
+            && !exemptions.IsLockUnreliable
+            && !ElectionChecker.HasDuplicateTimeline(
+                handover.From.Server.Directory.Branch,
+                node.Server.Directory.Branch?.Parent
+            )
+        )
+        {
+            cluster.Violations.Add(
+                "hand-over",
+                $"{node} took over from {handover.From} without the acknowledged commit at {handover.Last.Lsn}"
+            );
+        }
+    }
+}

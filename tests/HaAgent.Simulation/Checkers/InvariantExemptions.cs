@@ -1,0 +1,132 @@
+using System.Text.Json;
+using HaAgent.Guard.Deadlines;
+using HaAgent.Simulation.Cluster;
+
+namespace HaAgent.Simulation.Checkers;
+
+/// <summary>Tracks the periods in which an invariant is not guaranteed. docs/safety.md lists these cases.</summary>
+internal sealed class InvariantExemptions(SimCluster cluster)
+{
+    private TimeSpan _twoWritersAllowedUntil = TimeSpan.MinValue;
+    private TimeSpan _lockUnreliableUntil = TimeSpan.MinValue;
+
+    /// <summary>For each node, the last time at which it could not yet know that a pause had ended.</summary>
+    private readonly Dictionary<SimNode, TimeSpan> _lastUnawareOfResumeAt = [];
+
+    /// <summary>True during a pause, when the operator is responsible for which servers accept writes.</summary>
+    public bool IsPaused { get; private set; }
+
+    /// <summary>True while invariants S1 and S4 are not guaranteed.</summary>
+    public bool AreTwoWritersAllowed => IsPaused || cluster.World.Time.Now <= _twoWritersAllowedUntil;
+
+    /// <summary>
+    /// True while the leader key and its lease may not identify the primary. The invariants about the lock are not
+    /// checked during this time.
+    /// </summary>
+    public bool IsLockUnreliable => AreTwoWritersAllowed || cluster.World.Time.Now <= _lockUnreliableUntil;
+
+    /// <summary>An agent may rely on an earlier state of the DCS for this long.</summary>
+    private TimeSpan LongestLease => TimeSpan.FromSeconds(cluster.LongestTtl + 10);
+
+    public void BeginPause() => IsPaused = true;
+
+    public void EndPause()
+    {
+        IsPaused = false;
+        // A lease that expired during the pause must first be acquired again.
+        AllowTwoWriters(TimeSpan.FromSeconds(cluster.LongestTtl + cluster.Plan.RetryTimeout + 10));
+        foreach (var node in cluster.Nodes)
+        {
+            _lastUnawareOfResumeAt[node] = cluster.World.Time.Now;
+        }
+    }
+
+    /// <summary>
+    /// Must be called regularly. A node that cannot reach the DCS when a pause ends notices the end later.
+    /// </summary>
+    public void Sample()
+    {
+        foreach (var node in cluster.Nodes)
+        {
+            if (MayStillBePaused(node) && !CanReadDcs(node))
+            {
+                _lastUnawareOfResumeAt[node] = cluster.World.Time.Now;
+            }
+        }
+    }
+
+    /// <summary>Returns true if a pause has ended but the node may not have noticed it yet.</summary>
+    public bool MayStillBePaused(SimNode node) =>
+        _lastUnawareOfResumeAt.TryGetValue(node, out var at) && cluster.World.Time.Now - at <= ResumeNoticeDelay;
+
+    /// <summary>Called when the DCS is rolled back or edited. S1 and S4 must still hold.</summary>
+    public void OnDcsRollback() => DistrustLock(LongestLease);
+
+    /// <summary>
+    /// Must be called before the edit. Two writers are allowed only if a node is becoming primary and its member record
+    /// does not show that yet.
+    /// </summary>
+    public void OnLeaderKeyEdit()
+    {
+        OnDcsRollback();
+        if (cluster.Nodes.Any(node => MayBecomeWritable(node) && !IsPublishedAsPrimary(node)))
+        {
+            cluster.World.Count("undetectable: the leader key was edited during a promotion");
+            AllowTwoWriters();
+        }
+    }
+
+    /// <summary>
+    /// Extends the current exemptions, because the agents cannot repair the DCS for <paramref name="duration"/>.
+    /// </summary>
+    public void Extend(TimeSpan duration)
+    {
+        if (AreTwoWritersAllowed)
+        {
+            AllowTwoWriters(duration + LongestLease);
+        }
+
+        if (IsLockUnreliable)
+        {
+            DistrustLock(duration + LongestLease);
+        }
+    }
+
+    /// <summary>
+    /// Allows two writers until every lease has expired. Called after a fault that no agent can detect.
+    /// </summary>
+    public void AllowTwoWriters() => AllowTwoWriters(LongestLease);
+
+    private bool MayBecomeWritable(SimNode node) =>
+        node.Guard.State == DeadlineState.Armed || cluster.Leader == node.Name;
+
+    private bool IsPublishedAsPrimary(SimNode node)
+    {
+        using var record = JsonDocument.Parse(cluster.Etcd.Find(node.MemberKey)?.Value ?? "{}");
+        return node.Server.IsWritable
+            && record.RootElement.TryGetProperty("role", out var role)
+            && role.ValueEquals("primary");
+    }
+
+    private void DistrustLock(TimeSpan duration)
+    {
+        var until = cluster.World.Time.Now + duration;
+        _lockUnreliableUntil = until > _lockUnreliableUntil ? until : _lockUnreliableUntil;
+    }
+
+    private void AllowTwoWriters(TimeSpan duration)
+    {
+        var until = cluster.World.Time.Now + duration;
+        _twoWritersAllowedUntil = until > _twoWritersAllowedUntil ? until : _twoWritersAllowedUntil;
+    }
+
+    /// <summary>
+    /// An agent reads the DCS at least once per <c>loop_wait</c>, and needs one more request to acquire the lock or to
+    /// fence.
+    /// </summary>
+    private TimeSpan ResumeNoticeDelay => TimeSpan.FromSeconds(cluster.Plan.LoopWait + (2 * cluster.Plan.RetryTimeout));
+
+    private bool CanReadDcs(SimNode node) =>
+        node is { IsDown: false, Host.IsFrozen: false, Agent.Process.IsFrozen: false }
+        && cluster.Etcd.IsQuorumReachableFrom(node.Name);
+}

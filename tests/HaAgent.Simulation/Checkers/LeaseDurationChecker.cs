@@ -1,0 +1,42 @@
+using HaAgent.Simulation.Cluster;
+
+namespace HaAgent.Simulation.Checkers;
+
+/// <summary>
+/// Checks that no agent relies on its lease for longer than etcd will keep it. Such an error leads to two primaries
+/// only together with a second fault, so this check finds it earlier than S1 does.
+/// </summary>
+internal sealed class LeaseDurationChecker(SimCluster cluster, InvariantExemptions exemptions)
+{
+    /// <summary>Each clock may drift by 0.1% over the longest lease. The agent's safety margins cover this.</summary>
+    private static readonly TimeSpan ClockDriftTolerance = TimeSpan.FromSeconds(0.1);
+
+    public long CheckCount { get; private set; }
+
+    /// <param name="leaseEnd">The lease expiry that the agent assumes, in ticks of its host's clock.</param>
+    public void OnGuardArmed(SimNode node, long leaseEnd, long leaseId)
+    {
+        if (
+            leaseId == 0
+            || exemptions.IsLockUnreliable
+            || cluster.Etcd.GetRemainingLeaseTime(leaseId) is not { } actual
+        )
+        {
+            return;
+        }
+
+        CheckCount++;
+        var assumed = node.Host.ToSimulationTime(TimeSpan.FromTicks(leaseEnd - node.Host.Boottime));
+        if (assumed > actual + ClockDriftTolerance)
+        {
+            cluster.Violations.Add(
+                "lease",
+                string.Create(
+                    System.Globalization.CultureInfo.InvariantCulture,
+                    $"{node} relies on lease {leaseId:x} for {assumed.TotalSeconds:0.000} s, "
+                        + $"but etcd keeps it for only {actual.TotalSeconds:0.000} s"
+                )
+            );
+        }
+    }
+}

@@ -1,0 +1,78 @@
+using HaAgent.Core.Model;
+using HaAgent.Simulation.Cluster;
+using HaAgent.Simulation.Kernel;
+using HaAgent.Simulation.Postgres;
+
+namespace HaAgent.Simulation.Checkers;
+
+/// <summary>
+/// Simulates a subscriber that reads from the leader's logical replication slot and disconnects at random. It checks
+/// that the slot is never ahead of the subscriber, which would skip changes.
+/// </summary>
+internal sealed class LogicalSlotChecker(SimCluster cluster)
+{
+    private readonly SimRandom _random = cluster.World.CreateRandom("subscriber");
+    private TimeSpan _nextToggleAt;
+    private bool _isDisconnected;
+    private int _knownSlotCreations;
+    private string _systemIdentifier = "";
+    private SimNode? _publisher;
+    private WalBranch? _branch;
+    private Lsn _position;
+
+    public void Consume()
+    {
+        var now = cluster.World.Time.Now;
+        if (now >= _nextToggleAt)
+        {
+            (_isDisconnected, _nextToggleAt) = (!_isDisconnected, now + _random.Seconds(2, 40));
+        }
+
+        if (
+            _isDisconnected
+            || cluster.LeaderNode is not { Server: { IsWritable: true, Directory: var directory } } leader
+            || directory.Slots.GetValueOrDefault(ClusterPlan.LogicalSlot)
+                is not { IsPhysical: false, IsLost: false } slot
+        )
+        {
+            return;
+        }
+
+        if (
+            _knownSlotCreations != cluster.Postgres.LogicalSlotsCreated
+            || _systemIdentifier != directory.SystemIdentifier
+        )
+        {
+            // The slot was created again, or this is a different cluster after a DCS wipe. In both cases the subscriber
+            // must copy its tables again.
+            cluster.World.Count("subscriber copied its tables");
+            _position = slot.Confirmed;
+        }
+        else if (slot.Confirmed > _position && !directory.Branch!.Includes(_branch!, _position, directory.Flushed))
+        {
+            // The subscriber has read from a timeline that a failover abandoned. No slot can continue from there.
+            cluster.World.Count("subscriber copied its tables");
+            _position = slot.Confirmed;
+        }
+        else if (slot.Confirmed > _position)
+        {
+            cluster.Violations.Add(
+                "slots",
+                $"the logical slot of {leader} is at {slot.Confirmed}, but its subscriber is only at {_position}"
+            );
+        }
+        else if (leader != _publisher)
+        {
+            cluster.World.Count("subscriber continued on another primary");
+        }
+
+        (_knownSlotCreations, _systemIdentifier, _publisher) = (
+            cluster.Postgres.LogicalSlotsCreated,
+            directory.SystemIdentifier,
+            leader
+        );
+        _branch = directory.Branch;
+        _position = Lsn.Max(_position, directory.Flushed);
+        slot.Confirmed = slot.Restart = Lsn.Max(slot.Confirmed, directory.Flushed);
+    }
+}

@@ -1,0 +1,77 @@
+using HaAgent.Core.Model;
+using HaAgent.Core.Status;
+using HaAgent.Simulation.Cluster;
+
+namespace HaAgent.Simulation.Checkers;
+
+/// <summary>Tracks which members could have polled which other members for their role and WAL position.</summary>
+internal sealed class PeerReachability(SimCluster cluster)
+{
+    /// <summary>A member that was unreachable within this time may have missed the poll.</summary>
+    public static readonly TimeSpan StabilityWindow = TimeSpan.FromSeconds(15);
+
+    private readonly Dictionary<(SimNode From, SimNode To), TimeSpan> _unreachableAt = [];
+
+    /// <summary>Called before each round of client writes.</summary>
+    public void Sample()
+    {
+        foreach (var peer in cluster.Nodes)
+        {
+            var canRespond = CanRespond(peer);
+            foreach (var node in cluster.Nodes)
+            {
+                if (node != peer && !(canRespond && CanPoll(node, peer)))
+                {
+                    _unreachableAt[(node, peer)] = cluster.World.Time.Now;
+                }
+            }
+        }
+    }
+
+    /// <summary>
+    /// Takes an extra sample, because a member may withhold its position only briefly between two regular samples.
+    /// </summary>
+    public void OnIterationCompleted(NodeStatus status)
+    {
+        if (status.WithholdsPosition)
+        {
+            Sample();
+        }
+    }
+
+    /// <summary>
+    /// Returns the members that <paramref name="node"/> could have polled at any time within
+    /// <see cref="StabilityWindow"/>.
+    /// </summary>
+    public SimNode[] GetReachablePeers(SimNode node)
+    {
+        Sample();
+        var since = cluster.World.Time.Now - StabilityWindow;
+        var peers = cluster.Nodes.Where(peer => peer != node);
+        return [.. peers.Where(peer => _unreachableAt.GetValueOrDefault((node, peer)) <= since)];
+    }
+
+    private bool CanRespond(SimNode node) =>
+        node is { Host: { IsFrozen: false, HasExpiredCertificate: false }, Server.Faults.IsDiskHung: false }
+        && ReportsPosition(node)
+        && cluster.Etcd.Keyspace.Find(node.MemberKey) is not null;
+
+    private static bool ReportsPosition(SimNode node)
+    {
+        if (
+            node.Agent is not { Process.IsFrozen: false, StatusBoard.Latest: { } status }
+            || status.IsStale(new Instant(node.Host.Boottime))
+        )
+        {
+            return false;
+        }
+
+        return node.Server.Instance is { CanServeNewConnections: true } run
+            && (!run.IsInRecovery || (run.Startup.HasReplayedLocalWal && !status.WithholdsPosition));
+    }
+
+    private bool CanPoll(SimNode node, SimNode peer) =>
+        node is { Host.IsFrozen: false, Agent: null or { Process.IsFrozen: false } }
+        && cluster.World.Network.IsLinkHealthy(node.Name, peer.Name)
+        && cluster.World.Network.IsLinkHealthy(peer.Name, node.Name);
+}

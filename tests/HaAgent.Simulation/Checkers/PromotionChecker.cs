@@ -1,0 +1,59 @@
+using HaAgent.Guard.Deadlines;
+using HaAgent.Simulation.Cluster;
+
+namespace HaAgent.Simulation.Checkers;
+
+/// <summary>Checks invariant S3: a server becomes primary only while its node holds the leader lock.</summary>
+/// <remarks>
+/// An agent may decide to promote in time, freeze, and issue the promotion after the lock has expired. That is allowed
+/// if the lease guard is armed with a deadline that has passed, because the guard then stops the server.
+/// </remarks>
+internal sealed class PromotionChecker(
+    SimCluster cluster,
+    InvariantExemptions exemptions,
+    FailsafePromiseChecker failsafe
+)
+{
+    public long CheckCount { get; private set; }
+
+    public void OnPromoteIssued(SimNode node)
+    {
+        CheckCount++;
+        if (HoldsLockOrIsExempt(node) || IsGuardDue(node))
+        {
+            return;
+        }
+
+        cluster.Violations.Add("S3", $"{node} was promoted while the leader key holds {cluster.Leader ?? "nothing"}");
+    }
+
+    /// <summary>Called when a server starts to accept writes, after a promotion or a start as primary.</summary>
+    public void OnBecameWritable(SimNode node)
+    {
+        CheckCount++;
+        var hasAuthority = HoldsLockOrIsExempt(node) || failsafe.HasFailsafeAuthority(node);
+        if (!hasAuthority && !node.HasJustThawed && !node.IsUnguarded)
+        {
+            cluster.Violations.Add(
+                "S3",
+                $"{node} became writable while the leader key holds {cluster.Leader ?? "nothing"}"
+            );
+        }
+    }
+
+    private bool HoldsLockOrIsExempt(SimNode node) =>
+        cluster.Leader == node.Name || exemptions.IsLockUnreliable || cluster.IsBootstrapping;
+
+    private bool IsGuardDue(SimNode node)
+    {
+        var isDue =
+            node.Guard.State == DeadlineState.Fired
+            || (node.Guard.Deadline is { } deadline && deadline <= node.Host.Boottime);
+        if (isDue)
+        {
+            cluster.World.Count("promotion after the deadline, under an armed guard");
+        }
+
+        return isDue;
+    }
+}

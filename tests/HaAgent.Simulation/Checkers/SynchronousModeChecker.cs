@@ -1,0 +1,184 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Election;
+using HaAgent.Core.Model;
+using HaAgent.Simulation.Agents;
+using HaAgent.Simulation.Cluster;
+using HaAgent.Simulation.Etcd;
+using HaAgent.Simulation.Postgres;
+
+namespace HaAgent.Simulation.Checkers;
+
+/// <summary>
+/// Applies invariant S4 to a running cluster: every later primary has each synchronously acknowledged commit.
+/// </summary>
+/// <remarks>
+/// A bug causes an actual loss only with unlucky timing, so this class also checks the <c>/sync</c> key and the
+/// election rules that prevent the loss.
+/// </remarks>
+internal sealed class SynchronousModeChecker
+{
+    private readonly SimCluster _cluster;
+    private readonly InvariantExemptions _exemptions;
+    private readonly FailoverRequestTracker _failovers;
+    private readonly CommitDurabilityChecker _durability;
+    private readonly List<CommitAck> _acks = [];
+    private readonly Dictionary<SimAgent, ImmutableDictionary<NodeName, PeerReading>> _peerReadings = [];
+    private SyncKeyValue? _sync;
+    private CommitAck? _lastAck;
+    private string? _lastPrimary;
+
+    public SynchronousModeChecker(SimCluster cluster, InvariantExemptions exemptions, FailoverRequestTracker failovers)
+    {
+        _failovers = failovers;
+        _cluster = cluster;
+        _exemptions = exemptions;
+        _durability = new CommitDurabilityChecker(cluster.Violations);
+        cluster.EventApplied += (agent, _, state) => _peerReadings[agent] = state.Peers.Readings;
+    }
+
+    /// <summary>
+    /// True if S4 is not guaranteed: two writers are allowed, or synchronous mode is or was turned off.
+    /// </summary>
+    private bool IsExempt =>
+        _exemptions.AreTwoWritersAllowed || _cluster.WasSynchronousModeDisabled || _cluster.Synchronous.Mode == "off";
+
+    /// <summary><c>/sync</c> as a leader last wrote it, even if the DCS has lost that since.</summary>
+    public SyncKeyValue? LastSync { get; private set; }
+
+    /// <summary>Stops checking the commits that match <paramref name="isExempt"/>.</summary>
+    /// <returns>True if any commit matched.</returns>
+    public bool Forget(Func<CommitAck, bool> isExempt) => _durability.Forget(commit => isExempt(_acks[(int)commit.Id]));
+
+    public void OnCommitAcknowledged(CommitAck ack)
+    {
+        if (_cluster.Leader != ack.Server.Name && !HasLostLockUnknowingly(ack.Server))
+        {
+            return; // S1 covers a second writer. Where one is allowed, its commits are not guaranteed.
+        }
+
+        if (ack.StandbyConfirmations > 0)
+        {
+            _cluster.World.Count("commit waited for a standby");
+            _durability.OnCommitAcknowledged(new(_acks.Count, IsSynchronous: true));
+            _acks.Add(ack);
+        }
+
+        ClearRevertedFlags(ack);
+        _lastAck = ack;
+        CheckElectableStandbys();
+    }
+
+    /// <summary>Called when the <c>/sync</c> key is written or deleted.</summary>
+    public void OnSyncKeyChanged(string? value, KeyChangeCause cause)
+    {
+        _cluster.World.Log.Write("etcd", $"/sync is {value ?? "deleted"}");
+        if (cause == KeyChangeCause.Rollback)
+        {
+            // No election may use this value. Until a leader writes the key again, check only for actual losses.
+            _sync = null;
+            return;
+        }
+
+        _sync = LastSync = value is null ? null : SyncKeyValue.Parse(value);
+        CheckElectableStandbys();
+    }
+
+    /// <summary>Called when a node acquires the leader lock that it did not hold before.</summary>
+    public void OnLockAcquired(SimNode winner)
+    {
+        if (_failovers.IsForced(winner))
+        {
+            _durability.Forget(); // In a manual failover, the operator accepts data loss.
+        }
+
+        if (winner.LastReason != ElectionChecker.ElectionReason || IsExempt || _exemptions.IsLockUnreliable)
+        {
+            return;
+        }
+
+        if (winner.Agent is not { } agent || _sync is not { } sync || sync.Leader == winner.Name)
+        {
+            return;
+        }
+
+        var polled = _peerReadings[agent]
+            .Values.Where(reading => reading.Response is PeerResponse.Answered { Position.IsKnown: true })
+            .Select(reading => reading.Name.Value)
+            .Append(winner.Name)
+            .ToHashSet();
+        // The former primary has every commit, even if it could not write its name to /sync.
+        if (!polled.Contains(sync.Leader) && winner.Name != _lastPrimary)
+        {
+            _cluster.World.Count("synchronous elections checked");
+            var quorum =
+                sync.Standbys.Length == 0
+                    ? new CommitQuorum(new HashSet<string> { sync.Leader }, Confirmations: 1)
+                    : new CommitQuorum(sync.Standbys.ToHashSet(), sync.Standbys.Length - sync.Quorum);
+            _durability.OnElected(winner.Name, quorum, polled);
+        }
+    }
+
+    public void OnBecameWritable(SimNode node)
+    {
+        _lastPrimary = _cluster.Leader == node.Name ? node.Name : _lastPrimary;
+        if (IsExempt || _failovers.IsForced(node))
+        {
+            _durability.Forget();
+            return;
+        }
+
+        if (_cluster.Leader != node.Name)
+        {
+            return; // S3 covers a server that becomes writable without the lock.
+        }
+
+        // Ignore a commit if faults destroyed every copy of it. That exceeds what synchronous replication tolerates.
+        Forget(ack => !_cluster.Nodes.Any(other => other.Server.Contains(ack)));
+        _durability.OnBecamePrimary(node.Name, commit => node.Server.Contains(_acks[(int)commit.Id]));
+    }
+
+    /// <summary>
+    /// After a rollback or an edit of the leader key, the running primary's commits are still guaranteed.
+    /// </summary>
+    private bool HasLostLockUnknowingly(Postgres.SimPostgresServer server) =>
+        server.Name == _lastPrimary
+        && _exemptions.IsLockUnreliable
+        && !_exemptions.AreTwoWritersAllowed
+        && _cluster.Find(server.Name) is { HasJustThawed: false, IsUnguarded: false };
+
+    private void ClearRevertedFlags(CommitAck ack)
+    {
+        foreach (var node in _cluster.Nodes)
+        {
+            var directory = node.Server.Directory;
+            directory.IsReverted = directory.IsReverted && !directory.Contains(_lastAck ?? ack);
+        }
+    }
+
+    /// <summary>
+    /// Checks that every set of standbys that could elect a leader now includes one with the last acknowledged commit.
+    /// </summary>
+    private void CheckElectableStandbys()
+    {
+        if (_sync is not { } sync || _lastAck is not { } ack || sync.Leader != ack.Server.Name || IsExempt)
+        {
+            return;
+        }
+
+        // The leader cannot know immediately that a standby was reverted. That standby must abstain on its own.
+        var lacking = sync
+            .Standbys.Where(name =>
+                _cluster.Find(name)?.Server is { Instance.IsInRecovery: true, Directory.IsReverted: false } standby
+                && !standby.Contains(ack)
+            )
+            .ToArray();
+        if (lacking.Length > sync.Quorum)
+        {
+            _cluster.Violations.Add(
+                "S4",
+                $"/sync (quorum {sync.Quorum}) allows the election of {string.Join(" or ", lacking)} "
+                    + $"without the last commit of {sync.Leader}"
+            );
+        }
+    }
+}

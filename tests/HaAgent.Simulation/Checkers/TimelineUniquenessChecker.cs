@@ -1,0 +1,61 @@
+using HaAgent.Simulation.Cluster;
+using HaAgent.Simulation.Postgres;
+
+namespace HaAgent.Simulation.Checkers;
+
+/// <summary>
+/// Checks part of invariant S7: no agent starts a timeline with an ID that another server has already used.
+/// </summary>
+internal sealed class TimelineUniquenessChecker(SimCluster cluster)
+{
+    private readonly Dictionary<(string System, uint Number), WalBranch> _used = [];
+
+    /// <summary>
+    /// The timelines that started while etcd was out of space, so that their IDs could not be reserved. The agent
+    /// promotes anyway, because waiting would leave the cluster without a primary.
+    /// </summary>
+    private readonly HashSet<WalBranch> _unreserved = [];
+
+    /// <summary>The servers that an operator promoted. PostgreSQL chose their timeline IDs without the agent.</summary>
+    private readonly HashSet<SimPostgresServer> _manuallyPromoted = [];
+
+    public void OnPromoteIssued(SimPostgresServer server, string originator)
+    {
+        if (originator == "agent")
+        {
+            _manuallyPromoted.Remove(server);
+        }
+        else
+        {
+            _manuallyPromoted.Add(server);
+        }
+    }
+
+    public void OnBecameWritable(SimPostgresServer server)
+    {
+        var branch = server.Directory.Branch!.TimelineStart; // A primary always has a branch.
+
+        if (cluster.Etcd.RefusesWrites)
+        {
+            _unreserved.Add(branch);
+        }
+
+        var key = (server.Directory.SystemIdentifier, branch.TimelineId.Value);
+        if (_used.TryAdd(key, branch) || _used[key] == branch)
+        {
+            cluster.World.Count("timelines checked");
+        }
+        else if (
+            !_manuallyPromoted.Contains(server)
+            && !cluster.Etcd.WasRolledBack
+            && !_unreserved.Contains(_used[key])
+        )
+        {
+            cluster.Violations.Add("S7", $"{server.Name} started a second timeline {branch.TimelineId}");
+        }
+        else
+        {
+            cluster.World.Count("timeline ID reused after a manual promotion or a DCS failure");
+        }
+    }
+}

@@ -1,0 +1,200 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Core.Status;
+using HaAgent.Simulation.Cluster;
+using HaAgent.Simulation.Postgres;
+
+namespace HaAgent.Simulation.Checkers;
+
+/// <summary>
+/// Checks the invariant "gate": regardless of how it obtained the leader lock, an agent does not make its server
+/// writable if it can know that another member is primary or that its own data is behind.
+/// </summary>
+/// <remarks>
+/// The evidence is evaluated at the time of the decision. The violation is reported only if the server then becomes
+/// writable.
+/// </remarks>
+internal sealed class WriteGateChecker(
+    SimCluster cluster,
+    InvariantExemptions exemptions,
+    PeerReachability reachability,
+    FailoverRequestTracker failovers,
+    ElectionChecker elections
+)
+{
+    /// <summary>A member's position counts only after it has held it for this long, so that any poll saw it.</summary>
+    private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(5);
+
+    /// <summary>Clients write at least every 200 ms, so a longer gap means that WAL has stopped arriving.</summary>
+    private static readonly TimeSpan LongestWalGap = TimeSpan.FromSeconds(1);
+
+    private readonly Dictionary<SimNode, NodeSamples> _samples = cluster.Nodes.ToDictionary(
+        node => node,
+        _ => new NodeSamples()
+    );
+    private TimeSpan _sampledAt;
+
+    private TimeSpan Now => cluster.World.Time.Now;
+
+    /// <summary>Called before each round of client writes.</summary>
+    public void Sample()
+    {
+        var isSampleDue = Now - _sampledAt >= SampleInterval;
+        _sampledAt = isSampleDue ? Now : _sampledAt;
+        foreach (var node in cluster.Nodes)
+        {
+            var (samples, directory) = (_samples[node], node.Server.Directory);
+            if (!node.Server.IsWritable)
+            {
+                samples.NotWritableAt = Now;
+            }
+
+            if (directory.Written != samples.Written && node.Server.Instance is { Receiver.IsStreaming: true })
+            {
+                samples.ReceivingSince = Now - samples.ReceivedAt > LongestWalGap ? Now : samples.ReceivingSince;
+                (samples.Written, samples.ReceivedAt) = (directory.Written, Now);
+            }
+
+            if (isSampleDue)
+            {
+                samples.PreviousPosition = samples.LatestPosition;
+                samples.LatestPosition = directory.Branch is { } branch ? (branch, directory.Flushed) : null;
+            }
+        }
+    }
+
+    /// <summary>Called when the leader key changes to another name.</summary>
+    public void OnLockAcquired(string holder)
+    {
+        if (cluster.Find(holder) is { } node)
+        {
+            _samples[node].ReachableAtLockAcquisition = reachability.GetReachablePeers(node);
+        }
+    }
+
+    /// <summary>Called when the node's agent decides to promote its server or to start it as primary.</summary>
+    public void OnDecidedToBecomePrimary(SimNode node, NodeStatus status, bool isPromotion)
+    {
+        _samples[node].Finding = null;
+        var isPaused = status.IsPaused || exemptions.IsPaused;
+        if (node.Server.Directory.Branch is null || isPaused || failovers.IsForced(node))
+        {
+            return;
+        }
+
+        cluster.World.Count("write gates checked");
+        var peers = reachability
+            .GetReachablePeers(node)
+            .Where(peer => peer.Server.Directory.SystemIdentifier == node.Server.Directory.SystemIdentifier)
+            .ToArray();
+        _samples[node].Finding = CheckOtherPrimary(peers)
+            ?? CheckIncomingWal(node)
+            ?? CheckNodeRecord(node)
+            ?? CheckStatusKey(node, status.Cluster?.Status ?? ClusterStatus.Empty, isPromotion)
+            ?? CheckPeerPositions(node, peers, isPromotion);
+    }
+
+    public void OnBecameWritable(SimNode node)
+    {
+        if (_samples[node].Finding is { } finding && !exemptions.IsPaused)
+        {
+            cluster.Violations.Add("gate", $"{node} became writable although {finding}");
+        }
+
+        _samples[node].Finding = null;
+    }
+
+    private string? CheckOtherPrimary(SimNode[] peers) =>
+        Array.Find(peers, IsSteadyPrimary) is { } primary ? $"{primary} was primary and reachable" : null;
+
+    private bool IsSteadyPrimary(SimNode node) =>
+        node.Server.IsWritable && Now - _samples[node].NotWritableAt >= PeerReachability.StabilityWindow;
+
+    private string? CheckIncomingWal(SimNode node)
+    {
+        var samples = _samples[node];
+        var isReceiving =
+            Now - samples.ReceivedAt <= LongestWalGap
+            && Now - samples.ReceivingSince >= PeerReachability.StabilityWindow;
+        var source = cluster.Nodes.FirstOrDefault(peer => IsSteadyPrimary(peer) && node.StreamsFrom(peer));
+        return isReceiving && source is not null ? $"it was still receiving WAL from {source}" : null;
+    }
+
+    private static string? CheckNodeRecord(SimNode node)
+    {
+        var directory = node.Server.Directory;
+        if (node.RecordFile.Saved is not { } record || record.SystemIdentifier != directory.SystemIdentifier)
+        {
+            return null;
+        }
+
+        return directory.IsReverted && IsBehind(directory.WalEnd, record.Reached)
+            ? $"its WAL ended at {directory.WalEnd} and its record showed {record.Reached}"
+            : null;
+    }
+
+    private static string? CheckStatusKey(SimNode node, ClusterStatus status, bool isPromotion)
+    {
+        var end = node.Server.Directory.WalEnd;
+        var flushed = new WalPosition(status.Timeline, status.Flushed.GetValueOrDefault(node.Name));
+        if (IsBehind(end, flushed))
+        {
+            return $"its WAL ended at {end} and /status showed that it had flushed {flushed}";
+        }
+
+        // A standby may lag behind the leader's position. A server that continues the leader's timeline may not.
+        var optime = new WalPosition(status.Timeline, status.Optime);
+        return !isPromotion && (end.Timeline < status.Timeline || IsBehind(end, optime))
+            ? $"its WAL ended at {end} and /status showed {optime}"
+            : null;
+    }
+
+    private static bool IsBehind(WalPosition end, WalPosition known) =>
+        known.Lsn.IsRecordEnd && end.Timeline <= known.Timeline && end.Lsn < known.Lsn;
+
+    private string? CheckPeerPositions(SimNode node, SimNode[] peers, bool isPromotion)
+    {
+        if (isPromotion && failovers.IsCandidate(node))
+        {
+            return null; // The invariant "hand-over" covers a switchover.
+        }
+
+        var own = node.Server.Directory;
+
+        // An election compares positions before the lock is acquired. With a pre_promote script, that can be long
+        // before the promotion.
+        var candidates = isPromotion
+            ? peers.Intersect(_samples[node].ReachableAtLockAcquisition).Where(elections.IsEligible)
+            : peers;
+        foreach (var peer in candidates)
+        {
+            var hasMore =
+                _samples[peer].PreviousPosition is var (branch, end)
+                && end > own.Written
+                && end.IsRecordEnd
+                // The caller has checked that the branch is not null.
+                && branch.Includes(own.Branch!, own.Written, end);
+            if (hasMore)
+            {
+                return $"its WAL ended at {own.WalEnd} and {peer} reported {peer.Server.Directory.WalEnd}";
+            }
+        }
+
+        return null;
+    }
+
+    private sealed class NodeSamples
+    {
+        public TimeSpan NotWritableAt { get; set; }
+        public SimNode[] ReachableAtLockAcquisition { get; set; } = [];
+        public Lsn Written { get; set; }
+        public TimeSpan ReceivedAt { get; set; }
+        public TimeSpan ReceivingSince { get; set; }
+        public (WalBranch Branch, Lsn End)? LatestPosition { get; set; }
+
+        public (WalBranch Branch, Lsn End)? PreviousPosition { get; set; }
+
+        /// <summary>Why the last decision to become writable was wrong; null if it was right.</summary>
+        public string? Finding { get; set; }
+    }
+}

@@ -1,0 +1,29 @@
+using HaAgent.Simulation.Cluster;
+using HaAgent.Simulation.Etcd;
+
+namespace HaAgent.Simulation.Checkers;
+
+/// <summary>
+/// Checks that the DCS client never reports a write as refused if the write took effect. The agent would then assume
+/// that it had lost a race that the other members see it as having won. Reporting an unknown outcome is always allowed.
+/// </summary>
+internal sealed class WriteOutcomeChecker(SimCluster cluster)
+{
+    public void OnWriteRefused(SimNode node, string key, bool isDelete, TrackedDcsCall call)
+    {
+        cluster.World.Count("refused writes checked");
+        if (call.Revision == 0 || cluster.Etcd.WasRolledBack)
+        {
+            return; // Revisions restart after a rollback, so they cannot be compared.
+        }
+
+        var current = cluster.Etcd.Find(SimCluster.Prefix + key);
+        if (isDelete ? current is null : current?.ModRevision == call.Revision)
+        {
+            cluster.Violations.Add(
+                "answers",
+                $"the write of {key} by {node} was reported as refused, but took effect at revision {call.Revision}"
+            );
+        }
+    }
+}

@@ -1,0 +1,31 @@
+namespace HaAgent.Simulation.Kernel;
+
+/// <summary>A violation of an invariant.</summary>
+/// <param name="At">The simulation time of the violation.</param>
+/// <param name="Invariant">The id of the invariant, for example <c>S1</c>. docs/simulation.md lists the ids.</param>
+/// <param name="Message">A description for the failure report.</param>
+internal sealed record Violation(TimeSpan At, string Invariant, string Message)
+{
+    public override string ToString() =>
+        FormattableString.Invariant($"{At.TotalSeconds:0.000000} s: {Invariant}: {Message}");
+}
+
+/// <summary>Collects the first few violations of a run. The later ones are often consequences of the first.</summary>
+internal sealed class ViolationCollector(SimWorld world)
+{
+    private const int MaxCount = 5;
+
+    private readonly List<Violation> _violations = [];
+
+    public IReadOnlyList<Violation> All => _violations;
+
+    public void Add(string invariant, string message)
+    {
+        if (_violations.Count < MaxCount)
+        {
+            var violation = new Violation(world.Time.Now, invariant, message);
+            _violations.Add(violation);
+            world.Log.Write("VIOLATION", $"{invariant}: {message}");
+        }
+    }
+}

@@ -1,0 +1,131 @@
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Simulation.Postgres;
+
+/// <summary>
+/// Simulates the commands that create a data directory: initdb, pg_basebackup and a restore from a backup.
+/// </summary>
+internal static class SimDataDirectoryTools
+{
+    private static readonly Lsn FirstCheckpoint = new(0x1500028);
+
+    /// <param name="onExit">Receives the error message, or null on success.</param>
+    public static SimTool InitDb(SimPostgresServer server, Action<string?> onExit)
+    {
+        var tool = new SimTool(server, "initdb", onExit);
+        server.Directory.Content = DirectoryContent.Partial;
+        tool.Process.After(server.Random.Seconds(0.5, 2), () => server.WhenDiskResponds(() =>
+                tool.Process.Deliver(() =>
+                {
+                    if (server.Faults.IsDiskFull)
+                    {
+                        tool.Exit("no space left on device");
+                        return;
+                    }
+
+                    var directory = server.Directory;
+                    var end = new Lsn(FirstCheckpoint.Value + SimCheckpoint.Length);
+                    var branch = server.Environment.NewBranch(new(1), null, Lsn.Unknown, server);
+                    branch.Extend(end);
+                    branch.Add(new(branch, FirstCheckpoint, FirstCheckpoint, end));
+                    directory.Content = DirectoryContent.Initialized;
+                    directory.SystemIdentifier = server.Environment.NewSystemIdentifier();
+                    directory.CopyId = server.Environment.NewCopyId();
+                    directory.Branch = branch;
+                    directory.HighestKnownTimeline = branch.TimelineId;
+                    directory.Written = directory.Flushed = end;
+                    directory.Checkpoint = branch.FindLastCheckpoint(end);
+                    directory.State = ControlState.ShutDown;
+                    server.Log($"initdb created system {directory.SystemIdentifier}");
+                    server.World.Count("initdb");
+                    tool.Exit(null);
+                })
+            ));
+        return tool;
+    }
+
+    public static SimTool BaseBackup(SimPostgresServer target, string sourceUrl, Action<string?> onExit)
+    {
+        var tool = new SimTool(target, "pg_basebackup", onExit);
+        target.Directory.Content = DirectoryContent.Partial;
+        tool.Process.After(target.Random.Milliseconds(5, 50), () =>
+        {
+            if (
+                target.Environment.Find(sourceUrl) is not { Instance: { CanServeNewConnections: true } instance } source
+                || !target.World.Network.AreConnected(target.Host.Name, source.Host.Name)
+            )
+            {
+                Fail(target, tool, "could not connect to the source");
+                return;
+            }
+
+            target.Log($"base backup from {source.Name} begins");
+
+            // A base backup starts with a checkpoint on the source.
+            var checkpoint = source.Directory.Checkpoint!;
+            instance.Checkpoint(() => checkpoint = source.Directory.Checkpoint!);
+            var duration = target.Random.Seconds(1, 20);
+            var fails = target.Faults.FailNextBackup;
+            target.Faults.FailNextBackup = false;
+            new SimFileTransfer(target, source, tool).Run(fails ? duration / 2 : duration, error =>
+            {
+                error ??= fails ? "could not read a file" : target.Faults.DiskFullError;
+                if (error is not null)
+                {
+                    Fail(target, tool, error);
+                    return;
+                }
+
+                CopyFiles(target, source, checkpoint);
+                tool.Exit(null);
+            });
+        });
+        return tool;
+    }
+
+    /// <summary>Simulates a replica creation method that restores an old backup.</summary>
+    public static SimTool Restore(SimPostgresServer server, SimDirectory backup, Action<string?> onExit)
+    {
+        var tool = new SimTool(server, "restore", onExit);
+        server.Directory.Content = DirectoryContent.Partial;
+        tool.Process.After(server.Random.Seconds(0.5, 5), () =>
+        {
+            server.RestoreBackup(backup);
+            server.Directory.HasCreationMarker = true; // The agent removes its marker file after the method has exited.
+            tool.Exit(null);
+        });
+        return tool;
+    }
+
+    private static void CopyFiles(SimPostgresServer target, SimPostgresServer source, SimCheckpoint checkpoint)
+    {
+        var directory = target.Directory;
+        var sourceDirectory = source.Directory;
+        directory.Content = DirectoryContent.Initialized;
+        directory.SystemIdentifier = sourceDirectory.SystemIdentifier;
+        directory.CopyId = target.Environment.NewCopyId();
+        directory.Branch = sourceDirectory.Branch;
+        directory.HighestKnownTimeline = sourceDirectory.HighestKnownTimeline;
+        directory.DynamicConfig = sourceDirectory.DynamicConfig;
+        directory.Written = directory.Flushed = sourceDirectory.Flushed;
+        directory.OldestLsn = checkpoint.Redo;
+        directory.Checkpoint = checkpoint;
+        directory.HasBackupLabel = true;
+        directory.HasStandbySignal = sourceDirectory.HasStandbySignal;
+        directory.MinimumRecoveryEnd = sourceDirectory.HasStandbySignal
+            ? (sourceDirectory.Branch!, sourceDirectory.Flushed)
+            : null;
+        directory.State = sourceDirectory.State;
+        target.Log($"is a base backup of {source.Name} at {sourceDirectory.Branch}:{sourceDirectory.Flushed}");
+        target.World.Count("base backup done");
+        target.Environment.RaiseCloned(target, source);
+    }
+
+    private static void Fail(SimPostgresServer target, SimTool tool, string error)
+    {
+        target.Log($"base backup failed: {error}");
+        target.World.Count("base backup failed");
+        tool.Exit(error);
+    }
+}

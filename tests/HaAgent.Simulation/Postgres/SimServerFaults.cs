@@ -1,0 +1,85 @@
+using HaAgent.Simulation.Kernel;
+
+namespace HaAgent.Simulation.Postgres;
+
+/// <summary>The injected faults of one server, and the random durations of its operations.</summary>
+internal sealed class SimServerFaults(SimRandom random)
+{
+    private TimeSpan _slowStop;
+    private TimeSpan _slowRecovery;
+    private TimeSpan _slowPromote;
+    private TimeSpan _slowCheckpoint;
+
+    public bool IsDiskFull { get; set; }
+
+    /// <summary>The error that a write to the disk returns, or null if the disk has free space.</summary>
+    public string? DiskFullError => IsDiskFull ? "no space left on device" : null;
+
+    /// <summary>While true, every process that uses the disk blocks and cannot even be killed.</summary>
+    public bool IsDiskHung { get; set; }
+
+    public bool FailNextBackup { get; set; }
+    public bool FailNextRewind { get; set; }
+
+    /// <summary>The backup that the next replica creation restores instead of running pg_basebackup.</summary>
+    public SimDirectory? BackupForNextClone { get; set; }
+
+    /// <summary>If true, the agent's next attempt to remove the data directory fails with <c>EBUSY</c>.</summary>
+    public bool FailNextRemoval { get; set; }
+
+    public void SlowNextStop(TimeSpan extraTime) => _slowStop = extraTime;
+
+    public void SlowNextRecovery(TimeSpan extraTime) => _slowRecovery = extraTime;
+
+    public void SlowNextPromote(TimeSpan extraTime) => _slowPromote = extraTime;
+
+    public void SlowNextCheckpoint(TimeSpan extraTime) => _slowCheckpoint = extraTime;
+
+    public TimeSpan NextLaunchTime() => random.Milliseconds(50, 300);
+
+    public TimeSpan NextCrashRecoveryTime() => random.Milliseconds(100, 3000) + TakeOnce(ref _slowRecovery);
+
+    public TimeSpan NextStandbyRecoveryTime() => random.Milliseconds(10, 400) + TakeOnce(ref _slowRecovery);
+
+    public TimeSpan NextPromotionTime(out bool isSlow)
+    {
+        isSlow = _slowPromote > TimeSpan.Zero;
+        return random.Milliseconds(20, 500) + TakeOnce(ref _slowPromote);
+    }
+
+    public TimeSpan NextCheckpointTime() =>
+        random.Milliseconds(5, random.NextBool(0.2) ? 3000 : 200) + TakeOnce(ref _slowCheckpoint);
+
+    public TimeSpan NextBackendExitTime() => random.Milliseconds(1, 15);
+
+    public TimeSpan NextShutdownCheckpointTime() => random.Milliseconds(50, 500) + TakeOnce(ref _slowStop);
+
+    public TimeSpan NextShutdownRestartpointTime() => random.Milliseconds(10, 200) + TakeOnce(ref _slowStop);
+
+    /// <summary>Returns the time from SIGQUIT until the last process has exited.</summary>
+    public TimeSpan NextImmediateShutdownTime() => random.Milliseconds(1, 10);
+
+    /// <summary>Returns the time that a backend needs to notice that the postmaster has died.</summary>
+    public TimeSpan NextOrphanExitTime() => random.Milliseconds(1, 30);
+
+    private static TimeSpan TakeOnce(ref TimeSpan extraTime)
+    {
+        var taken = extraTime;
+        extraTime = TimeSpan.Zero;
+        return taken;
+    }
+}
+
+internal enum HangKind
+{
+    /// <summary>All processes are stopped, as by SIGSTOP or a frozen cgroup.</summary>
+    AllProcesses,
+
+    /// <summary>
+    /// The postmaster accepts no connections and reacts only to SIGKILL. Existing sessions keep working.
+    /// </summary>
+    PostmasterOnly,
+
+    /// <summary>The disk does not respond. All processes block, and none can be killed until it responds.</summary>
+    Disk,
+}

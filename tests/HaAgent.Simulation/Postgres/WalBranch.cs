@@ -1,0 +1,142 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+
+namespace HaAgent.Simulation.Postgres;
+
+/// <summary>
+/// A range of WAL that one server wrote. Unlike a PostgreSQL timeline ID, a branch is unique: two branches can have the
+/// same timeline ID.
+/// </summary>
+/// <param name="id">A number that is unique within the run, used only in log messages.</param>
+/// <param name="parent">The branch that this one continues, or null for the first branch of a cluster.</param>
+/// <param name="startLsn">The fork point. The parent's WAL before this LSN is part of this branch's history.</param>
+internal sealed class WalBranch(int id, Timeline timelineId, WalBranch? parent, Lsn startLsn, SimPostgresServer writer)
+{
+    private readonly List<SimCheckpoint> _checkpoints = [];
+
+    public int Id { get; } = id;
+    public Timeline TimelineId { get; } = timelineId;
+    public WalBranch? Parent { get; } = parent;
+    public Lsn StartLsn { get; } = startLsn;
+    public SimPostgresServer Writer { get; } = writer;
+
+    /// <summary>
+    /// The branch with which this timeline started. Crash recovery can fork a new branch that keeps the timeline ID.
+    /// </summary>
+    public WalBranch TimelineStart =>
+        Parent is { } parent && parent.TimelineId == TimelineId ? parent.TimelineStart : this;
+
+    /// <summary>The simulation time at which the branch was created.</summary>
+    public TimeSpan CreatedAt { get; } = writer.World.Time.Now;
+
+    /// <summary>The highest LSN that the writer has ever flushed on this branch.</summary>
+    public Lsn End { get; private set; } = startLsn;
+
+    public void Extend(Lsn end) => End = Lsn.Max(End, end);
+
+    public void Add(SimCheckpoint checkpoint) => _checkpoints.Add(checkpoint);
+
+    /// <summary>
+    /// Returns true if this branch's history up to <paramref name="upTo"/> contains all WAL of <paramref name="other"/>
+    /// up to <paramref name="position"/>.
+    /// </summary>
+    public bool Includes(WalBranch other, Lsn position, Lsn upTo)
+    {
+        for (WalBranch? ancestor = this; ancestor is not null; ancestor = ancestor.Parent)
+        {
+            if (ancestor == other)
+            {
+                return position <= upTo;
+            }
+
+            upTo = ancestor.StartLsn < upTo ? ancestor.StartLsn : upTo;
+        }
+
+        return false;
+    }
+
+    /// <summary>Returns this branch or the ancestor that contains the given LSN.</summary>
+    public WalBranch FindBranchAt(Lsn position)
+    {
+        var ancestor = this;
+        while (ancestor.Parent is { } parent && position <= ancestor.StartLsn)
+        {
+            ancestor = parent;
+        }
+
+        return ancestor;
+    }
+
+    /// <summary>
+    /// Returns the end of the WAL that two histories have in common, or null if they have no common ancestor.
+    /// </summary>
+    public (WalBranch WalBranch, Lsn At)? FindForkPoint(Lsn end, WalBranch other, Lsn otherEnd)
+    {
+        for (WalBranch? ancestor = this; ancestor is not null; ancestor = ancestor.Parent)
+        {
+            var limit = otherEnd;
+            for (WalBranch? otherAncestor = other; otherAncestor is not null; otherAncestor = otherAncestor.Parent)
+            {
+                if (otherAncestor == ancestor)
+                {
+                    return (ancestor, limit < end ? limit : end);
+                }
+
+                limit = otherAncestor.StartLsn < limit ? otherAncestor.StartLsn : limit;
+            }
+
+            end = ancestor.StartLsn < end ? ancestor.StartLsn : end;
+        }
+
+        return null;
+    }
+
+    /// <summary>Returns the last checkpoint record that ends at or before <paramref name="end"/>.</summary>
+    public SimCheckpoint FindLastCheckpoint(Lsn end)
+    {
+        for (WalBranch? ancestor = this; ancestor is not null; ancestor = ancestor.Parent)
+        {
+            for (var i = ancestor._checkpoints.Count - 1; i >= 0; i--)
+            {
+                if (ancestor._checkpoints[i].End <= end)
+                {
+                    return ancestor._checkpoints[i];
+                }
+            }
+
+            end = ancestor.StartLsn < end ? ancestor.StartLsn : end;
+        }
+
+        throw new InvalidOperationException("The branch has no checkpoint.");
+    }
+
+    /// <summary>
+    /// Returns the lines of the timeline history file, oldest first. A fork that kept its timeline ID has no line.
+    /// </summary>
+    public ImmutableArray<HistoryLine> BuildHistoryFile()
+    {
+        var lines = new List<HistoryLine>();
+        for (var ancestor = this; ancestor.Parent is { } parent; ancestor = parent)
+        {
+            if (parent.TimelineId != ancestor.TimelineId)
+            {
+                lines.Insert(0, new(parent.TimelineId, ancestor.StartLsn, "no recovery target specified", null, null));
+            }
+        }
+
+        return [.. lines];
+    }
+
+    public override string ToString() => $"{TimelineId}#{Id}";
+}
+
+/// <summary>A checkpoint record in the WAL.</summary>
+/// <param name="At">The start of the record, which pg_control stores.</param>
+/// <param name="End">The start of the next record.</param>
+internal sealed record SimCheckpoint(WalBranch Branch, Lsn At, Lsn Redo, Lsn End)
+{
+    public const ulong Length = 120;
+
+    public WalPosition Position => new(Branch.TimelineId, At);
+}

@@ -1,0 +1,207 @@
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+using HaAgent.Simulation.Postgres;
+
+namespace HaAgent.Simulation.PostgresAdapter;
+
+/// <summary>
+/// The agent's jobs that create and remove the data directory. A marker file identifies an incomplete directory as
+/// created by the agent.
+/// </summary>
+internal sealed class SimDataDirectoryJobs(SimAdapterContext context, SimSqlRunner sql)
+{
+    private const int MaxCloneAttempts = 2;
+    private static readonly TimeSpan CloneRetryDelay = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan CreateUsersTimeout = TimeSpan.FromSeconds(30);
+
+    private SimPostgresServer Server => context.Server;
+
+    private SimDirectory Directory => context.Server.Directory;
+
+    public async Task<string?> InitializeAsync(CancellationToken cancellationToken)
+    {
+        await context.WaitForDiskAsync().ConfigureAwait(false);
+        return Prepare() is { } error
+            ? error
+            : await CreateAsync("initdb", ended => SimDataDirectoryTools.InitDb(Server, ended), cancellationToken)
+                .ConfigureAwait(false);
+    }
+
+    public async Task<string?> FinishInitializeAsync(CancellationToken cancellationToken)
+    {
+        var problem = await sql.RunLocalAsync(
+                CreateUsersTimeout,
+                (instance, done) =>
+                {
+                    // The real agent uses synchronous_commit = local here, so it does not wait for a standby.
+                    instance.Transactions.Write(Server.Host.Name, _ => { });
+                    done();
+                },
+                cancellationToken
+            )
+            .ConfigureAwait(false);
+        if (problem is null)
+        {
+            RemoveMarker();
+        }
+
+        return problem;
+    }
+
+    public async Task<string?> CloneAsync(Upstream source, CancellationToken cancellationToken)
+    {
+        string? problem = "";
+        for (var i = 0; i < MaxCloneAttempts; i++)
+        {
+            if (i > 0)
+            {
+                await context.DelayAsync(CloneRetryDelay, cancellationToken).ConfigureAwait(false);
+            }
+
+            await context.WaitForDiskAsync().ConfigureAwait(false);
+            if (Prepare() is { } error)
+            {
+                return error;
+            }
+
+            problem = await CreateAsync("pg_basebackup", ended => BeginClone(source, ended), cancellationToken)
+                .ConfigureAwait(false);
+            if (problem is null)
+            {
+                Directory.HasPromoteFile = false;
+                RemoveMarker();
+                return null;
+            }
+        }
+
+        return problem;
+    }
+
+    public async Task<string?> DiscardAsync(DiscardReason reason)
+    {
+        await context.WaitForDiskAsync().ConfigureAwait(false);
+        if (context.Process is not ServerProcess.None)
+        {
+            return "a server is running";
+        }
+
+        await context.RandomDelayAsync(1, 300).ConfigureAwait(false);
+        if (Server.Faults.FailNextRemoval)
+        {
+            Server.Faults.FailNextRemoval = false;
+            return "Device or resource busy";
+        }
+
+        var moveAside =
+            reason == DiscardReason.CreationFailed
+            && !(Directory.HasCreationMarker && !Directory.HasAcceptedConnections);
+        Server.Discard(reason.ToString(), moveAside);
+        RemoveMarker();
+        return null;
+    }
+
+    /// <summary>Runs a command until it exits, and kills it on cancellation.</summary>
+    /// <returns>The error message, or null on success.</returns>
+    public async Task<string?> RunToolAsync(
+        Func<Action<string?>, SimTool> startTool,
+        CancellationToken cancellationToken
+    )
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        var hasExited = false;
+        string? errorMessage = null;
+        var tool = startTool(message => context.Agent.After(TimeSpan.FromTicks(2000), () =>
+            {
+                hasExited = true;
+                errorMessage = message;
+                context.WakeWaiters();
+            }));
+        try
+        {
+            await context
+                .WaitUntilAsync(() => hasExited ? true : null, Instant.Never, cancellationToken)
+                .ConfigureAwait(false);
+            return errorMessage;
+        }
+        catch (OperationCanceledException)
+        {
+            tool.Process.Kill();
+            Server.Tool = Server.Tool == tool ? null : Server.Tool;
+            throw;
+        }
+    }
+
+    private SimTool BeginClone(Upstream source, Action<string?> onExit)
+    {
+        var backup = Server.Faults.BackupForNextClone;
+        Server.Faults.BackupForNextClone = null;
+        return backup is null
+            ? SimDataDirectoryTools.BaseBackup(Server, source.ConnUrl, onExit)
+            : SimDataDirectoryTools.Restore(Server, backup, onExit);
+    }
+
+    private async Task<string?> CreateAsync(
+        string name,
+        Func<Action<string?>, SimTool> startTool,
+        CancellationToken cancellationToken
+    )
+    {
+        try
+        {
+            if (await RunToolAsync(startTool, cancellationToken).ConfigureAwait(false) is { } errorMessage)
+            {
+                RemoveIncompleteData();
+                return $"{name}: {errorMessage}";
+            }
+
+            return null;
+        }
+        catch (OperationCanceledException)
+        {
+            RemoveIncompleteData();
+            throw;
+        }
+    }
+
+    /// <summary>Verifies that the directory is empty and creates the marker file.</summary>
+    /// <returns>An error message, or null on success.</returns>
+    private string? Prepare()
+    {
+        if (context.Process is not ServerProcess.None)
+        {
+            return "a server is running";
+        }
+
+        if (Directory.HasCreationMarker)
+        {
+            RemoveIncompleteData();
+        }
+
+        if (Directory.Read() is not DataDirectory.Empty)
+        {
+            return "the data directory is not empty";
+        }
+
+        if (Server.Faults.IsDiskFull)
+        {
+            return "No space left on device";
+        }
+
+        Directory.HasCreationMarker = true;
+        Directory.HasAcceptedConnections = false;
+        return null;
+    }
+
+    private void RemoveIncompleteData()
+    {
+        if (Directory.Content == DirectoryContent.Unreadable)
+        {
+            return; // After an I/O error, keep the files and the marker that identifies them.
+        }
+
+        Server.Discard("its creation failed", Directory.HasAcceptedConnections);
+        RemoveMarker();
+    }
+
+    private void RemoveMarker() => Directory.HasCreationMarker = Directory.HasAcceptedConnections = false;
+}

@@ -1,0 +1,415 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+using HaAgent.Simulation.Kernel;
+using HaAgent.Simulation.Postgres;
+
+namespace HaAgent.Simulation.PostgresAdapter;
+
+/// <summary>
+/// Implements <see cref="IPostgresServer"/> for one agent process on top of a simulated server. It mirrors the behavior
+/// and the timing of the real adapter.
+/// </summary>
+internal sealed class SimPostgresAdapter : IPostgresServer
+{
+    private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ApplyTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan SyncNamesTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly SimAdapterContext _context;
+    private readonly SimReadingCache _cache = new();
+    private readonly SimServerMonitor _monitor;
+    private readonly SimSqlRunner _sql;
+    private readonly SimServerStarter _starter;
+    private readonly SimDataDirectoryJobs _directoryJobs;
+    private readonly SimRejoinJobs _rejoinJobs;
+
+    /// <summary>
+    /// Kills the commands that a previous agent left running, adopts a running server, and takes the first reading.
+    /// </summary>
+    public SimPostgresAdapter(SimPostgresServer server, SimProcess agent, TimeProvider clock)
+    {
+        if (server.Tool is { Process.Name: not SimPgRewind.SingleUserProcessName } orphan)
+        {
+            server.Log($"{orphan.Process.Name}, left by a previous agent, is killed");
+            server.World.Count("orphaned tool killed");
+            server.KillTools();
+        }
+
+        _context = new(server, agent, clock);
+        _monitor = new(_context, _cache);
+        _sql = new(_context);
+        _starter = new(_context, _monitor, _sql);
+        _directoryJobs = new(_context, _sql);
+        _rejoinJobs = new(_context, _cache, _sql, _directoryJobs);
+        _monitor.PollAtStartup();
+    }
+
+    public PostgresReading Latest => _cache.Latest;
+
+    public event Action? Changed
+    {
+        add => _cache.Changed += value;
+        remove => _cache.Changed -= value;
+    }
+
+    /// <summary>
+    /// A test hook that runs between the final deadline check and an action that can make the server writable. It
+    /// receives the name of the action.
+    /// </summary>
+    /// <remarks>
+    /// If the hook freezes the agent, the action happens after the thaw. If it kills the agent, the action never
+    /// happens.
+    /// </remarks>
+    public Action<string>? BeforeEffect
+    {
+        get => _starter.BeforeEffect;
+        set => _starter.BeforeEffect = value;
+    }
+
+    public void RequestProbe() => _monitor.RequestPoll();
+
+    public Task<PostgresReading> ProbeAsync(Instant deadline, CancellationToken cancellationToken) =>
+        _monitor.QueryAsync(deadline, cancellationToken);
+
+    public Task<StepResult> InitializeAsync(CancellationToken cancellationToken) =>
+        RunStepAsync(() => _directoryJobs.InitializeAsync(cancellationToken));
+
+    public Task<StepResult> FinishInitializeAsync(CancellationToken cancellationToken) =>
+        RunStepAsync(() => _directoryJobs.FinishInitializeAsync(cancellationToken));
+
+    public Task<StartResult> StartAsync(
+        StartPlan plan,
+        Instant deadline,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => PollAfterAsync(_starter.StartAsync(plan, deadline, timeout, cancellationToken));
+
+    public bool Signal(StopMode mode) =>
+        _context.Process is ServerProcess.Running && _context.Server.Signal(mode, "agent");
+
+    public void Kill()
+    {
+        _context.RecordKill();
+        _context.Server.KillAllProcesses();
+    }
+
+    public Task<bool> WaitForExitAsync(Instant deadline, CancellationToken cancellationToken) =>
+        _context.WaitUntilAsync(
+            () => _context.Process is ServerProcess.Running ? null : true,
+            deadline,
+            cancellationToken
+        );
+
+    public async Task<bool> WaitForNoClientBackendsAsync(Instant deadline, CancellationToken cancellationToken)
+    {
+        await _context.SwitchToThreadPoolAsync().ConfigureAwait(false);
+        return await _context
+            .WaitUntilAsync(() => _context.Server.HasClientBackends ? null : true, deadline, cancellationToken)
+            .ConfigureAwait(false);
+    }
+
+    public async Task<bool> WaitForControlStateAsync(
+        ImmutableArray<ControlState> states,
+        Instant deadline,
+        CancellationToken cancellationToken
+    )
+    {
+        await _context.SwitchToThreadPoolAsync().ConfigureAwait(false);
+        return await _context.WaitUntilAsync(CheckState, deadline, cancellationToken).ConfigureAwait(false);
+
+        bool? CheckState()
+        {
+            if (_context.Server.Faults.IsDiskHung)
+            {
+                return null;
+            }
+
+            var directory = _context.Directory;
+            if (directory.Content == DirectoryContent.Initialized && states.Contains(directory.State))
+            {
+                return true;
+            }
+
+            return _context.Process is ServerProcess.Running ? null : false;
+        }
+    }
+
+    /// <remarks>
+    /// This does nothing, because a simulated shutdown waits for standbys only after the shutdown checkpoint.
+    /// </remarks>
+    public async Task TerminateHungWalSendersAsync(CancellationToken cancellationToken) =>
+        await _context.SwitchToThreadPoolAsync().ConfigureAwait(false);
+
+    public async Task<string> DescribeShutdownWaitAsync(Instant deadline, CancellationToken cancellationToken)
+    {
+        await _context.SwitchToThreadPoolAsync().ConfigureAwait(false);
+        if (_context.Server.Faults.IsDiskHung)
+        {
+            await _context
+                .WaitUntilAsync(() => _context.Server.Faults.IsDiskHung ? null : true, deadline, cancellationToken)
+                .ConfigureAwait(false);
+        }
+
+        return _context.Server.Faults.IsDiskHung
+            ? "the disk of the data directory, which does not respond"
+            : _context.MonitoredInstance?.Shutdown.WaitReason ?? "the remaining processes to exit";
+    }
+
+    public async Task<ControlFacts?> ReadControlAsync(CancellationToken cancellationToken)
+    {
+        await _context.SwitchToThreadPoolAsync().ConfigureAwait(false);
+        return await _rejoinJobs.ReadControlAsync().ConfigureAwait(false);
+    }
+
+    public Task<StepResult> PromoteAsync(Timeline next, Instant deadline, CancellationToken cancellationToken) =>
+        RunStepAsync(() => SignalPromotionAsync(next, deadline, cancellationToken));
+
+    private async Task<string?> SignalPromotionAsync(
+        Timeline next,
+        Instant notAfter,
+        CancellationToken cancellationToken
+    )
+    {
+        const string TooLate = "the deadline for the promotion had passed";
+        var server = _context.Server;
+        if (_context.Process is not ServerProcess.Running)
+        {
+            return "PostgreSQL is not running";
+        }
+
+        await _context.WaitForDiskAsync().ConfigureAwait(false);
+        if (_context.Directory.State != ControlState.InArchiveRecovery)
+        {
+            return $"the server is not a standby: its cluster state is {_context.Directory.State}";
+        }
+
+        _context.Directory.HighestSkippedTimeline = new Timeline(Math.Max(next.Value, 1) - 1);
+        cancellationToken.ThrowIfCancellationRequested();
+        var killCount = _context.KillCount;
+        if (_context.HasDeadlinePassed(notAfter))
+        {
+            return TooLate;
+        }
+
+        BeforeEffect?.Invoke("promote");
+        await _context.WaitUntilRunnableAsync().ConfigureAwait(false);
+        server.WritePromoteFile("agent");
+        if (_context.HasDeadlinePassed(notAfter) || _context.KillCount != killCount)
+        {
+            _context.Directory.HasPromoteFile = false;
+            return TooLate;
+        }
+
+        BeforeEffect?.Invoke("signal the promotion");
+        await _context.WaitUntilRunnableAsync().ConfigureAwait(false);
+        return server.SignalPromotion() ? null : "the server exited";
+    }
+
+    public Task<StepResult> CheckpointAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
+        RunStepAsync(() =>
+            _sql.RunLocalAsync(timeout, (instance, done) => instance.Checkpoint(done), cancellationToken)
+        );
+
+    public Task<StepResult> CreateReplicaAsync(ReplicaCreationPlan plan, CancellationToken cancellationToken) =>
+        RunStepAsync(() =>
+            plan.Source is { } source
+                ? _directoryJobs.CloneAsync(source, cancellationToken)
+                : throw new NotSupportedException("Simulated clusters can clone only from a running server.")
+        );
+
+    public Task<DivergenceFacts> CollectDivergenceFactsAsync(Upstream leader, CancellationToken cancellationToken) =>
+        _rejoinJobs.CompareAsync(leader, cancellationToken);
+
+    public Task<SourceSurvey> SurveySourceAsync(Upstream source, CancellationToken cancellationToken) =>
+        throw new NotSupportedException("Standby clusters are not simulated.");
+
+    /// <remarks>Simulated nodes behave as with <c>haagent.diverged_wal.max_size: 0</c>.</remarks>
+    public Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, CancellationToken cancellationToken) =>
+        Task.FromResult(StepResult.Ok(TimeSpan.Zero));
+
+    public Task<RewindResult?> PrepareRewindAsync(CancellationToken cancellationToken) =>
+        PollAfterAsync(_rejoinJobs.PrepareRewindAsync(cancellationToken));
+
+    /// <remarks>
+    /// As in the real adapter, the reading of a partially rewound directory is replaced before the job completes.
+    /// </remarks>
+    public async Task<RewindResult> RewindAsync(Upstream leader, CancellationToken cancellationToken)
+    {
+        var result = await PollAfterAsync(_rejoinJobs.RewindAsync(leader, cancellationToken)).ConfigureAwait(false);
+        await _monitor.PollDirectoryAsync().ConfigureAwait(false);
+        return result;
+    }
+
+    public Task<StepResult> DiscardDataDirectoryAsync(DiscardReason reason, CancellationToken cancellationToken) =>
+        RunStepAsync(() => _directoryJobs.DiscardAsync(reason));
+
+    public Task<ApplyResult> ApplyAsync(ApplyPlan plan, CancellationToken cancellationToken) =>
+        PollAfterAsync(ApplyNowAsync(plan, cancellationToken));
+
+    public Task<StepResult> SetSyncStandbyNamesAsync(string names, CancellationToken cancellationToken) =>
+        RunStepAsync(async () =>
+        {
+            await _context.WaitForDiskAsync().ConfigureAwait(false);
+            if (_context.Server.Faults.IsDiskFull)
+            {
+                return "No space left on device";
+            }
+
+            _context.Server.SetSynchronousStandbyNames(names);
+            var until = _context.Now + SyncNamesTimeout;
+            while (_context.Process is ServerProcess.Running && _context.Now < until)
+            {
+                if (
+                    (await _monitor.QueryAsync(until, cancellationToken).ConfigureAwait(false)).Sql
+                        is SqlReading.Answered answered
+                    && answered.SynchronousStandbyNames == names
+                )
+                {
+                    return null;
+                }
+
+                await _context.RandomDelayAsync(5, 8).ConfigureAwait(false);
+            }
+
+            return "the new synchronous_standby_names is not in effect";
+        });
+
+    public Task<StepResult> ChangeSlotsAsync(ImmutableArray<SlotChange> changes, CancellationToken cancellationToken) =>
+        RunStepAsync(async () =>
+        {
+            var problems = "";
+            var failed = await _sql.RunLocalAsync(
+                    CommandTimeout,
+                    (instance, done) =>
+                    {
+                        foreach (var change in changes)
+                        {
+                            problems += instance.Senders.ApplySlotChange(change) is { } problem
+                                ? $"{change.Name}: {problem}; "
+                                : "";
+                        }
+
+                        done();
+                    },
+                    cancellationToken
+                )
+                .ConfigureAwait(false);
+            return failed ?? (problems.Length > 0 ? problems : null);
+        });
+
+    public Task<LeaderSlots> QueryLeaderSlotsAsync(
+        Upstream leader,
+        string physicalSlot,
+        ImmutableArray<PermanentSlot> slots,
+        CancellationToken cancellationToken
+    ) => _rejoinJobs.QueryLeaderSlotsAsync(leader, physicalSlot, slots, cancellationToken);
+
+    public Task<SlotWalFetch> FetchSlotWalAsync(Upstream leader, string slot, CancellationToken cancellationToken) =>
+        _rejoinJobs.FetchSlotWalAsync(leader, slot, cancellationToken);
+
+    public Task<StepResult> CopySlotsAsync(
+        Upstream leader,
+        ImmutableArray<PermanentSlot> slots,
+        CancellationToken cancellationToken
+    ) => RunStepAsync(() => _rejoinJobs.CopySlotsAsync(leader, slots, cancellationToken));
+
+    /// <remarks>Free space is not simulated. A full disk is injected as a separate fault.</remarks>
+    public Task<ByteCount?> GetFreeWalSpaceAsync(CancellationToken cancellationToken) =>
+        Task.FromResult<ByteCount?>(null);
+
+    public Task<StepResult> ResumeReplayAsync(CancellationToken cancellationToken) =>
+        RunStepAsync(() =>
+            _sql.RunLocalAsync(
+                CommandTimeout,
+                (instance, done) =>
+                {
+                    instance.Receiver.Resume();
+                    done();
+                },
+                cancellationToken
+            )
+        );
+
+    public Task<HistoryFile?> ReadHistoryAsync(Timeline timeline, CancellationToken cancellationToken) =>
+        _rejoinJobs.ReadHistoryAsync(timeline);
+
+    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+
+    private async Task<ApplyResult> ApplyNowAsync(ApplyPlan plan, CancellationToken cancellationToken)
+    {
+        await _context.SwitchToThreadPoolAsync().ConfigureAwait(false);
+        await _context.WaitForDiskAsync().ConfigureAwait(false);
+        if (_context.Server.Faults.IsDiskFull)
+        {
+            return new ApplyResult(Succeeded: false, Reloaded: false, [], "No space left on device");
+        }
+
+        var changed = SimServerStarter.WriteFiles(_context.Server, plan.IsPrimary, plan.Follow);
+        _context.Directory.HasStandbySignal |= !plan.IsPrimary;
+        if (_context.Process is not ServerProcess.Running)
+        {
+            return new ApplyResult(Succeeded: true, Reloaded: false, [], "");
+        }
+
+        var isReloadPending = changed || plan.Force;
+        try
+        {
+            var problem = plan.IsStarting
+                ? null
+                : await _sql.RunLocalAsync(ApplyTimeout, (_, done) => done(), cancellationToken).ConfigureAwait(false);
+            if (problem is not null)
+            {
+                return new ApplyResult(Succeeded: false, Reloaded: false, [], problem);
+            }
+
+            if (!isReloadPending)
+            {
+                return new ApplyResult(Succeeded: true, Reloaded: false, [], "");
+            }
+
+            isReloadPending = false;
+            _context.Server.Reload(changed);
+            await _context.RandomDelayAsync(5, 40).ConfigureAwait(false);
+            return new ApplyResult(Succeeded: true, Reloaded: true, [], "");
+        }
+        finally
+        {
+            if (isReloadPending)
+            {
+                _context.Server.Reload(changed); // Reload now, because the next call will find the files unchanged.
+            }
+        }
+    }
+
+    /// <summary>Runs a step off the event loop, measures its duration, and polls the server afterwards.</summary>
+    /// <param name="body">Returns an error message, or null on success.</param>
+    private async Task<StepResult> RunStepAsync(Func<Task<string?>> body)
+    {
+        await _context.SwitchToThreadPoolAsync().ConfigureAwait(false);
+        var startedAt = _context.Now;
+        try
+        {
+            var problem = await body().ConfigureAwait(false);
+            var elapsed = _context.Now - startedAt;
+            return problem is null ? StepResult.Ok(elapsed) : StepResult.Failed(problem, elapsed);
+        }
+        finally
+        {
+            _monitor.RequestFreshPoll();
+        }
+    }
+
+    private async Task<T> PollAfterAsync<T>(Task<T> job)
+    {
+        try
+        {
+            return await job.ConfigureAwait(false);
+        }
+        finally
+        {
+            _monitor.RequestFreshPoll();
+        }
+    }
+}

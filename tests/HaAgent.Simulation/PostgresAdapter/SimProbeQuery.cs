@@ -1,0 +1,143 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+using HaAgent.Simulation.Postgres;
+
+namespace HaAgent.Simulation.PostgresAdapter;
+
+/// <summary>Builds the result of the agent's status query from the state of a simulated server.</summary>
+internal static class SimProbeQuery
+{
+    private static readonly DateTimeOffset Epoch = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
+
+    public static int GetVersionNumber(SimPostgresEnvironment environment) => (environment.MajorVersion * 10_000) + 4;
+
+    public static SqlReading.Answered Read(SimServerInstance instance, Instant queriedAt)
+    {
+        var directory = instance.Server.Directory;
+        var receiver = instance.Receiver;
+        var branch = directory.Branch!;
+        var controlFileTimeline = directory.Checkpoint!.Branch.TimelineId;
+        var hasArchive = instance.Server.Environment.Archive is not null;
+        return new()
+        {
+            QueriedAt = queriedAt,
+            InRecovery = instance.IsInRecovery,
+            Timeline = instance.IsInRecovery
+                ? GetStandbyTimeline(directory, receiver, instance.Replayed, controlFileTimeline)
+                : branch.TimelineId,
+            Flushed = instance.IsInRecovery ? Lsn.Unknown : directory.Flushed,
+            Received = instance.IsInRecovery ? receiver.Received : Lsn.Unknown,
+            Replayed = instance.IsInRecovery ? instance.Replayed : Lsn.Unknown,
+            LatestEnd = instance.IsInRecovery && receiver.IsStreaming ? receiver.LatestEnd : Lsn.Unknown,
+            ReplayedAt = receiver.LastReplayedAt is { } at ? Epoch + at : null,
+            ReplayPaused = instance.IsInRecovery && receiver.IsPaused,
+            IsReplayingLocalWal = instance.IsInRecovery && !instance.Startup.HasReplayedLocalWal,
+            ReplicationState = GetReplicationState(instance, hasArchive),
+            RestoreCommand = hasArchive ? "cp /archive/%f %p" : null,
+            PostmasterStartTime = Epoch + instance.StartedAt,
+            CheckpointOnCurrentTimeline = !instance.IsInRecovery && controlFileTimeline == branch.TimelineId,
+            SynchronousStandbyNames = instance.SyncRep.Names,
+            IsCheckpointerIdle = instance.SyncRep.Names.Length > 0 && instance.SyncRep.IsCheckpointerIdle,
+            WalSenders = ReadWalSenders(instance),
+            Slots = ReadSlots(directory),
+        };
+    }
+
+    private static string? GetReplicationState(SimServerInstance instance, bool hasArchive)
+    {
+        if (!instance.IsInRecovery)
+        {
+            return null;
+        }
+
+        if (instance.Receiver.IsStreaming)
+        {
+            return "streaming";
+        }
+
+        return hasArchive ? "in archive recovery" : null;
+    }
+
+    private static Timeline GetStandbyTimeline(
+        SimDirectory directory,
+        SimWalReceiver receiver,
+        Lsn replayed,
+        Timeline controlFileTimeline
+    )
+    {
+        if (receiver.Timeline is { IsKnown: true } received)
+        {
+            return received;
+        }
+
+        // Without a walreceiver, the real agent obtains the timeline with IDENTIFY_SYSTEM.
+        var replayTimeline = replayed.IsKnown ? directory.Branch!.FindBranchAt(replayed).TimelineId : Timeline.Unknown;
+        var minimum = directory.MinimumRecoveryEnd?.Branch.TimelineId ?? Timeline.Unknown;
+        return new[] { replayTimeline, minimum, controlFileTimeline }.Max();
+    }
+
+    private static ImmutableArray<WalSender> ReadWalSenders(SimServerInstance instance)
+    {
+        if (instance.Senders.Streams.Count == 0)
+        {
+            return [];
+        }
+
+        var senders = ImmutableArray.CreateBuilder<WalSender>(instance.Senders.Streams.Count);
+        var sync = instance.SyncRep.Standbys;
+        foreach (var stream in instance.Senders.Streams)
+        {
+            senders.Add(
+                new(
+                    stream.Pid,
+                    "replicator",
+                    stream.Name,
+                    stream.ClientAddress,
+                    stream.IsStreaming ? "streaming" : "catchup",
+                    sync.GetSyncState(instance.Senders.Streams, stream),
+                    stream.Priority,
+                    stream.Flushed
+                )
+                {
+                    Written = stream.Flushed,
+                    Replayed = stream.Replayed,
+                    Slot = stream.Slot?.Name,
+                }
+            );
+        }
+
+        return senders.MoveToImmutable();
+    }
+
+    private static ImmutableArray<SlotReading> ReadSlots(SimDirectory directory)
+    {
+        if (directory.Slots.Count == 0)
+        {
+            return [];
+        }
+
+        var slots = ImmutableArray.CreateBuilder<SlotReading>(directory.Slots.Count);
+        foreach (var slot in directory.Slots.Values)
+        {
+            slots.Add(
+                new(
+                    slot.Name,
+                    slot.IsPhysical,
+                    slot.ActiveStream is not null,
+                    slot.Restart,
+                    slot.Confirmed,
+                    HasXmin: false,
+                    slot.Database,
+                    slot.Plugin,
+                    slot.IsLost
+                )
+                {
+                    CatalogXmin = slot.IsPhysical ? null : 1,
+                }
+            );
+        }
+
+        return slots.MoveToImmutable();
+    }
+}

@@ -1,0 +1,234 @@
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+using HaAgent.Simulation.Postgres;
+
+namespace HaAgent.Simulation.PostgresAdapter;
+
+/// <summary>
+/// Polls the data directory, the postmaster and the status query with the timing of the real adapter, and publishes the
+/// results.
+/// </summary>
+internal sealed class SimServerMonitor
+{
+    private static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan HeartbeatTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MinQueryInterval = TimeSpan.FromMilliseconds(1);
+
+    private readonly SimAdapterContext _context;
+    private readonly SimReadingCache _cache;
+    private readonly SimProbe _heartbeatProbe;
+    private readonly SimProbe _onDemandProbe;
+    private SimServerInstance? _instanceInPidFile;
+    private bool _isPolling;
+    private bool _mustPollAgain;
+    private SharedQuery _currentQuery = new() { Result = new SqlReading.Unknown("not queried yet") };
+    private SharedQuery? _nextQuery;
+    private Instant _lastQueryAt;
+
+    public SimServerMonitor(SimAdapterContext context, SimReadingCache cache)
+    {
+        _context = context;
+        _cache = cache;
+        _heartbeatProbe = new(context);
+        _onDemandProbe = new(context);
+        context.ProcessChanged += OnProcessChanged;
+    }
+
+    /// <summary>Takes the first reading synchronously, before the HA loop starts.</summary>
+    public void PollAtStartup()
+    {
+        _context.AdoptRunningServer();
+        _instanceInPidFile = _context.MonitoredInstance;
+        var directory = _context.Server.Faults.IsDiskHung ? Unreadable() : ReadDirectory();
+        _cache.Publish(
+            _cache.Latest with
+            {
+                Directory = directory,
+                Process = _context.Process,
+                ServerVersion = SimProbeQuery.GetVersionNumber(_context.Server.Environment),
+            }
+        );
+        if (_context.MonitoredInstance is { } instance && _heartbeatProbe.TryQueryImmediately(instance) is { } sql)
+        {
+            _cache.PublishSql(sql, SimProbeQuery.GetVersionNumber(_context.Server.Environment));
+        }
+
+        RequestPoll();
+    }
+
+    /// <summary>Starts a poll unless one is in progress.</summary>
+    public void RequestPoll()
+    {
+        if (!_isPolling)
+        {
+            _isPolling = true;
+            _ = PollLoopAsync();
+        }
+    }
+
+    /// <summary>Starts a poll, or schedules another one if a poll in progress may have missed a change.</summary>
+    public void RequestFreshPoll()
+    {
+        _mustPollAgain |= _isPolling;
+        RequestPoll();
+    }
+
+    /// <summary>Returns the latest reading with the result of a status query that started after this call.</summary>
+    public async Task<PostgresReading> QueryAsync(Instant notAfter, CancellationToken cancellationToken)
+    {
+        if (_nextQuery is null)
+        {
+            _nextQuery = new();
+            _ = RunQueryAfterAsync(_currentQuery, _nextQuery);
+        }
+
+        var reading = _nextQuery;
+        await _context
+            .WaitUntilAsync(() => reading.Result is not null ? true : null, notAfter, cancellationToken)
+            .ConfigureAwait(false);
+        return _cache.Latest with { Sql = reading.Result ?? new SqlReading.Unknown("the query timed out") };
+    }
+
+    private void OnProcessChanged()
+    {
+        // The end of the WAL is out of date once a server has started.
+        var latestDirectory = _cache.Latest.Directory;
+        if (latestDirectory is DataDirectory.Initialized initialized)
+        {
+            latestDirectory = initialized with { WalEnd = null };
+        }
+
+        _cache.Publish(
+            _cache.Latest with
+            {
+                Process = _context.Process,
+                Directory = latestDirectory,
+                Sql =
+                    _context.Process is ServerProcess.Running
+                        ? new SqlReading.Unknown("not queried yet")
+                        : new SqlReading.Unknown("PostgreSQL is not running"),
+            }
+        );
+        RequestFreshPoll();
+    }
+
+    private async Task PollLoopAsync()
+    {
+        await _context.SwitchToThreadPoolAsync().ConfigureAwait(false);
+        do
+        {
+            _mustPollAgain = false;
+            await PollOnceAsync().ConfigureAwait(false);
+        } while (_mustPollAgain);
+        _isPolling = false;
+    }
+
+    private async Task PollOnceAsync()
+    {
+        var disk = PollDirectoryAsync();
+        if (_context.MonitoredInstance is null || _instanceInPidFile != _context.MonitoredInstance)
+        {
+            // The directory poll may find a postmaster, and provides its address.
+            await disk.ConfigureAwait(false);
+        }
+
+        if (_context.MonitoredInstance is { } instance)
+        {
+            var (sql, version) = await _heartbeatProbe
+                .QueryAsync(instance, _context.Now + HeartbeatTimeout)
+                .ConfigureAwait(false);
+            _cache.PublishSql(sql, version);
+        }
+        else
+        {
+            _cache.Publish(
+                _cache.Latest with
+                {
+                    ServerVersion = SimProbeQuery.GetVersionNumber(_context.Server.Environment),
+                }
+            );
+        }
+
+        await disk.ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Publishes the state of the data directory, or reports it as unreadable if the disk does not respond.
+    /// </summary>
+    public async Task PollDirectoryAsync()
+    {
+        if (_context.Server.Faults.IsDiskHung)
+        {
+            var hasResponded = await _context
+                .WaitUntilAsync(
+                    () => _context.Server.Faults.IsDiskHung ? null : true,
+                    _context.Now + DiskTimeout,
+                    CancellationToken.None
+                )
+                .ConfigureAwait(false);
+            if (!hasResponded)
+            {
+                _cache.Publish(_cache.Latest with { Directory = Unreadable() });
+                return;
+            }
+        }
+
+        await _context.RandomDelayAsync(0.05, 0.5).ConfigureAwait(false);
+        var directory = ReadDirectory();
+        _instanceInPidFile = _context.Server.Instance is { Postmaster.IsDead: false } instance ? instance : null;
+        _context.AdoptRunningServer();
+        _cache.Publish(_cache.Latest with { Directory = directory });
+    }
+
+    private DataDirectory ReadDirectory() =>
+        _context.Directory.Read(
+            withWalEnd: _context.Server is { Instance: null, Tool: null or { Process.IsDead: true } }
+        );
+
+    private static DataDirectory.Unreadable Unreadable() =>
+        new($"the disk has not responded for {DiskTimeout.TotalSeconds:0} s");
+
+    private async Task RunQueryAfterAsync(SharedQuery previous, SharedQuery reading)
+    {
+        await _context.SwitchToThreadPoolAsync().ConfigureAwait(false);
+        await _context
+            .WaitUntilAsync(() => previous.Result is not null ? true : null, Instant.Never, CancellationToken.None)
+            .ConfigureAwait(false);
+        var delay = _lastQueryAt + MinQueryInterval - _context.Now;
+        if (delay > TimeSpan.Zero)
+        {
+            await _context.SleepAsync(delay).ConfigureAwait(false);
+        }
+
+        // The query starts now, so later callers need a new one.
+        _currentQuery = reading;
+        _nextQuery = null;
+        _lastQueryAt = _context.Now;
+        reading.Result = await RunQueryAsync().ConfigureAwait(false);
+        _context.WakeWaiters();
+    }
+
+    private async Task<SqlReading> RunQueryAsync()
+    {
+        if (_context.MonitoredInstance is not { } instance)
+        {
+            return new SqlReading.Unknown("PostgreSQL is not running");
+        }
+
+        var (sql, version) = await _onDemandProbe
+            .QueryAsync(instance, _context.Now + QueryTimeout)
+            .ConfigureAwait(false);
+        _cache.PublishSql(sql, version);
+        return sql;
+    }
+
+    /// <summary>A status query whose result is shared by all callers that requested it before it started.</summary>
+    /// <remarks>
+    /// This is not a task, because .NET queues all but one awaiter of a task to the real thread pool.
+    /// </remarks>
+    private sealed class SharedQuery
+    {
+        public SqlReading? Result { get; set; }
+    }
+}

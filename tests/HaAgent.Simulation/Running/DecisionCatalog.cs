@@ -1,0 +1,240 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Server;
+using HaAgent.Simulation.Agents;
+using static HaAgent.Core.Reasons.ReasonId;
+
+namespace HaAgent.Simulation.Running;
+
+/// <summary>Every kind of decision that an agent can make, grouped by the type of test that must cover it.</summary>
+internal static class DecisionCatalog
+{
+    /// <summary>The decisions that the random histories must reach often.</summary>
+    public static readonly ImmutableHashSet<DecisionKind> Common =
+    [
+        .. Kinds<Decision.AdmitRequest>(RequestAdmitted, FailsafeAcknowledged),
+        .. Kinds<Decision.AnswerPermission>(PermissionGranted),
+        .. Kinds<Decision.RequestFailsafe>(RequestingFailsafe),
+        .. Kinds<Decision.PollPeers>(
+            FailoverAfterCrash,
+            SwitchoverPollingCandidates,
+            SwitchoverAwaitsStreaming,
+            HandoverPollingCandidates,
+            LeaseExpiredEarly,
+            PollingPeers,
+            RequestPollingCandidates
+        ),
+        .. Kinds<Decision.StartScheduledSwitchover>(RequestScheduleDue),
+        .. Kinds<Decision.CancelJob>(JobCanceledForElection, PrePromoteCanceled),
+        .. Kinds<Decision.ClearFailoverRequest>(RequestAlreadyAttempted),
+        .. Kinds<Decision.CreateInitializeKey>(AcquiringInitializeKey),
+        .. Kinds<Decision.ResolveScheduledRestart>(ScheduledRestartDue, ScheduledRestartDropped),
+        .. Kinds<Decision.Exit>(ShutdownComplete),
+        .. Kinds<Decision.Fence>(
+            WriteAuthorityExpired,
+            LockHeldByOtherMember,
+            LeaderKeyMissing,
+            LeaseAboutToExpire,
+            LockNotConfirmed,
+            GuardFired,
+            GuardUnavailable
+        ),
+        .. Kinds<Decision.AcquireLock>(AcquiringAsRequestedCandidate, AcquiringAsBestCandidate),
+        .. Kinds<Decision.RejectRequest>(RequestRejected),
+        .. Kinds<Decision.ReleaseLock>(
+            GuardFired,
+            DirectoryUnreadable,
+            DirectoryEmptyWhileLeading,
+            FailoverAfterCrash,
+            StartFailedAsLeader,
+            HandoverConfirmed,
+            HandoverUnconfirmedAtShutdown,
+            PromotionFailed,
+            PrePromoteFailed
+        ),
+        .. Kinds<Decision.RenewLease>(DcsUnavailable, RenewalDue, ConfirmingLock),
+        .. Kinds<Decision.ReserveTimeline>(ReservingTimeline),
+        .. Kinds<Decision.CreateFirstLock>(ClusterInitialized),
+        .. Kinds<Decision.Wait>(
+            LeaseTooShortToStart,
+            FencingInProgress,
+            GuardFired,
+            GuardStarting,
+            DcsUnavailable,
+            DcsRequestPending,
+            ConfirmingLock,
+            JobRunning,
+            DirectoryUnreadable,
+            DirectoryDamaged,
+            DirectoryEmptyInPause,
+            AcquiringInitializeKey,
+            WaitingForLeader,
+            RepairBackoff,
+            FailoverAfterCrash,
+            StartFailedBackoff,
+            RewindNeeded,
+            CheckingDivergence,
+            RewindAwaitsCheckpoint,
+            StartingAsPrimary,
+            StartingAsReplica,
+            StartTimedOut,
+            ServerNotResponding,
+            Leading,
+            SwitchoverPollingCandidates,
+            SwitchoverAwaitsStreaming,
+            RequestAwaitsSchedule,
+            HandoverAwaitsCandidate,
+            WaitingForSyncRelease,
+            Following,
+            NotStreaming,
+            ReadyToTakeOver,
+            PrimaryRaceBackoff,
+            FailsafeActive,
+            FailsafePromiseActive,
+            Abstaining,
+            LeaseExpiredEarly,
+            LagTooLarge,
+            NotSynchronous,
+            QuorumNotReached,
+            PromotionAwaitsCheckpointer,
+            BehindReleasedLeader,
+            TimelineBehind,
+            WaitingForPeers,
+            PrimaryStillAlive,
+            PeerIsAhead,
+            YieldingToRequestedCandidate,
+            PauseNotRunning,
+            PauseReplica
+        ),
+        .. Kinds<Decision.WriteConfig>(RestoringConfig, RegisteringCluster),
+        .. Kinds<Decision.WriteInitializeKey>(WritingSystemId, RegisteringCluster),
+        .. Kinds<JobSpec.BaseBackup>(CloneFromLeader),
+        .. Kinds<JobSpec.CheckDivergence>(CheckingDivergence),
+        .. Kinds<JobSpec.CopySlots>(LogicalSlotsMissing),
+        .. Kinds<JobSpec.Discard>(RemoveAfterDivergence, RemoveAfterFailedRewind, ReinitRemovingData),
+        .. Kinds<JobSpec.Bootstrap>(Bootstrapping),
+        .. Kinds<JobSpec.PrePromote>(RunningPrePromote),
+        .. Kinds<JobSpec.Promote>(Promoting),
+        .. Kinds<JobSpec.Rewind>(RewindNeeded),
+        .. Kinds<JobSpec.StartPrimary>(RestartAfterCrash),
+        .. Kinds<JobSpec.StartReplica>(StartAsReplica, StartDuringDcsOutage, RestartStarting),
+        .. Kinds<JobSpec.Stop>(RewindNeeded, WaitingForServerExit, ReinitStopping, ShutdownStoppingServer),
+        .. Kinds<JobSpec.StopForHandover>(SwitchoverStoppingPrimary, ShutdownStoppingPrimary),
+        .. Kinds<JobSpec.StopForRestart>(RestartStopping),
+        .. Kinds<Decision.PollPeers>(WriteGatePollingMembers),
+        .. Kinds<Decision.ReclaimLock>(ReclaimingLock),
+        .. Kinds<Decision.Wait>(ReadingWalEnd, DataBehind, StillReceivingWal, WaitingForReclaim),
+    ];
+
+    /// <summary>The decisions that the random histories rarely reach. Each must occur in a scenario.</summary>
+    public static readonly ImmutableHashSet<DecisionKind> ScenarioOnly =
+    [
+        .. Kinds<Decision.AnswerPermission>(PermissionDenied),
+        .. Kinds<Decision.PollPeers>(StartTimedOut),
+        .. Kinds<Decision.CancelJob>(ClusterAlreadyExists, ReinitCancelsJob, ShutdownCancelsJob),
+        .. Kinds<Decision.ClearFailoverRequest>(
+            RequestNamesOtherLeader,
+            RequestNamesSelf,
+            RequestHasNoHealthyCandidate,
+            RequestNeedsCandidateInPause,
+            PrePromoteFailed,
+            RequestOverdue
+        ),
+        .. Kinds<Decision.DeleteInitializeKey>(BootstrapAbandoned, BootstrapFailed),
+        .. Kinds<Decision.Exit>(SystemIdMismatch, BootstrapFailed, ShutdownInPause, RunningAsReplicaWithoutInitialize),
+        .. Kinds<Decision.Fence>(DirectoryEmptyWhileLeading, StartTimedOut, TimelineBehind),
+        .. Kinds<Decision.AcquireLock>(AcquiringAsPrimary),
+        .. Kinds<Decision.ReleaseLock>(
+            GuardUnavailable,
+            RewindNeeded,
+            LockHeldDuringRepair,
+            DirectoryReplacedWhileLeading,
+            DirectoryDamaged,
+            DirectoryInvalidWhileLeading,
+            SystemIdMismatchInPause,
+            LeaderStillStartingAsStandby,
+            PrePromoteCanceled,
+            NoFailoverTag,
+            PauseReleaseNotRunning,
+            PauseReleaseNotPrimary,
+            ShutdownReleasingLock
+        ),
+        .. Kinds<Decision.Wait>(
+            GuardUnavailable,
+            DirectoryInvalid,
+            SystemIdMismatchInPause,
+            BootstrapStillStarting,
+            StartTimedOutWithoutCandidate,
+            PromotionInProgress,
+            NoFailoverTag,
+            ReplayPaused,
+            PeerHasHigherPriority,
+            PeerTlsFailed,
+            PausePrimaryWithoutLock,
+            PauseWaitingToPromote,
+            ReinitAwaitsLeader
+        ),
+        .. Kinds<JobSpec.Discard>(DirectoryIncomplete, BootstrapFailed),
+        .. Kinds<JobSpec.StartPrimary>(HandoverTimedOut, HandoverStopFailed, HandoverCanceledByPause, RestartStarting),
+        .. Kinds<JobSpec.StartReplica>(StartAsReadOnly, PauseRestartReplica),
+        .. Kinds<JobSpec.Stop>(DirectoryIncomplete, BootstrapFailed, HandoverStoppingImmediately),
+        .. Kinds<Decision.ClearFailoverRequest>(RequestFromRollback),
+        .. Kinds<Decision.ReleaseLock>(DataBehind, PeerIsPrimary, LockFromRollback),
+        .. Kinds<Decision.Wait>(DataUnverified, NewerHistoryKept, PeerHasMoreWal),
+        .. Kinds<Decision.WriteConfig>(ReplacingRolledBackConfig),
+        .. Kinds<JobSpec.StartReplica>(WriteGateRequiresPromotion),
+    ];
+
+    /// <summary>
+    /// The decisions that no simulation is required to reach; the core's unit tests cover them. They are fallbacks for
+    /// other rules, depend on code outside the HA loop, or need a configuration that is not simulated, such as a
+    /// standby cluster.
+    /// </summary>
+    private static readonly ImmutableHashSet<DecisionKind> Unreached =
+    [
+        .. Kinds<Decision.Exit>(DuplicateMemberName),
+        .. Kinds<Decision.Wait>(RuleFailed),
+        .. Kinds<Decision.ClearFailoverRequest>(RequestWouldLoseSlots),
+        .. Kinds<Decision.SetSwitchoverCandidate>(RequestCandidateChosen),
+        .. Kinds<Decision.Wait>(PeerHasMoreSlots),
+        .. Kinds<Decision.Fence>(WatchdogUnusable, FailsafePromiseActive, NotListedInFailsafe),
+        .. Kinds<Decision.ReleaseLock>(
+            UnsupportedSettings,
+            WatchdogUnusable,
+            FailsafePromiseActive,
+            StandbyLeaderSwitchover
+        ),
+        .. Kinds<Decision.Wait>(
+            NotListedInFailsafe,
+            WaitingForServerExit,
+            DivergedNeedsReinit,
+            PositionUnknown,
+            UnsupportedSettings,
+            WatchdogUnusable,
+            LeadingStandbyCluster
+        ),
+        .. Kinds<JobSpec.BaseBackup>(CloneFromReplica, CloneWithoutLeader, CloneFromRemote),
+        .. Kinds<JobSpec.StartReplica>(StartAsStandbyLeader),
+        .. Kinds<JobSpec.StopForDemotion>(DemotingInStandbyCluster),
+        .. Kinds<JobSpec.ReceiveRemainingWal>(ReceivingRemainingWal),
+        .. Kinds<JobSpec.Stop>(RemoveAfterFailedRewind),
+        // Further write gate checks. Histories may reach them, but they are not required to.
+        .. Kinds<Decision.Fence>(DataBehind),
+        .. Kinds<Decision.ReleaseLock>(
+            DataUnverified,
+            NewerTimelineKnown,
+            PeerHasMoreWal,
+            BehindLeaderOptime,
+            SyncStateUnproven,
+            StillReceivingWal
+        ),
+        .. Kinds<Decision.Wait>(WriteGatePollingMembers, NewerTimelineKnown, PeerIsPrimary, ReclaimingLock),
+        .. Kinds<Decision.CancelJob>(PromotionCheckCancelsJob),
+    ];
+
+    public static readonly ImmutableHashSet<DecisionKind> All = [.. Common, .. ScenarioOnly, .. Unreached];
+
+    private static IEnumerable<DecisionKind> Kinds<T>(params ReasonId[] reasons) =>
+        reasons.Select(reason => new DecisionKind(typeof(T), reason));
+}

@@ -1,0 +1,129 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using HaAgent.Simulation.Kernel;
+
+namespace HaAgent.Simulation.Running;
+
+/// <summary>The result of one history.</summary>
+/// <param name="Hash">The hash of the log. It is always the same for the same seed and build.</param>
+/// <param name="Events">The number of simulation events.</param>
+/// <param name="Simulated">The simulated duration.</param>
+internal sealed record HistoryResult(
+    ulong Seed,
+    ulong Hash,
+    long Events,
+    TimeSpan Simulated,
+    IReadOnlyList<Violation> Violations
+)
+{
+    /// <summary>Runs one history.</summary>
+    public static (HistoryResult HistoryResult, SimHistoryRun History) Run(
+        ulong seed,
+        Action<SimHistoryRun>? prepare = null
+    )
+    {
+        var history = new SimHistoryRun(seed);
+        prepare?.Invoke(history);
+        try
+        {
+            history.Run();
+        }
+        // Report a bug in the simulator or the agent as a violation, together with its seed.
+        catch (Exception exception)
+        {
+            history.Cluster.Violations.Add("code", exception.ToString());
+        }
+
+        var world = history.World;
+        return (new(seed, world.Log.Hash, world.Time.EventCount, world.Time.Now, history.Violations), history);
+    }
+}
+
+/// <summary>Runs many histories in parallel, each on a single thread, and aggregates their results.</summary>
+internal sealed class HistoryBatch
+{
+    private const int StackSizeBytes = 16 << 20;
+
+    private readonly SortedDictionary<string, long> _coverage = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<ulong, ulong> _hashes = [];
+    private readonly SortedDictionary<ulong, DecisionTrace> _traces = [];
+    private readonly ConcurrentQueue<HistoryResult> _failed = new();
+    private long _next;
+    private long _events;
+    private long _completedCount;
+    private long _simulatedTicks;
+
+    /// <summary>The coverage counters, summed over all histories.</summary>
+    public IReadOnlyDictionary<string, long> Coverage => _coverage;
+
+    /// <summary>The log hash of each history, by seed.</summary>
+    public IReadOnlyDictionary<ulong, ulong> Hashes => _hashes;
+
+    /// <summary>The decisions of each history, by seed.</summary>
+    public IReadOnlyDictionary<ulong, DecisionTrace> Traces => _traces;
+
+    public IReadOnlyCollection<HistoryResult> Failed => _failed;
+    public long CompletedCount => _completedCount;
+    public long Events => _events;
+    public TimeSpan Simulated => new(_simulatedTicks);
+    public TimeSpan Elapsed { get; private set; }
+
+    /// <param name="stopAtFirst">If true, no new history starts after a failure.</param>
+    /// <param name="invariants">The ids of the invariants whose violation counts as a failure, or null for all.</param>
+    public void Run(
+        ulong firstSeed,
+        long count,
+        int threads,
+        bool stopAtFirst,
+        IReadOnlyCollection<string>? invariants = null
+    )
+    {
+        var stopwatch = Stopwatch.StartNew();
+        _next = -1;
+        var workers = Enumerable
+            .Range(0, threads)
+            .Select(_ => new Thread(() => RunWorker(firstSeed, count, stopAtFirst, invariants), StackSizeBytes))
+            .ToArray();
+        foreach (var worker in workers)
+        {
+            worker.Start();
+        }
+
+        foreach (var worker in workers)
+        {
+            worker.Join();
+        }
+
+        Elapsed = stopwatch.Elapsed;
+    }
+
+    private void RunWorker(ulong firstSeed, long count, bool stopAtFirst, IReadOnlyCollection<string>? invariants)
+    {
+        while (Interlocked.Increment(ref _next) is var i && i < count && !(stopAtFirst && !_failed.IsEmpty))
+        {
+            var trace = new DecisionTrace();
+            var (outcome, history) = HistoryResult.Run(firstSeed + (ulong)i, prepared =>
+                prepared.Cluster.IterationCompleted += (node, status) =>
+                    trace.Add(prepared.World.Time.Now, node.Name, status)
+            );
+            lock (_coverage)
+            {
+                foreach (var (counter, occurrences) in history.World.Coverage)
+                {
+                    _coverage[counter] = _coverage.GetValueOrDefault(counter) + occurrences;
+                }
+
+                _hashes[outcome.Seed] = outcome.Hash;
+                _traces[outcome.Seed] = trace;
+                _completedCount++;
+                _events += outcome.Events;
+                _simulatedTicks += outcome.Simulated.Ticks;
+            }
+
+            if (outcome.Violations.Any(violation => invariants?.Contains(violation.Invariant) ?? true))
+            {
+                _failed.Enqueue(outcome);
+            }
+        }
+    }
+}

@@ -1,0 +1,356 @@
+using System.Text.Json;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Server;
+using HaAgent.Core.Status;
+using HaAgent.Simulation.Checkers;
+using HaAgent.Simulation.Cluster;
+using HaAgent.Simulation.Etcd;
+using HaAgent.Simulation.Postgres;
+using SimServer = HaAgent.Simulation.Postgres.SimPostgresServer;
+
+namespace HaAgent.Simulation.Running;
+
+/// <summary>
+/// Creates all invariant checkers, routes the cluster's events to them, and updates the coverage counters.
+/// </summary>
+internal sealed class InvariantMonitor
+{
+    private const int LoopDidNotSettleEventId = 1006;
+    private const int InternalErrorEventId = 1030;
+
+    /// <summary>The originator that the servers report for actions of an agent.</summary>
+    private const string AgentOriginator = "agent";
+
+    private readonly SimCluster _cluster;
+    private readonly SimClient _client;
+    private readonly SingleWriterChecker _singleWriter;
+    private readonly LeaseDurationChecker _leases;
+    private readonly GuardProtocolChecker _guardProtocol;
+    private readonly PromotionChecker _promotions;
+    private readonly DataRemovalChecker _dataRemoval;
+    private readonly HandoverChecker _handovers;
+    private readonly SynchronousModeChecker _synchronous;
+    private readonly ElectionChecker _elections;
+    private readonly WriteOutcomeChecker _writeOutcomes;
+    private readonly TimelineUniquenessChecker _timelines;
+    private readonly ReplicaDivergenceChecker _replicaDivergence;
+    private readonly LogicalSlotChecker _logicalSlot;
+    private readonly BusyLoopChecker _busyLoops;
+    private readonly CallbackChecker _callbacks;
+    private readonly PrePromoteChecker _prePromote;
+    private readonly FailsafePromiseChecker _failsafePromises;
+    private readonly FailsafeAvailabilityChecker _failsafeAvailability;
+    private readonly FailoverRequestTracker _failovers;
+    private readonly PeerReachability _reachability;
+    private readonly WriteGateChecker _gate;
+    private readonly UndetectableRollbacks _undetectableRollbacks;
+    private readonly NewerHistoryChecker _newerHistory;
+    private readonly List<(string GetNode, TimeSpan At)> _recentLockAttempts = [];
+    private readonly Dictionary<SimNode, TimeSpan> _promotedAt = [];
+    private string? _lastLeader;
+    private bool _didLastLockExpire;
+    private bool _hasSeenShortTtl;
+
+    public InvariantMonitor(SimCluster cluster)
+    {
+        _cluster = cluster;
+        _client = new(cluster);
+        Exemptions = new(cluster);
+        _singleWriter = new(cluster, Exemptions);
+        _leases = new(cluster, Exemptions);
+        _guardProtocol = new(cluster, Exemptions);
+        _failsafePromises = new(cluster, Exemptions);
+        _promotions = new(cluster, Exemptions, _failsafePromises);
+        _dataRemoval = new(cluster);
+        _handovers = new(cluster, Exemptions);
+        _failovers = new(cluster);
+        _synchronous = new(cluster, Exemptions, _failovers);
+        _elections = new(cluster, Exemptions);
+        _writeOutcomes = new(cluster);
+        _timelines = new(cluster);
+        _replicaDivergence = new(cluster, Exemptions);
+        _logicalSlot = new(cluster);
+        _busyLoops = new(cluster);
+        _callbacks = new(cluster);
+        _prePromote = new(cluster);
+        _failsafeAvailability = new(cluster, Exemptions);
+        _reachability = new(cluster);
+        _gate = new(cluster, Exemptions, _reachability, _failovers, _elections);
+        _undetectableRollbacks = new(cluster, Exemptions, _reachability, _synchronous);
+        _newerHistory = new(cluster);
+        Convergence = new(cluster);
+        Availability = new(cluster);
+    }
+
+    public InvariantExemptions Exemptions { get; }
+    public ConvergenceChecker Convergence { get; }
+    public AvailabilityChecker Availability { get; }
+
+    public void Count(string counter) => _cluster.World.Count(counter);
+
+    public void Start()
+    {
+        _client.AboutToWrite += _singleWriter.Check;
+        _client.AboutToWrite += _dataRemoval.Sample;
+        _client.AboutToWrite += Availability.Sample;
+        _client.AboutToWrite += _elections.Sample;
+        _client.AboutToWrite += _replicaDivergence.Sample;
+        _client.AboutToWrite += _logicalSlot.Consume;
+        _client.AboutToWrite += _failsafeAvailability.Sample;
+        _cluster.EventApplied += _failsafePromises.OnEventApplied;
+        _cluster.EventApplied += _failsafeAvailability.OnEventApplied;
+        _cluster.IterationCompleted += (node, status) =>
+        {
+            if (status.Decision is Decision.Fence { Reason.Id: var reason })
+            {
+                _failsafeAvailability.OnFenced(node, reason);
+            }
+        };
+        _cluster.Etcd.KeyChanged += OnKeyChanged;
+        _cluster.Etcd.DeposedLeaderRevokedLeases += Exemptions.AllowTwoWriters;
+        _cluster.Etcd.Faults.ReplyLost += lost =>
+            Count(lost.WasApplied ? "fault reply lost" : "reply lost, nothing applied");
+        _cluster.WriteRefused += _writeOutcomes.OnWriteRefused;
+        _cluster.IterationCompleted += (node, status) => OnIterationCompleted(node, status.Decision.Reason.Id);
+        _cluster.IterationCompleted += (_, status) => CountShortTtl(status);
+        _cluster.IterationCompleted += _callbacks.OnIterationCompleted;
+        _cluster.CallbackRun += _callbacks.OnCallback;
+        _cluster.PrePromoteSucceeded += _prePromote.OnPrePromoteSucceeded;
+        _cluster.World.Log.AgentEventLogged += OnLogEvent;
+        foreach (var node in _cluster.Nodes)
+        {
+            node.Guard.RecordWritten += (before, after) => _guardProtocol.OnRecordWritten(node, before, after);
+            node.Guard.DeadlineSet += (end, lease) => _leases.OnGuardArmed(node, end, lease);
+            node.Guard.Fired += () => Availability.OnGuardFired(node);
+        }
+
+        SubscribeToServers(_cluster.Postgres);
+        SubscribeToRollbacks();
+
+        _client.Start();
+    }
+
+    /// <summary>Runs the final checks. A run in which an essential checker never ran is a failure.</summary>
+    public void Finish()
+    {
+        Count("histories");
+        foreach (var node in _cluster.Nodes)
+        {
+            if (node.Agent?.ForeignPostStackTrace is { } stack)
+            {
+                _cluster.Violations.Add("code", $"another thread posted to the event loop of {node}: {stack}");
+            }
+        }
+
+        long[] checkCounts =
+        [
+            _singleWriter.CheckCount,
+            _promotions.CheckCount,
+            _leases.CheckCount,
+            _guardProtocol.CheckCount,
+            _callbacks.CheckCount,
+        ];
+        if (checkCounts.Contains(0))
+        {
+            _cluster.Violations.Add("run", "an essential checker never ran");
+        }
+    }
+
+    private void SubscribeToServers(SimPostgresEnvironment servers)
+    {
+        servers.CommitAcknowledged += _handovers.OnCommitAcknowledged;
+        servers.CommitAcknowledged += _synchronous.OnCommitAcknowledged;
+        servers.BecameWritable += OnBecameWritable;
+        servers.PromoteIssued += _timelines.OnPromoteIssued;
+        servers.PromoteIssued += OnPromoteIssued;
+        servers.DeadlineMissed += server =>
+            _cluster.Violations.Add("not-after", $"{server.Name} is made writable after its deadline");
+        servers.RewindStarted += (target, _) => _dataRemoval.OnDataDestroyed(GetNode(target), "rewound");
+        servers.Discarded += (server, _) =>
+        {
+            if (server.Directory is { HasCreationMarker: false, HasAcceptedConnections: true })
+            {
+                _dataRemoval.OnDataDestroyed(GetNode(server), DataRemovalChecker.Removed);
+            }
+        };
+        servers.StopRequested += (server, mode, originator) =>
+        {
+            if (server.IsWritable)
+            {
+                Availability.OnPrimaryStopped(GetNode(server), $"{mode} by the {originator}");
+            }
+        };
+    }
+
+    private void OnBecameWritable(SimServer server)
+    {
+        var node = GetNode(server);
+        _singleWriter.Check();
+        _promotions.OnBecameWritable(node);
+        _elections.OnBecameWritable(node);
+        _guardProtocol.OnBecameWritable(node);
+        _handovers.OnBecameWritable(node);
+        _synchronous.OnBecameWritable(node);
+        _timelines.OnBecameWritable(server);
+        if (
+            _promotedAt.Remove(node, out var issuedAt)
+            && (_cluster.World.Time.Now - issuedAt).TotalSeconds > _cluster.Timing.Ttl
+        )
+        {
+            Count("promotion outlived the ttl");
+        }
+    }
+
+    private void OnPromoteIssued(SimServer server, string originator)
+    {
+        if (originator != AgentOriginator)
+        {
+            return;
+        }
+
+        var node = GetNode(server);
+        _promotedAt[node] = _cluster.World.Time.Now;
+        _promotions.OnPromoteIssued(node);
+        _prePromote.OnPromoteIssued(node);
+        _guardProtocol.OnPromoteIssued(node);
+    }
+
+    private void SubscribeToRollbacks()
+    {
+        _client.AboutToWrite += _reachability.Sample;
+        _client.AboutToWrite += _gate.Sample;
+        _client.AboutToWrite += _undetectableRollbacks.Sample;
+        _cluster.Etcd.RollingBack += _ => Exemptions.OnDcsRollback();
+        _cluster.Etcd.RollingBack += _undetectableRollbacks.OnDcsRollingBack;
+        _cluster.WholeDiskReverted += _undetectableRollbacks.OnWholeDiskReverted;
+        _cluster.IterationCompleted += (_, status) => _reachability.OnIterationCompleted(status);
+        _cluster.IterationCompleted += CheckWriteGate;
+        _cluster.Postgres.BecameWritable += server => _gate.OnBecameWritable(GetNode(server));
+        _cluster.Postgres.RewindStarted += (target, source) => _newerHistory.OnDataDestroyed(target, source, "rewound");
+        _cluster.Postgres.Discarded += CheckDiscard;
+    }
+
+    private void CheckWriteGate(SimNode node, NodeStatus status)
+    {
+        if (status.Decision is Decision.StartJob { Job: JobSpec.StartPrimary or JobSpec.Promote } start)
+        {
+            _undetectableRollbacks.OnDecidedToBecomePrimary(node);
+            _gate.OnDecidedToBecomePrimary(node, status, isPromotion: start.Job is JobSpec.Promote);
+        }
+    }
+
+    private void CheckDiscard(SimServer server, string reason)
+    {
+        if (
+            reason is nameof(DiscardReason.DivergedTimelines) or nameof(DiscardReason.RewindFailed)
+            && _cluster.LeaderNode is { Server: { Instance.IsInRecovery: false } leader }
+        )
+        {
+            _newerHistory.OnDataDestroyed(server, leader, DataRemovalChecker.Removed);
+        }
+    }
+
+    private SimNode GetNode(SimServer server) =>
+        _cluster.Find(server.Name) ?? throw new InvalidOperationException($"{server.Name} belongs to no node");
+
+    private void OnKeyChanged(KeyChange change)
+    {
+        if (change.Path == SimCluster.Prefix + "sync")
+        {
+            _synchronous.OnSyncKeyChanged(change.After?.Value.ToStringUtf8(), change.Cause.Kind);
+        }
+
+        if (change.Path != SimCluster.Prefix + "leader")
+        {
+            return;
+        }
+
+        var before = change.Before?.Value.ToStringUtf8() ?? "";
+        if (change.After?.Value.ToStringUtf8() is not { Length: > 0 } holder)
+        {
+            _didLastLockExpire = change.Cause.Kind == KeyChangeCause.LeaseExpiry;
+            _elections.OnLockLost(_cluster.Find(before));
+            if (change.Cause.Kind == KeyChangeCause.Client && _cluster.Find(before) is { } released)
+            {
+                _handovers.OnLockReleased(released);
+            }
+
+            return;
+        }
+
+        if (before == holder)
+        {
+            return;
+        }
+
+        _failovers.OnLockAcquired();
+        _gate.OnLockAcquired(holder);
+        _singleWriter.OnLockAcquired(holder);
+        if (_cluster.Find(holder) is { } node && change.Cause.Kind == KeyChangeCause.Client)
+        {
+            _prePromote.OnLockAcquired(node);
+            _handovers.OnLockAcquired(node, ReadLeaderLsn());
+            _elections.OnLockAcquired(node);
+            _synchronous.OnLockAcquired(node);
+        }
+
+        if (holder != _lastLeader)
+        {
+            Count("leader changes");
+            if (_didLastLockExpire)
+            {
+                Count("leader changes by expiry");
+            }
+        }
+
+        _lastLeader = holder;
+    }
+
+    private void OnIterationCompleted(SimNode node, ReasonId reason)
+    {
+        _busyLoops.OnIterationCompleted(node);
+        if (reason != ElectionChecker.ElectionReason)
+        {
+            return;
+        }
+
+        var now = _cluster.World.Time.Now;
+        _recentLockAttempts.RemoveAll(attempt => now - attempt.At > TimeSpan.FromMilliseconds(50));
+        if (_recentLockAttempts.Exists(attempt => attempt.GetNode != node.Name))
+        {
+            Count("two candidates raced within 50 ms");
+        }
+
+        _recentLockAttempts.Add((node.Name, now));
+    }
+
+    private void CountShortTtl(NodeStatus status)
+    {
+        if (!_hasSeenShortTtl && status.Settings.Ttl.TotalSeconds < ClusterPlan.PatroniMinimumTtl)
+        {
+            _hasSeenShortTtl = true;
+            Count("short ttl in effect");
+        }
+    }
+
+    private void OnLogEvent(string node, int id, Func<string> formatMessage)
+    {
+        _busyLoops.OnLogEvent(node, id);
+        if (id is LoopDidNotSettleEventId or InternalErrorEventId)
+        {
+            _cluster.Violations.Add("rules", $"{node}: {formatMessage()}");
+        }
+    }
+
+    private long? ReadLeaderLsn()
+    {
+        if (_cluster.Etcd.Find(SimCluster.Prefix + "status") is not { } stored)
+        {
+            return null;
+        }
+
+        using var status = JsonDocument.Parse(stored.Value);
+        return status.RootElement.TryGetProperty("optime", out var optime) ? optime.GetInt64() : null;
+    }
+}

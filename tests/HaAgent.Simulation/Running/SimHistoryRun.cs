@@ -1,0 +1,275 @@
+using System.Collections.Immutable;
+using HaAgent.Simulation.Cluster;
+using HaAgent.Simulation.Faults;
+using HaAgent.Simulation.Kernel;
+
+namespace HaAgent.Simulation.Running;
+
+/// <summary>
+/// One seeded history: a cluster bootstraps, suffers random faults, and must then recover and stay healthy.
+/// </summary>
+internal sealed class SimHistoryRun
+{
+    /// <summary>The time for the bootstrap and the first base backups, before any fault.</summary>
+    private static readonly TimeSpan StartupPhase = TimeSpan.FromSeconds(40);
+
+    /// <summary>The latest time at which a fault starts.</summary>
+    private static readonly TimeSpan LastFaultTime = TimeSpan.FromSeconds(200);
+
+    /// <summary>The time at which all remaining faults are healed.</summary>
+    private static readonly TimeSpan HealTime = TimeSpan.FromSeconds(215);
+
+    /// <summary>How often the operator checks for an unintended pause after the faults are healed.</summary>
+    private static readonly TimeSpan PauseCheckInterval = TimeSpan.FromSeconds(20);
+
+    /// <summary>Invariant L1 requires the cluster to recover within this time.</summary>
+    private static readonly TimeSpan RecoveryTimeout = TimeSpan.FromSeconds(150);
+
+    /// <summary>How long the cluster must stay healthy after the last possible effect of a fault.</summary>
+    private static readonly TimeSpan StabilityPeriod = TimeSpan.FromSeconds(20);
+
+    private static readonly TimeSpan MinDuration = TimeSpan.FromMinutes(5);
+
+    /// <summary>
+    /// A short <c>ttl</c> takes effect after ten periods of the minimum <c>ttl</c>. The faults are delayed until then,
+    /// because earlier ones would not test it.
+    /// </summary>
+    private static readonly TimeSpan ShortTtlDelay = TimeSpan.FromSeconds(225);
+
+    /// <summary>More events than this within 100 ms indicate a busy loop.</summary>
+    private const int MaxEventsPer100Ms = 20_000;
+
+    private readonly List<(string Name, Action HealAll)> _activeFaults = [];
+    private readonly SimRandom _random;
+    private readonly InvariantMonitor _monitor;
+    private readonly SnapshotScheduler _snapshots;
+    private readonly RecoveryOperator _operator;
+    private bool _isHealed;
+
+    public SimHistoryRun(ulong seed)
+        : this(seed, ClusterPlan.FromSeed(seed)) { }
+
+    private SimHistoryRun(ulong seed, ClusterPlan plan)
+        : this(
+            seed,
+            plan,
+            FaultPlan.FromSeed(seed, StartupPhase + GetFaultDelay(plan), LastFaultTime + GetFaultDelay(plan))
+        ) { }
+
+    public SimHistoryRun(ulong seed, ClusterPlan plan, FaultPlan faults)
+    {
+        World = new(seed);
+        Faults = faults;
+        Cluster = new(World, plan);
+        _random = World.CreateRandom("fault targets");
+        _monitor = new(Cluster);
+        _snapshots = new(Cluster);
+        _operator = new(Cluster);
+    }
+
+    public SimWorld World { get; }
+    public SimCluster Cluster { get; }
+    public FaultPlan Faults { get; }
+
+    public ImmutableArray<Violation> Violations => [.. Cluster.Violations.All];
+
+    /// <summary>
+    /// True if there has been no recent fault and the lease is long enough to outlast a restart of etcd.
+    /// </summary>
+    private bool IsStable =>
+        World.Time.Now > _monitor.Availability.StableFrom
+        && _activeFaults.Count == 0
+        && Cluster.IsHealthy
+        && !_monitor.Exemptions.IsLockUnreliable
+        && !Cluster.Plan.HasShortTtl;
+
+    private static TimeSpan GetFaultDelay(ClusterPlan plan) => plan.HasShortTtl ? ShortTtlDelay : TimeSpan.Zero;
+
+    /// <summary>Runs the history to its end or to the first violation.</summary>
+    public void Run()
+    {
+        Cluster.Start();
+        _monitor.Start();
+        if (Faults.Faults.Any(fault => RollbackFaults.All.Contains(fault.Kind)))
+        {
+            _snapshots.Start(at: (StartupPhase / 2) + GetFaultDelay(Cluster.Plan));
+        }
+
+        foreach (var (at, kind) in Faults.Faults)
+        {
+            World.Time.At(at, () => Inject(kind));
+        }
+
+        if (!RunUntil(HealTime + GetFaultDelay(Cluster.Plan)))
+        {
+            return;
+        }
+
+        HealAll();
+        _monitor.Count("healed");
+        if (!RunUntilConverged(out var problem))
+        {
+            return;
+        }
+
+        if (problem is not null)
+        {
+            Cluster.Violations.Add("L1", $"{RecoveryTimeout.TotalSeconds:0} s after the last fault, {problem}");
+            return;
+        }
+
+        World.Log.Write("run", "the cluster has recovered");
+        var end = _monitor.Availability.StableFrom + StabilityPeriod;
+        if (!RunUntil(end > MinDuration ? end : MinDuration))
+        {
+            return;
+        }
+
+        // A switchover with slow scripts may still be in progress.
+        if (!RunUntilConverged(out var laterProblem))
+        {
+            return;
+        }
+
+        if (laterProblem is not null)
+        {
+            Cluster.Violations.Add("L1", $"the cluster recovered but failed again: {laterProblem}");
+        }
+
+        _monitor.Finish();
+    }
+
+    /// <param name="problem">Why the cluster did not recover in time, or null if it recovered.</param>
+    /// <returns>False if a violation ended the history.</returns>
+    private bool RunUntilConverged(out string? problem)
+    {
+        var deadline = World.Time.Now + RecoveryTimeout;
+        while ((problem = _monitor.Convergence.FindProblem()) is not null && World.Time.Now < deadline)
+        {
+            if (_operator.TryIntervene())
+            {
+                deadline = World.Time.Now + RecoveryTimeout;
+            }
+
+            if (!RunUntil(World.Time.Now + TimeSpan.FromSeconds(1)))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    private bool RunUntil(TimeSpan until)
+    {
+        var (at, events) = (World.Time.Now, 0);
+        while (World.Time.RunNext(until))
+        {
+            // Detect busy loops in which a few microseconds pass per round.
+            events = World.Time.Now - at < TimeSpan.FromMilliseconds(100) ? events + 1 : 0;
+            at = events == 0 ? World.Time.Now : at;
+            if (events > MaxEventsPer100Ms)
+            {
+                Cluster.Violations.Add("rules", $"busy loop: more than {MaxEventsPer100Ms} events within 100 ms");
+            }
+
+            if (Cluster.Violations.All.Count > 0)
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    private void Inject(FaultKind kind)
+    {
+        var context = new FaultContext(Cluster, _random, _monitor.Exemptions, counter =>
+            World.Count($"fault {counter}")
+        )
+        {
+            Snapshots = _snapshots,
+            InjectFollowUp = InjectFollowUp,
+        };
+        var mustBeHarmless = kind.RollsBackDcs && IsStable;
+        if (!mustBeHarmless)
+        {
+            _monitor.Availability.LastFaultAt = World.Time.Now;
+        }
+
+        if (kind.Inject(context) is not { } fault)
+        {
+            return;
+        }
+
+        var duration = fault.Duration > TimeSpan.Zero ? $" for {fault.Duration.TotalSeconds:0.0} s" : "";
+        World.Log.Write("FAULT", $"{kind.Name}: {fault.Target}{duration}");
+        if (mustBeHarmless)
+        {
+            World.Count("DCS rollbacks under a healthy cluster");
+            return;
+        }
+
+        if (fault.Heal is not { } end)
+        {
+            _monitor.Availability.LastFaultAt = World.Time.Now + fault.Duration;
+            return;
+        }
+
+        var activeFault = (kind.Name, end);
+        _activeFaults.Add(activeFault);
+        World.Time.After(fault.Duration, () => EndFault(activeFault));
+    }
+
+    private void InjectFollowUp(FaultKind kind)
+    {
+        if (!_isHealed)
+        {
+            Inject(kind);
+        }
+    }
+
+    private void EndFault((string Name, Action HealAll) activeFault)
+    {
+        if (_activeFaults.Remove(activeFault))
+        {
+            World.Log.Write("FAULT", $"healed: {activeFault.Name}");
+            _monitor.Availability.LastFaultAt = World.Time.Now;
+            activeFault.HealAll();
+        }
+    }
+
+    private void HealAll()
+    {
+        _isHealed = true;
+        foreach (var activeFault in _activeFaults.ToArray())
+        {
+            EndFault(activeFault);
+        }
+
+        World.Network.HealAll();
+        Cluster.Scripts.CanFailRandomly = false;
+        foreach (var node in Cluster.Nodes)
+        {
+            node.Host.Thaw();
+            node.Server.Resume();
+            node.Agent?.Process.Thaw();
+            node.Guard.Process?.Thaw();
+            node.StartAgent();
+        }
+
+        World.Time.After(PauseCheckInterval, CheckForPause);
+        World.Log.Write("run", "all faults are healed");
+        _monitor.Availability.LastFaultAt = World.Time.Now;
+    }
+
+    /// <summary>
+    /// Repeats indefinitely, because after a DCS wipe an agent may restore a configuration that is minutes old and
+    /// still contains the pause.
+    /// </summary>
+    private void CheckForPause()
+    {
+        Cluster.EndUnintendedPause();
+        World.Time.After(PauseCheckInterval, CheckForPause);
+    }
+}

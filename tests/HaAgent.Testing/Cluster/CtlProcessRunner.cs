@@ -1,0 +1,32 @@
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.Testing.Cluster;
+
+/// <summary>
+/// Runs <c>haagentctl</c> with the configuration file of a node and with the superuser's password in <c>PGPASSWORD</c>.
+/// </summary>
+public sealed class CtlProcessRunner(AgentConfiguration configuration, string configurationFile)
+{
+    private readonly Dictionary<string, string?> _environment = new()
+    {
+        ["PGPASSWORD"] = configuration.SuperuserPassword,
+    };
+
+    /// <summary>Runs a command to completion.</summary>
+    /// <param name="input">The answers to the command's prompts.</param>
+    /// <remarks>
+    /// Linux may divide CPU time between sessions. In its own session, the command gets as much as each server.
+    /// </remarks>
+    public Task<CommandResult> RunAsync(IReadOnlyList<string> arguments, string input = "") =>
+        CommandRunner.RunAsync(
+            "setsid",
+            [AgentBinaries.Ctl, "-c", configurationFile, .. arguments],
+            TimeSpan.FromSeconds(60),
+            input,
+            _environment
+        );
+
+    /// <summary>Starts a command whose prompts the test will answer, or which it will interrupt.</summary>
+    public InteractiveCommand Start(params string[] arguments) =>
+        InteractiveCommand.Start(AgentBinaries.Ctl, ["-c", configurationFile, .. arguments], _environment);
+}

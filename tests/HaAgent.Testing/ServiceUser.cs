@@ -1,0 +1,105 @@
+using System.ComponentModel;
+using System.Globalization;
+using System.Runtime.InteropServices;
+
+namespace HaAgent.Testing;
+
+/// <summary>The unprivileged user that runs the servers and the agents. PostgreSQL refuses to run as root.</summary>
+/// <remarks>
+/// Under root this is <c>postgres</c>, or <c>nobody</c> if no package has created that user. Otherwise it is the
+/// current user.
+/// </remarks>
+public static partial class ServiceUser
+{
+    private const int PrSetDumpable = 4;
+
+    private static readonly Lazy<PasswdEntry> AccountForRoot = new(() =>
+        ReadAccount("postgres")
+        ?? ReadAccount("nobody")
+        ?? throw new InvalidOperationException("Neither the user postgres nor the user nobody exists.")
+    );
+
+    public static bool IsRoot => geteuid() == 0;
+
+    public static string Name => IsRoot ? AccountForRoot.Value.Name : Environment.UserName;
+
+    /// <summary>The arguments to put before a command so that it runs as this user. Empty unless under root.</summary>
+    public static IReadOnlyList<string> CommandPrefix =>
+        IsRoot ? ["setpriv", $"--reuid={Name}", $"--regid={AccountForRoot.Value.Gid}", "--init-groups", "--"] : [];
+
+    /// <summary>Makes this user the owner of a file or directory.</summary>
+    public static void TakeOwnership(string path)
+    {
+        if (IsRoot)
+        {
+            Check(chown(path, AccountForRoot.Value.Uid, AccountForRoot.Value.Gid), $"chown {path}");
+        }
+    }
+
+    /// <summary>Creates a directory that this user owns.</summary>
+    public static string CreateDirectory(string path, UnixFileMode mode)
+    {
+        Directory.CreateDirectory(path);
+        File.SetUnixFileMode(path, mode);
+        TakeOwnership(path);
+        return path;
+    }
+
+    /// <summary>Changes the current process from root to this user. Its children cannot become root again.</summary>
+    public static void Become()
+    {
+        var (name, uid, gid, home) = AccountForRoot.Value;
+        Check(initgroups(name, gid), "initgroups");
+        Check(setresgid(gid, gid, gid), "setresgid");
+        Check(setresuid(uid, uid, saved: 0), "setresuid");
+
+        // A change of user makes root the owner of /proc/self, which the runtime and the tests read.
+        Check(prctl(PrSetDumpable, 1, 0, 0, 0), "prctl");
+        Environment.SetEnvironmentVariable("HOME", home);
+        Environment.SetEnvironmentVariable("USER", name);
+        Environment.SetEnvironmentVariable("LOGNAME", name);
+        Directory.SetCurrentDirectory("/");
+    }
+
+    /// <summary>Restores root's privileges after <see cref="Become"/>.</summary>
+    public static void Revert() => Check(setresuid(0, 0, 0), "setresuid");
+
+    private static PasswdEntry? ReadAccount(string name) =>
+        File.ReadLines("/etc/passwd")
+            .Select(line => line.Split(':'))
+            .Where(fields => fields[0] == name)
+            .Select(fields => new PasswdEntry(name, ParseId(fields[2]), ParseId(fields[3]), Home: fields[5]))
+            .FirstOrDefault();
+
+    private static uint ParseId(string text) => uint.Parse(text, CultureInfo.InvariantCulture);
+
+    private static void Check(int result, string call)
+    {
+        if (result != 0)
+        {
+            throw new Win32Exception($"{call}: {Marshal.GetLastPInvokeErrorMessage()}");
+        }
+    }
+
+#pragma warning disable IDE1006 // named as in libc
+    [LibraryImport("libc")]
+    private static partial uint geteuid();
+
+    [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int chown(string path, uint owner, uint group);
+
+    [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int initgroups(string user, uint group);
+
+    [LibraryImport("libc", SetLastError = true)]
+    private static partial int setresgid(uint real, uint effective, uint saved);
+
+    [LibraryImport("libc", SetLastError = true)]
+    private static partial int setresuid(uint real, uint effective, uint saved);
+
+    [LibraryImport("libc", SetLastError = true)]
+    private static partial int prctl(int option, nuint first, nuint second, nuint third, nuint fourth);
+#pragma warning restore IDE1006
+
+    private sealed record PasswdEntry(string Name, uint Uid, uint Gid, string Home);
+}

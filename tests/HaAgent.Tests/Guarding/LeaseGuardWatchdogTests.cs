@@ -1,0 +1,84 @@
+using HaAgent.Configuration.Local;
+using HaAgent.Core.Model;
+using HaAgent.Guarding;
+using HaAgent.ProcessOptions;
+using HaAgent.Runtime;
+using HaAgent.Testing;
+using HaAgent.Tests.Support;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace HaAgent.Tests.Guarding;
+
+/// <summary>The watchdog device is armed and disarmed together with the deadline record of the lease guard.</summary>
+public sealed class LeaseGuardWatchdogTests : IDisposable
+{
+    private static readonly TimeSpan Ttl = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
+
+    private readonly TempDirectory _directory = TempDirectory.Create("deadline");
+    private readonly FakeWatchdogDevice _device = new();
+
+    private static Instant Now => Instant.Now(BoottimeTimeProvider.Instance);
+
+    public void Dispose()
+    {
+        _device.Dispose();
+        _directory.Dispose();
+    }
+
+    [Fact]
+    public async Task ArmsAndDisarmsBothTogether()
+    {
+        using var guard = Open();
+        Assert.True(guard.TryArm(Now + Ttl - TimeSpan.FromSeconds(1), Now + Ttl, leaseId: 7));
+        Assert.True(guard.Latest.IsWatchdogActive);
+        Assert.StartsWith("Ctimeout=1", _device.ReadCommands(), StringComparison.Ordinal);
+        await WaitForCommandAsync("Ctimeout=1"); // The keepalive thread shortens the timeout.
+
+        Assert.True(guard.TryDisarm(onlyIfNothingRuns: false));
+        await WaitForCommandAsync("V");
+    }
+
+    [Fact]
+    public async Task DisarmsBoth_WhenPreviousAgentAndItsServerAreGone()
+    {
+        using (var killed = Open())
+        {
+            Assert.True(killed.TryArm(Now + Ttl, Now + Ttl, leaseId: 7));
+        }
+
+        Assert.DoesNotContain("V", _device.ReadCommands(), StringComparison.Ordinal);
+        using var next = Open();
+        next.TryDisarm(onlyIfNothingRuns: true);
+        await WaitForCommandAsync("V");
+    }
+
+    private Task WaitForCommandAsync(string command) =>
+        Eventually.HoldsAsync($"the device receives {command}", WaitTimeout, () =>
+            _device.ReadCommands().Contains(command, StringComparison.Ordinal)
+        );
+
+    private LeaseGuard Open()
+    {
+        var file = _directory.GetFilePath("haagent.yml");
+        File.WriteAllText(
+            file,
+            $$"""
+            scope: demo
+            name: a
+            etcd3: {hosts: "127.0.0.1:2379"}
+            restapi: {listen: "127.0.0.1:8008"}
+            postgresql: {listen: "127.0.0.1:5432", data_dir: {{_directory.Path}}/data}
+            haagent: {guard: off}
+            watchdog: {mode: required, device: {{_device.Path}}, driver: testing}
+            """
+        );
+        var environment = new Dictionary<string, string> { ["HAAGENT_RUN_DIR"] = _directory.Path };
+        return LeaseGuard.Open(
+            AgentOptions.Load(LocalConfiguration.Load(file, environment), environment),
+            () => Ttl,
+            BoottimeTimeProvider.Instance,
+            NullLogger.Instance
+        );
+    }
+}

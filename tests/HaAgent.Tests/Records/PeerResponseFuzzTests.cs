@@ -1,0 +1,61 @@
+using System.Net;
+using System.Text;
+using CsCheck;
+using HaAgent.Core.Election;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Model;
+using HaAgent.Core.Settings;
+using HaAgent.Rest.PeerClient;
+using static HaAgent.HostileInput;
+
+namespace HaAgent.Tests.Records;
+
+public class PeerResponseFuzzTests
+{
+    private static readonly Gen<string> Status = Damaged(
+        HostileInput.Object(
+            ("state", OneOfQuoted("running")),
+            ("role", OneOfQuoted("replica", "replica", "primary")),
+            (
+                "xlog",
+                HostileInput.Object(("received_location", HostileInput.Lsn), ("replayed_location", HostileInput.Lsn))
+            ),
+            ("timeline", HostileInput.Timeline),
+            ("tags", HostileInput.Tags),
+            ("haagent", HostileInput.Object(("cluster_timeline", HostileInput.Timeline)))
+        )
+    );
+
+    /// <summary>Latin-1 turns the characters above 127 into invalid UTF-8.</summary>
+    [Fact]
+    public void ElectionCompletes_ForAnyPeerResponse() => Fuzz.Check(Gen.Select(Status, Gen.Enum<SyncMode>()), input =>
+        {
+            var (body, mode) = input;
+            var answer = PeerStatusParser.Parse(Encoding.Latin1.GetBytes(body));
+            var node = new NodeWithRecords("b", mode) { PeerResponse = answer };
+
+            node.LoseLeader().RunUntilStable();
+
+            if (answer is PeerResponse.Answered { InRecovery: false, Tags.NoFailover: false })
+            {
+                Assert.True(node.Cluster.IsUnlocked);
+            }
+        });
+
+    [Fact]
+    public void FailsafeAcknowledgementIsValid_ForAnyPeerResponse() =>
+        Fuzz.Check(Gen.Select(Text, Text, Text, Gen.Bool), input =>
+        {
+            var (ttl, lsn, body, accepts) = input;
+            using var response = new HttpResponseMessage(HttpStatusCode.OK);
+            response.Headers.TryAddWithoutValidation("ttl", ttl);
+            response.Headers.TryAddWithoutValidation("lsn", lsn);
+
+            var reading = FailsafeResponseParser.Parse(new("b"), response, accepts ? "Accepted" : body);
+
+            Assert.True(PrintableText.IsPrintable(reading.Detail));
+            Assert.InRange(reading.Position.Value, 0UL, (ulong)long.MaxValue);
+            Assert.True(reading.PromisedFor is null || (accepts && ttl.Any(char.IsAsciiDigit)));
+            Assert.True(Instant.Zero + (reading.PromisedFor ?? TimeSpan.Zero) >= Instant.Zero);
+        });
+}

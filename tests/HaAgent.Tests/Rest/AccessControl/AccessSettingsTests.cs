@@ -1,0 +1,74 @@
+using HaAgent.Configuration.Options;
+using HaAgent.Tests.Support;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Tests.Rest.AccessControl;
+
+public class AccessSettingsTests
+{
+    private const string Unresolvable = "no-such-host.invalid";
+
+    private static CancellationToken TestToken => TestContext.Current.CancellationToken;
+
+    [Fact]
+    public async Task RequiresThePassword_WhenItIsGivenInTheOldForm()
+    {
+        await using var api = await SecuredApi.StartAsync("auth: 'admin:pw'");
+        Assert.Equal(401, (await api.SendBodyAsync("PATCH", "/config", """{"ttl":40}""")).Code);
+        Assert.Empty(api.Dcs.Writes);
+        var response = await api.SendBodyAsync("PATCH", "/config", """{"ttl":40}""", SecuredApi.PasswordHeader);
+        Assert.Equal(200, response.Code);
+    }
+
+    [Fact]
+    public async Task DeniesEveryAddress_WhenNoAllowlistEntryResolves()
+    {
+        using var log = new CapturedLog();
+        await using var api = await SecuredApi.StartAsync($"allowlist: [{Unresolvable}]", logs: log);
+        Assert.Equal(403, (await api.SendAsync("POST", "/reload")).Code);
+        Assert.Contains(Unresolvable, Assert.Single(log.GetLines(LogLevel.Warning)), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task AdmitsTheOtherEntries_WhenOneDoesNotResolve()
+    {
+        var external = SecuredApi.GetExternalAddress();
+        await using var api = await SecuredApi.StartAsync($"allowlist: [{Unresolvable}, {external}/255.255.255.255]");
+        Assert.Equal(403, (await api.SendAsync("POST", "/reload")).Code);
+        api.Source = external;
+        Assert.Equal(202, (await api.SendAsync("POST", "/reload")).Code);
+    }
+
+    [Theory]
+    [InlineData("", 1)]
+    [InlineData("allowlist: [0.0.0.0/0]", 1)]
+    [InlineData("allowlist: [10.0.0.0/8]", 0)]
+    [InlineData("allowlist_include_members: true", 0)]
+    [InlineData(SecuredApi.Password, 0)]
+    public async Task WarnsAtStart_WhenNothingProtectsTheApi(string restapi, int warnings)
+    {
+        using var log = new CapturedLog();
+        await using var api = await SecuredApi.StartAsync(restapi, logs: log);
+        Assert.Equal(warnings, log.GetLines(LogLevel.Warning).Length);
+    }
+
+    [Fact]
+    public async Task WarnsOnce_WhenAReloadRemovesTheProtection()
+    {
+        using var log = new CapturedLog();
+        await using var api = await SecuredApi.StartAsync(SecuredApi.Password, logs: log);
+        await api.Api.ApplyAsync(SecuredApi.ParseOptions(), TestToken);
+        await api.Api.ApplyAsync(SecuredApi.ParseOptions(), TestToken);
+        Assert.StartsWith("The REST API is not protected", Assert.Single(log.GetLines(LogLevel.Warning)));
+    }
+
+    [Fact]
+    public async Task KeepsTheListenAddress_WhenTheNewTlsSettingsAreRefused()
+    {
+        await using var api = await SecuredApi.StartAsync();
+        var before = api.Api.Addresses;
+        var tls = new RestTlsOptions("/nowhere", null, null, "/nowhere", null, ClientVerification.Required);
+        await api.Api.ApplyAsync(SecuredApi.ParseOptions() with { ListenHost = "0.0.0.0", Tls = tls }, TestToken);
+        Assert.Equal(before, api.Api.Addresses);
+    }
+}

@@ -1,0 +1,118 @@
+using System.Text.Json;
+using CsCheck;
+using HaAgent.Core.Cluster.Records;
+using HaAgent.Core.Formats;
+using HaAgent.Core.Housekeeping;
+using HaAgent.Core.Model;
+using HaAgent.Core.Requests;
+using HaAgent.Core.Settings;
+using HaAgent.Dcs.Records;
+using HaAgent.Rest.Http;
+using HaAgent.Rest.Parsing;
+using HaAgent.Rest.Status;
+using HaAgent.Tests.Records;
+using HaAgent.Tests.Support;
+
+namespace HaAgent.Tests.Rest.Parsing;
+
+/// <summary>A request that is accepted must yield a record that every member can read and act on.</summary>
+public class RequestFuzzTests
+{
+    private static readonly DateTimeOffset Now = new(2026, 11, 21, 3, 0, 0, TimeSpan.Zero);
+
+    private static readonly Gen<string> Time = Gen.OneOf(
+        HostileInput.OneOfQuoted("2099-01-01T03:00Z"),
+        HostileInput.Date.Select(HostileInput.Quote)
+    );
+
+    private static readonly Gen<string> Switchover = HostileInput.Object(
+        ("leader", HostileInput.OneOfQuoted("a")),
+        ("candidate", HostileInput.Name),
+        ("scheduled_at", Time),
+        ("allow_slot_loss", Gen.Const("true"))
+    );
+
+    private static readonly Gen<string> Restart = HostileInput.Object(
+        ("schedule", Time),
+        ("role", HostileInput.OneOfQuoted("replica")),
+        ("postgres_version", HostileInput.OneOfQuoted("17.1", "9.6.24")),
+        ("timeout", HostileInput.OneOf("10", "\"5min\"", "604800", "2147483647")),
+        ("restart_pending", HostileInput.Value)
+    );
+
+    [Fact]
+    public void AcceptedSwitchoverIsStoredAsRequested() => Fuzz.Check(Switchover, text =>
+        {
+            if (
+                TryParse(text) is not { } body
+                || SwitchoverRequestParser.Parse(isFailover: false, body, isPaused: false, Now).Request
+                    is not OperatorRequest.Switchover request
+            )
+            {
+                return;
+            }
+
+            var (leader, candidate, at, _) = request;
+            var node = new NodeWithRecords("a").Put("failover", FailoverRecordWriter.Write(leader, candidate, at));
+            node.RunUntilStable();
+
+            Assert.Empty(node.Cluster.Unreadable);
+            var hasTime =
+                body.TryGetProperty("scheduled_at", out var time)
+                && time.GetRawText() is not ("null" or "false" or "0" or "\"\"" or "[]" or "{}");
+            Assert.Equal(hasTime, node.Cluster.Failover.IsScheduled);
+        });
+
+    [Fact]
+    public void AcceptedRestartCanBePublishedAndTimed() => Fuzz.Check(Restart, text =>
+        {
+            if (
+                TryParse(text) is not { } body
+                || RestartRequestParser.Parse(body, isPaused: false, Now).Request
+                    is not OperatorRequest.ScheduleRestart
+                    (var plan)
+            )
+            {
+                return;
+            }
+
+            var record = MemberRecordWriter.Write(
+                new()
+                {
+                    ConnUrl = "postgres://a:5432/postgres",
+                    ApiUrl = "http://a:8008/patroni",
+                    State = PostgresState.Running,
+                    Role = PostgresRole.Replica,
+                    ScheduledRestart = plan,
+                }
+            );
+
+            Assert.Empty(ClusterStateParser.Parse([("members/a", record, 1L, 1L, 1L)]).Unreadable);
+            Assert.True(ScheduleRange.Contains(plan.At));
+            new CancellationTokenSource(plan.Timeout ?? TimeSpan.Zero).Dispose();
+        });
+
+    [Fact]
+    public void HealthCheckHandlesAnyQuery()
+    {
+        var parameter = Gen.Select(
+            HostileInput.OneOf("lag=", "mode=", "replication_state=", "tag_dc=", "tag_", "tag_%ED%A0%80=", "tag_%FF="),
+            HostileInput.Text,
+            HostileInput.OneOf("", "", "MB", "=1"),
+            (name, value, unit) => name + Uri.EscapeDataString(value) + unit
+        );
+        var status = NodeStatusBuilder
+            .Replica(TimeProvider.System)
+            .WithSettings(settings => settings with { Tags = TagsReader.Read(new() { ["dc"] = "a" }) });
+        var nodeState = new ReportedNodeState(status, status.Cluster);
+        Fuzz.Check(parameter.Array[1, 3], parameters =>
+        {
+            var target = RequestTarget.Parse($"/replica?{string.Join('&', parameters)}");
+
+            Assert.True(HealthRules.GetStatusCode(nodeState, status.PublishedAt, target) is 200 or 503);
+            _ = HealthRules.IsReady(nodeState, status.PublishedAt, target);
+        });
+    }
+
+    private static JsonElement? TryParse(string text) => JsonInput.TryParse(text, out var body, out _) ? body : null;
+}

@@ -1,0 +1,30 @@
+using System.Text;
+using HaAgent.Core.Election;
+using HaAgent.Core.Model;
+using HaAgent.Rest.PeerClient;
+using HaAgent.Tests.Support;
+
+namespace HaAgent.Tests.Rest.PeerClient;
+
+public sealed class ClusterTimelineTests
+{
+    [Theory]
+    [InlineData(0)]
+    [InlineData(7)]
+    public async Task ReachesOtherMembers(uint timeline)
+    {
+        var node = NodeStatusBuilder.Replica(TestApiServer.Clock) with { ClusterTimeline = new(timeline) };
+        await using var api = await TestApiServer.StartAsync(node);
+        Assert.Equal(new Timeline(timeline), Read((await api.SendAsync("GET", "/patroni")).Body));
+    }
+
+    [Theory]
+    [InlineData("""{"xlog": {}}""")]
+    [InlineData("""{"xlog": {}, "haagent": 1}""")]
+    [InlineData("""{"xlog": {}, "haagent": {}}""")]
+    [InlineData("""{"xlog": {}, "haagent": {"cluster_timeline": -1}}""")]
+    public void IsNull_WhenAbsentOrMalformed(string body) => Assert.Null(Read(body));
+
+    private static Timeline? Read(string body) =>
+        Assert.IsType<PeerResponse.Answered>(PeerStatusParser.Parse(Encoding.UTF8.GetBytes(body))).ClusterTimeline;
+}

@@ -1,0 +1,166 @@
+using System.Collections.Immutable;
+using System.Text.Json.Nodes;
+using HaAgent.Configuration.Local;
+using HaAgent.Core.Formats;
+using HaAgent.Setup;
+using HaAgent.Testing;
+using HaAgent.Testing.Postgres;
+
+namespace HaAgent.Tests.Setup;
+
+/// <summary>
+/// Tests the second stage of <c>--validate-config</c>, which finds the errors that would prevent a start.
+/// </summary>
+public sealed class StartupDryRunTests : IDisposable
+{
+    private readonly TempDirectory _directory = TempDirectory.Create("dry-run");
+
+    public void Dispose() => _directory.Dispose();
+
+    [Fact]
+    public async Task FindsNothing_WhenStartWouldSucceed() => Assert.Empty(await FindProblemsAsync("{}"));
+
+    [Theory]
+    [InlineData(
+        """{ "postgresql": { "create_replica_methods": ["pgbackrest", "basebackup"], "pgbackrest": { "command": "'" } } }""",
+        "postgresql.pgbackrest.command = '(a command)': cannot be split into words"
+    )]
+    [InlineData(
+        """{ "haagent": { "diverged_wal": { "max_age": "soon" } } }""",
+        "haagent.diverged_wal.max_age = 'soon': must be from 1min"
+    )]
+    [InlineData(
+        """{ "postgresql": { "config_dir": "/nowhere/etc" } }""",
+        "postgresql.config_dir = '/nowhere/etc': does not exist"
+    )]
+    [InlineData(
+        """{ "postgresql": { "parameters": { "unix_socket_directories": "/nowhere/run" } } }""",
+        "postgresql.parameters.unix_socket_directories = '/nowhere/run': there is no such directory."
+    )]
+    [InlineData(
+        """{ "postgresql": { "parameters": { "logging_collector": "on", "log_directory": "/nowhere/log/15" } } }""",
+        "postgresql.parameters.log_directory = '/nowhere/log': there is no such directory."
+    )]
+    [InlineData(
+        """{ "postgresql": { "parameters": { "ssl": "on", "ssl_cert_file": "/nowhere/server.crt" } } }""",
+        "postgresql.parameters.ssl_cert_file = '/nowhere/server.crt': there is no such file."
+    )]
+    [InlineData(
+        """{ "postgresql": { "parameters": { "hba_file": "/nowhere/pg_hba.conf" } } }""",
+        "postgresql.parameters.hba_file = '/nowhere/pg_hba.conf': there is no such file."
+    )]
+    [InlineData(
+        """{ "postgresql": { "custom_conf": "/nowhere/custom.conf" } }""",
+        "postgresql.custom_conf = '/nowhere/custom.conf': /nowhere/custom.conf does not exist"
+    )]
+    [InlineData(
+        """{ "postgresql": { "authentication": { "replication": { "sslrootcert": "/nowhere/ca.crt" } } } }""",
+        "postgresql.authentication.replication.sslrootcert = '/nowhere/ca.crt': there is no such file."
+    )]
+    [InlineData(
+        """{ "postgresql": { "authentication": { "superuser": { "sslmode": "sometimes" } } } }""",
+        "postgresql.authentication.superuser.sslmode = 'sometimes': is not one of"
+    )]
+    [InlineData(
+        """{ "bootstrap": { "initdb": ["pgdata"] } }""",
+        "bootstrap.initdb = 'pgdata': is set by the agent itself; remove it."
+    )]
+    [InlineData("""{ "etcd3": { "protocol": "ftp" } }""", "etcd3.protocol = 'ftp': must be http or https.")]
+    [InlineData("""{ "etcd3": { "username": "root" } }""", "etcd3.password: is missing; a username needs one.")]
+    [InlineData("""{ "haagent": { "guard": "perhaps" } }""", "haagent.guard = 'perhaps': must be on or off.")]
+    [InlineData(
+        """{ "haagent": { "script_timeout": "soon" } }""",
+        "haagent.script_timeout = 'soon': must be a number of seconds above 0."
+    )]
+    public async Task ReportsSettingThatWouldPreventStart(string change, string expected) =>
+        Assert.StartsWith(expected, Assert.Single(await FindProblemsAsync(change)), StringComparison.Ordinal);
+
+    /// <summary>
+    /// The server would still start, so a script that validates before it starts the agent must not fail.
+    /// </summary>
+    [Theory]
+    [InlineData(
+        """{ "bootstrap": { "dcs": { "postgresql": { "parameters": { "max_connections": 20 } } } } }""",
+        "warning: bootstrap.dcs.postgresql.parameters.max_connections = '20': must be a whole number from 25"
+    )]
+    [InlineData(
+        """{ "postgresql": { "parameters": { "unix_socket_directories": "." } } }""",
+        "warning: postgresql.parameters.unix_socket_directories = '.' is in the data directory"
+    )]
+    [InlineData(
+        """{ "watchdog": { "mode": "required", "device": "/nowhere/watchdog" } }""",
+        "warning: watchdog.mode = 'required': this user cannot use the device, so the node would not lead (/nowhere/watchdog: No such file or directory)."
+    )]
+    public async Task OnlyWarns_WhenStartWouldAdjustSetting(string change, string expected)
+    {
+        var result = await RunAsync(change);
+        Assert.Empty(result.Problems);
+        Assert.StartsWith(expected, Assert.Single(result.Warnings), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task ReportsAllErrors() =>
+        Assert.Equal(
+            ["postgresql.config_dir", "postgresql.proxy_address", "postgresql.x.command"],
+            (
+                await FindProblemsAsync(
+                    """{ "postgresql": { "create_replica_methods": ["x"], "x": { "command": "\\" }, "proxy_address": ":", "config_dir": "/nowhere" } }"""
+                )
+            )
+                .Select(line => line.Split(' ')[0])
+                .Order(StringComparer.Ordinal)
+        );
+
+    [Fact]
+    public async Task ReportsDataDirectoryThatCannotBeCreated() =>
+        Assert.StartsWith(
+            "postgresql.data_dir = '/nowhere/15/main': does not exist",
+            Assert.Single(await FindProblemsAsync("""{ "postgresql": { "data_dir": "/nowhere/15/main" } }""")),
+            StringComparison.Ordinal
+        );
+
+    [Fact]
+    public async Task SkipsReportedSettingsAndIgnoredListenPort()
+    {
+        Assert.Empty(
+            await FindProblemsAsync(
+                """{ "postgresql": { "config_dir": "/nowhere" } }""",
+                "postgresql.config_dir /nowhere is bad"
+            )
+        );
+        Assert.Empty(await FindProblemsAsync("""{ "postgresql": { "listen": "nonsense:x" } }"""));
+    }
+
+    private async Task<ImmutableArray<string>> FindProblemsAsync(
+        string change,
+        params ImmutableArray<string> reported
+    ) => (await RunAsync(change, reported)).Problems;
+
+    private Task<DryRunResult> RunAsync(string change, params ImmutableArray<string> reported)
+    {
+        var root = JsonNode
+            .Parse(
+                $$"""
+                {
+                  "scope": "demo", "name": "a",
+                  "etcd3": { "hosts": "127.0.0.1:2379" },
+                  "postgresql": {
+                    "listen": "127.0.0.1:{{Ports.Lease()}}", "data_dir": "{{_directory.Path}}/data",
+                    "pgpass": "{{_directory.Path}}/pgpass",
+                    "bin_dir": "{{PostgresInstallation.BinDirectory}}",
+                    "authentication": {
+                      "superuser": { "username": "postgres" },
+                      "replication": { "username": "replicator" }
+                    }
+                  }
+                }
+                """
+            )!
+            .AsObject();
+        MergePatch.Apply(root, JsonNode.Parse(change)!.AsObject());
+        var file = Path.Combine(_directory.Path, "a.yml");
+        File.WriteAllText(file, root.ToJsonString()); // JSON is valid YAML.
+        var local = LocalConfiguration.Load(file, new Dictionary<string, string>());
+        return StartupDryRun.RunAsync(local, reported, ignoreListenPort: true, TestContext.Current.CancellationToken);
+    }
+}

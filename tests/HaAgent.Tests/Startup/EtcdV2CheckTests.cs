@@ -1,0 +1,39 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Dcs.Etcd.V2;
+using HaAgent.Startup;
+using HaAgent.Tests.Support;
+
+namespace HaAgent.Tests.Startup;
+
+/// <summary>Checks whether an agent may start when its cluster might still use the etcd v2 API.</summary>
+public class EtcdV2CheckTests
+{
+    private static readonly V2KeysResult Found = new V2KeysResult.Found("http://a");
+    private static readonly V2KeysResult Unclear = new V2KeysResult.Unknown("401");
+    private static readonly ClusterState WithLeader = NodeStatusBuilder.Cluster(NodeStatusBuilder.Other);
+    private static readonly ClusterState Initialized = NodeStatusBuilder.Cluster(NodeName.None);
+
+    [Fact]
+    public void RefusesV2Keys_UnlessClusterHasV3Leader()
+    {
+        Assert.Equal(EtcdV2Check.Verdict.Refuse, EtcdV2Check.Evaluate(Found, ClusterState.Empty));
+        Assert.Equal(EtcdV2Check.Verdict.Refuse, EtcdV2Check.Evaluate(Found, Initialized));
+        // The keys may be left over from before a migration.
+        Assert.Equal(EtcdV2Check.Verdict.Wait, EtcdV2Check.Evaluate(Found, cluster: null));
+        Assert.Equal(EtcdV2Check.Verdict.Proceed, EtcdV2Check.Evaluate(Found, WithLeader));
+        Assert.Equal(EtcdV2Check.Verdict.Proceed, EtcdV2Check.Evaluate(new V2KeysResult.None(), ClusterState.Empty));
+    }
+
+    [Fact]
+    public void Waits_WhenV2StateIsUnclearAndClusterIsNew()
+    {
+        Assert.Equal(EtcdV2Check.Verdict.Wait, EtcdV2Check.Evaluate(Unclear, ClusterState.Empty));
+        Assert.Equal(EtcdV2Check.Verdict.Wait, EtcdV2Check.Evaluate(Unclear, cluster: null));
+        Assert.Equal(EtcdV2Check.Verdict.Proceed, EtcdV2Check.Evaluate(Unclear, WithLeader));
+    }
+
+    [Fact]
+    public void Proceeds_WhenV2StateIsUnclearAndClusterIsInitialized() =>
+        Assert.Equal(EtcdV2Check.Verdict.Proceed, EtcdV2Check.Evaluate(Unclear, Initialized));
+}

@@ -1,0 +1,79 @@
+using HaAgent.Core.Model;
+using HaAgent.Dcs.Etcd.Locking;
+using HaAgent.Rest.Status;
+using HaAgent.Startup;
+
+namespace HaAgent.Tests.Startup;
+
+public class NameEvidenceTests
+{
+    private static readonly NameEvidence CopiedConfiguration = new()
+    {
+        ProbeResult = ApiProbeResult.NoResponse,
+        IsConnectAddress = true,
+    };
+
+    [Fact]
+    public void NamesAnotherAgent_WhenOneRespondsDespiteRecordedLeases()
+    {
+        var evidence = CopiedConfiguration with { ProbeResult = ApiProbeResult.AnotherAgent, AreLeasesRecorded = true };
+
+        Assert.Equal(NameOwner.AnotherAgent, evidence.Owner);
+    }
+
+    [Fact]
+    public void StaysUnknown_WhenOnlyTheConnectAddressMatches() =>
+        Assert.All([ApiProbeResult.NoResponse, ApiProbeResult.Refused, ApiProbeResult.Unidentified], answer =>
+            Assert.Equal(NameOwner.Unknown, (CopiedConfiguration with { ProbeResult = answer }).Owner)
+        );
+
+    [Fact]
+    public void StaysUnknown_WhenFrozenAgentMayHoldTheListenAddress() =>
+        Assert.Equal(
+            NameOwner.Unknown,
+            (CopiedConfiguration with { IsListenAddress = true, IsLocalServer = true }).Owner
+        );
+
+    [Fact]
+    public void NamesThisNode_WhenProxyRespondsAfterRestart() =>
+        Assert.Equal(
+            NameOwner.ThisNode,
+            (CopiedConfiguration with { ProbeResult = ApiProbeResult.Unidentified, AreLeasesRecorded = true }).Owner
+        );
+
+    [Fact]
+    public void NamesThisNode_WhenReplacedAgentHasStoppedListening()
+    {
+        var refused = new NameEvidence { ProbeResult = ApiProbeResult.Refused };
+
+        Assert.Equal(NameOwner.ThisNode, (refused with { IsListenAddress = true }).Owner);
+        Assert.Equal(NameOwner.ThisNode, (refused with { IsLocalServer = true }).Owner);
+    }
+
+    [Theory]
+    [InlineData("127.0.0.1", "http://127.0.0.1:8008", true)]
+    [InlineData("0.0.0.0", "http://127.0.0.2:8008", true)]
+    [InlineData("192.0.2.1, localhost", "postgres://127.0.0.1:8008/postgres", true)]
+    [InlineData("127.0.0.2", "http://127.0.0.1:8008", false)]
+    [InlineData("*", "http://127.0.0.1:8009", false)]
+    [InlineData("*", "http://203.0.113.9:8008", false)]
+    public async Task ListenAddressCoversOnlyItsOwnSockets(string hosts, string url, bool expected) =>
+        Assert.Equal(
+            expected,
+            await new ListenAddress(hosts, 8008).CoversAsync(new(url), TimeProvider.System, CancellationToken.None)
+        );
+
+    [Theory]
+    [InlineData(19, 1ul, true)]
+    [InlineData(15, 1ul, false)] // The difference is within the rounding tolerance.
+    [InlineData(19, 2ul, false)] // A new etcd leader has restarted the TTL.
+    public void DetectsRenewal_WhenExpiryMovesWithinOneRaftTerm(int remaining, ulong term, bool expected)
+    {
+        var detector = new RenewalDetector();
+        var first = default(Instant);
+        var second = first + TimeSpan.FromSeconds(5);
+        Assert.False(detector.ShowsRenewal(7, new LeaseTimeToLive(TimeSpan.FromSeconds(19), 1), first, first));
+
+        Assert.Equal(expected, detector.ShowsRenewal(7, new(TimeSpan.FromSeconds(remaining), term), second, second));
+    }
+}

@@ -1,0 +1,19 @@
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.Tests.Support;
+
+/// <summary>A file system without free space. The test is skipped if this user cannot mount one.</summary>
+internal static class FullDisk
+{
+    public static async Task<SmallVolume> MountAsync(string directory)
+    {
+        if (await SmallVolume.GetUnavailableReasonAsync() is { } refused)
+        {
+            Assert.Skip(refused);
+        }
+
+        var volume = await SmallVolume.MountAsync(directory, mebibytes: 1);
+        volume.Fill();
+        return volume;
+    }
+}

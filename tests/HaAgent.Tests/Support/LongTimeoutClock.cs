@@ -1,0 +1,22 @@
+namespace HaAgent.Tests.Support;
+
+/// <summary>The system clock, except that timeouts are extended to at least <see cref="MinTimeout"/>.</summary>
+/// <remarks>
+/// On a busy machine a test can stall for seconds. A short timeout in the product must not fail a test that is about
+/// something else.
+/// </remarks>
+internal sealed class LongTimeoutClock : TimeProvider
+{
+    public static readonly TimeSpan MinTimeout = TimeSpan.FromSeconds(30);
+
+    /// <summary>Shorter timers are delays rather than timeouts, and are not extended.</summary>
+    private static readonly TimeSpan TimeoutThreshold = TimeSpan.FromMilliseconds(500);
+
+    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+        base.CreateTimer(
+            callback,
+            state,
+            dueTime >= TimeoutThreshold && dueTime < MinTimeout ? MinTimeout : dueTime,
+            period
+        );
+}
