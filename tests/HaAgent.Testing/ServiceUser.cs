@@ -16,7 +16,7 @@ public static partial class ServiceUser
     private static readonly Lazy<PasswdEntry> AccountForRoot = new(() =>
         ReadAccount("postgres")
         ?? ReadAccount("nobody")
-        ?? throw new InvalidOperationException("Neither the user postgres nor the user nobody exists.")
+        ?? throw new InvalidOperationException("Neither the user \"postgres\" nor \"nobody\" exists.")
     );
 
     public static bool IsRoot => geteuid() == 0;

@@ -152,7 +152,7 @@ internal static class HostileInput
             "haagent",
             Object(
                 ("ttl", Gen.Const("5")),
-                ("trouble", Text.Select(Quote)),
+                ("problem", Text.Select(Quote)),
                 ("invalid_settings", List(Text.Select(Quote))),
                 ("copied_bytes", Lsn),
                 ("cluster_timeline", Timeline),

@@ -50,7 +50,8 @@ internal sealed class TestSummary(TextWriter output)
 
     private static string Totals(IReadOnlyCollection<TestOutcome> outcomes)
     {
-        return $"{Count(TestVerdict.Passed)} passed, {Count(TestVerdict.Failed)} failed, {Count(TestVerdict.Skipped)} skipped";
+        var (passed, failed) = (Count(TestVerdict.Passed), Count(TestVerdict.Failed));
+        return $"{passed} passed, {failed} failed, {Count(TestVerdict.Skipped)} skipped";
 
         int Count(TestVerdict verdict) => With(verdict, outcomes).Count();
     }

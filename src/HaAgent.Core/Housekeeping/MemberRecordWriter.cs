@@ -154,7 +154,7 @@ public static class MemberRecordWriter
 
         if (fields.Problem is { } problem)
         {
-            section["trouble"] = PrintableText.Escape(problem); // it may quote the output of a program
+            section["problem"] = PrintableText.Escape(problem); // it may quote the output of a program
         }
 
         if (!fields.InvalidSettings.IsEmpty)

@@ -17,6 +17,6 @@ public sealed record LeaderSlots(string Detail, ImmutableArray<LeaderSlot> Slots
 /// <summary>One logical slot on the primary.</summary>
 /// <param name="CatalogXmin">The oldest transaction whose system catalog rows the slot needs.</param>
 /// <param name="UnusableReason">
-/// Why a new copy of the slot would be unusable on this server; empty if it would be usable.
+/// Why a fresh copy of the slot would be unusable on this server; empty if it would be usable.
 /// </param>
 public sealed record LeaderSlot(string Name, uint CatalogXmin, string UnusableReason);

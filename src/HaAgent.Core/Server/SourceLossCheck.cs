@@ -15,7 +15,8 @@ internal static class SourceLossCheck
     {
         if (FindHost(survey, SourceHostState.Primary) is { } primary)
         {
-            return $"the source {primary.Address.Name} still accepts writes ({DescribePosition(primary, survey.Received)})";
+            var position = DescribePosition(primary, survey.Received);
+            return $"the source {primary.Address.Name} still accepts writes ({position})";
         }
 
         if (!survey.Received.IsKnown)
@@ -25,7 +26,8 @@ internal static class SourceLossCheck
 
         if (FindHostAhead(survey) is { } ahead)
         {
-            return $"the source {ahead.Address.Name} has WAL that has not arrived ({DescribePosition(ahead, survey.Received)})";
+            var position = DescribePosition(ahead, survey.Received);
+            return $"the source {ahead.Address.Name} has WAL that has not arrived ({position})";
         }
 
         if (FindUnaccountedHost(survey) is { } host)

@@ -13,6 +13,7 @@ internal static class UsageText
     public static string FormatError(string program, UsageException error)
     {
         var invocation = error.Command is { } command ? $"{program} {command.Name}" : program;
-        return $"{FormatUsageLine(program, error.Command)}\nTry '{invocation} --help' for help.\n\nError: {error.Message}\n";
+        var usage = FormatUsageLine(program, error.Command);
+        return $"{usage}\nTry '{invocation} --help' for help.\n\nError: {error.Message}\n";
     }
 }

@@ -74,7 +74,7 @@ internal sealed record ListedMember
             ScheduledRestart = published["scheduled_restart"] as JsonObject ?? [],
             Tags = published["tags"] as JsonObject ?? [],
             CopiedBytes = ValueParsers.ParseInteger(agentFields?["copied_bytes"]),
-            Problem = PrintableText.Escape(ValueParsers.GetText(agentFields?["trouble"]) ?? ""),
+            Problem = PrintableText.Escape(ValueParsers.GetText(agentFields?["problem"]) ?? ""),
             ReplicateFrom = member.Tags.ReplicateFrom,
         };
     }

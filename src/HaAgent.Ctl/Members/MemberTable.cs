@@ -135,7 +135,7 @@ internal sealed class MemberTable
         // The table formats show problems in the footer instead, because a column would make the rows too wide.
         if (!_format.IsTable() && _members.Any(member => member.Problem.Length > 0))
         {
-            yield return (new Column("Trouble"), member => member.Problem);
+            yield return (new Column("Problem"), member => member.Problem);
         }
     }
 

@@ -100,7 +100,8 @@ internal sealed class CustomBootstrap(
         context.Files.AppendBootstrapHba(context.Configuration);
         if (await context.Binary.GetInfoAsync(cancellationToken) is not { } binary)
         {
-            return $"{context.Configuration.GetToolPath("postgres")} --version printed no version: check postgresql.bin_dir";
+            var postgres = context.Configuration.GetToolPath("postgres");
+            return $"{postgres} --version printed no version: check postgresql.bin_dir";
         }
 
         var catalog = await catalogs.GetForInstalledBinaryAsync(cancellationToken);

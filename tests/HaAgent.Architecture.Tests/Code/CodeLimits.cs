@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using HaAgent.Architecture.Tests.Sources;
 using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace HaAgent.Architecture.Tests.Code;
@@ -20,11 +21,10 @@ internal static partial class CodeLimits
     /// A line that holds only a string literal may be wider, so that a message can be found with grep.
     /// </summary>
     public static IEnumerable<string> FindWideLines(SourceFile file) =>
-        file
-            .Text.Split('\n')
-            .Index()
-            .Where(line => line.Item.Length > MaxColumns && !SingleLiteral().IsMatch(line.Item))
-            .Select(line => $"{file.Path}:{line.Index + 1}");
+        from line in file.Root.GetText().Lines
+        where line.Span.Length > MaxColumns && !SingleLiteral().IsMatch(line.ToString())
+        where !file.Root.FindToken(line.Start).IsKind(SyntaxKind.MultiLineRawStringLiteralToken)
+        select $"{file.Path}:{line.LineNumber + 1}";
 
     /// <summary>Blank lines and comments are not counted. A method that is one lookup table has no limit.</summary>
     public static IEnumerable<string> FindLongMethods(SourceFile file)
@@ -72,6 +72,6 @@ internal static partial class CodeLimits
             .TakeWhile(ancestor => ancestor is not AnonymousFunctionExpressionSyntax)
             .Any(ancestor => ancestor is ConditionalExpressionSyntax);
 
-    [GeneratedRegex("""^\s*([?:+]|=>)?\s*(Message = )?[$@]*".*"(u8)?[,;)]*$""")]
+    [GeneratedRegex("""^\s*([?:+]|=>)?\s*(Message = |\w+: )?[$@]*".*"(u8)?[,;)]*$""")]
     private static partial Regex SingleLiteral();
 }

@@ -132,15 +132,15 @@ public sealed class ConfigurationValidatorTests : IDisposable
     [InlineData("postgresql: {callbacks: on_start.sh}", "postgresql.callbacks on_start.sh is not a dictionary")]
     [InlineData(
         "postgresql: {callbacks: {on_stop: \"sh -c 'open\"}}",
-        "postgresql.callbacks.on_stop = '(a command)': cannot be split into words: the quote ' is not closed."
+        "postgresql.callbacks.on_stop = '(a command)': cannot be split into arguments: the quote ' is not closed."
     )]
     [InlineData(
         "postgresql: {pre_promote: '/etc/passwd now'}",
-        "postgresql.pre_promote = '/etc/passwd': is not there, or may not be executed."
+        "postgresql.pre_promote = '/etc/passwd': does not exist or is not executable."
     )]
     [InlineData(
         "bootstrap: {dcs: {postgresql: {before_stop: no-such-program}}}",
-        "bootstrap.dcs.postgresql.before_stop = 'no-such-program': is not there, or may not be executed."
+        "bootstrap.dcs.postgresql.before_stop = 'no-such-program': does not exist or is not executable."
     )]
     [InlineData("watchdog: {safety_margin: -2}", "watchdog.safety_margin -2 didn't pass validation: Wrong value")]
     [InlineData(

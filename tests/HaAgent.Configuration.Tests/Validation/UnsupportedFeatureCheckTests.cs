@@ -33,7 +33,7 @@ public class UnsupportedFeatureCheckTests
     )]
     [InlineData(
         "bootstrap: {dcs: {postgresql: {pre_promote: 'ask \"me'}}}",
-        "bootstrap.dcs.postgresql.pre_promote = '(a command that cannot be run as it is written)': this version cannot apply this setting. Remove it."
+        "bootstrap.dcs.postgresql.pre_promote = '(a malformed command)': this version cannot apply this setting. Remove it."
     )]
     public void RejectsSetting_WhenIgnoringItIsUnsafe(string yaml, string message)
     {

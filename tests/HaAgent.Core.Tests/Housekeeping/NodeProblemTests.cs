@@ -16,7 +16,7 @@ public class NodeProblemTests
     public void OmitsCommandOutput()
     {
         Assert.Contains(
-            "\"trouble\":\"replica creation failed after 2 attempts; see the member's log\"",
+            "\"problem\":\"replica creation failed after 2 attempts; see the member's log\"",
             MemberRecordTask.BuildJson(Failing(2), new(new("b"), "demo", "postgres://b", "http://b", null)),
             StringComparison.Ordinal
         );

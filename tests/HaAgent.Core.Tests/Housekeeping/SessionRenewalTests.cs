@@ -37,7 +37,7 @@ public class SessionRenewalTests
             isDue,
             HousekeepingPlanner
                 .GetDueTasks(view with { IsTick = isTick }, Identity)
-                .Any(duty => duty is HousekeepingTask.RenewSession)
+                .Any(task => task is HousekeepingTask.RenewSession)
         );
     }
 
@@ -72,7 +72,7 @@ public class SessionRenewalTests
 
     [Fact]
     public void IsNotDue_OnLeader() =>
-        Assert.DoesNotContain(HousekeepingPlanner.GetDueTasks(Given.Primary(), Identity), duty =>
-            duty is HousekeepingTask.RenewSession
+        Assert.DoesNotContain(HousekeepingPlanner.GetDueTasks(Given.Primary(), Identity), task =>
+            task is HousekeepingTask.RenewSession
         );
 }

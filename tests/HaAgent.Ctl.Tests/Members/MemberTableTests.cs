@@ -296,7 +296,7 @@ public class MemberTableTests
         cluster["members/n1"] =
             """{"state":"creating replica","role":"uninitialized","haagent":{"copied_bytes":1234567890}}""";
         cluster["members/n2"] =
-            """{"state":"stopped","role":"uninitialized","haagent":{"trouble":"replica creation failed twice"}}""";
+            """{"state":"stopped","role":"uninitialized","haagent":{"problem":"replica creation failed twice"}}""";
         var result = await new InProcessCtl(cluster).RunAsync("list", "batman");
         Assert.EndsWith(
             """
@@ -309,6 +309,6 @@ public class MemberTableTests
             Ordinal
         );
         var json = await new InProcessCtl(cluster).RunAsync("list", "batman", "-f", "json");
-        Assert.Contains("\"Trouble\": \"replica creation failed", json.Out, Ordinal);
+        Assert.Contains("\"Problem\": \"replica creation failed", json.Out, Ordinal);
     }
 }

@@ -8,7 +8,7 @@ public sealed class ConfiguredSourcesTests : IDisposable
 {
     private const string NoDcsError =
         "Error: Can not find suitable configuration of distributed configuration store\nAvailable implementations: etcd, etcd3\n"
-        + "The configuration has no section for a store. Say where etcd is: a section etcd3 with hosts, or the option --dcs-url etcd3://HOST:2379.\n";
+        + "The configuration has no DCS section: add an etcd3 section with hosts, or use --dcs-url etcd3://HOST:2379.\n";
 
     private readonly CtlTestDirectory _directory = new();
     private readonly Dictionary<string, string> _environment;
@@ -52,12 +52,12 @@ public sealed class ConfiguredSourcesTests : IDisposable
     }
 
     [Theory]
-    [InlineData("consul: {host: '127.0.0.1:8500'}", "names consul:")]
+    [InlineData("consul: {host: '127.0.0.1:8500'}", "uses consul,")]
     [InlineData(
         "zookeeper: {hosts: ['127.0.0.1:2181']}\nkubernetes: {labels: {a: b}}",
-        "names kubernetes and zookeeper:"
+        "uses kubernetes and zookeeper,"
     )]
-    [InlineData("etcd3: {}", "The section etcd3 is there, but it holds no settings.")]
+    [InlineData("etcd3: {}", "The etcd3 section is empty:")]
     public async Task SuggestsFix_WhenDcsIsUnsupported(string section, string expected)
     {
         var result = await RunAsync("-c", _directory.Write("other.yaml", section + "\n"), "list", "batman");
@@ -121,10 +121,10 @@ public sealed class ConfiguredSourcesTests : IDisposable
     public async Task DcsUrlOverridesConfiguredDcs()
     {
         var result = await RunAsync("-d", "consul://x", "list", "batman");
-        Assert.Contains("names consul:", result.Error, Ordinal);
+        Assert.Contains("uses consul,", result.Error, Ordinal);
         _environment["DCS_URL"] = "consul://y";
         _environment["PATRONI_ETCD3_HOST"] = "localhost";
-        Assert.Contains("names consul:", (await RunAsync("list", "batman")).Error, Ordinal);
+        Assert.Contains("uses consul,", (await RunAsync("list", "batman")).Error, Ordinal);
     }
 
     public void Dispose() => _directory.Dispose();

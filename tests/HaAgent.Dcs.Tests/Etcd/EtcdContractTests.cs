@@ -14,7 +14,7 @@ public sealed class SharedEtcd : SharedServer<EtcdServers>, IAsyncLifetime
     protected override Task<EtcdServers> StartAsync() => EtcdServers.StartAsync();
 }
 
-public sealed class EtcdContractTests(SharedEtcd etcd) : DcsContract, IClassFixture<SharedEtcd>
+public sealed class EtcdContractTests(SharedEtcd etcd) : DcsContractTests, IClassFixture<SharedEtcd>
 {
     private readonly string _scope = Guid.NewGuid().ToString("N");
 

@@ -134,7 +134,7 @@ public sealed class CustomMethodTests : ClusterTestBase
 
         await Eventually.HoldsAsync("haagentctl list shows the progress", LongTimeout, async () =>
             (await Cluster.Ctl.RunAsync(["list"])).Out.Contains(
-                "b: is being copied, 7 MB are there",
+                "b: base backup in progress, 7 MB copied",
                 StringComparison.Ordinal
             )
         );

@@ -39,11 +39,11 @@ public class EtcdV2MigrationTests : ClusterTestBase
 
         // Without v2 keys, the agent accepts the section and uses the v3 API.
         await DeleteV2KeysAsync(etcd);
-        var noticesBefore = CountInLog(node, "served through etcd's v3 protocol");
+        var noticesBefore = CountInLog(node, "accessed through etcd's v3 API");
         await Cluster.StartAgentsAsync(TestContext.Current.CancellationToken);
         await using var writer = Cluster.StartWriter(WriteInterval);
         await writer.WaitForCommitAsync(ShortTimeout);
-        Assert.Equal(noticesBefore + 1, CountInLog(node, "served through etcd's v3 protocol"));
+        Assert.Equal(noticesBefore + 1, CountInLog(node, "accessed through etcd's v3 API"));
 
         // v2 keys appear later. A restarted agent keeps managing its own primary.
         await SetV2KeyAsync(etcd, "leader", "x");
@@ -61,7 +61,7 @@ public class EtcdV2MigrationTests : ClusterTestBase
         File.Delete(node.DataDirectory + ".haagent-postmaster.log"); // shows that HaAgent started the server
 
         // While etcd is unavailable, the agent cannot check for v2 keys, so it must not create a cluster either.
-        const string UnknownProtocolMessage = "it is not clear whether this cluster lives in etcd's old v2 protocol";
+        const string UnknownProtocolMessage = "it is unclear whether this cluster uses the etcd v2 API";
         await etcd.KillAllAsync();
         node.Start();
         await Eventually.HoldsAsync(
@@ -100,7 +100,7 @@ public class EtcdV2MigrationTests : ClusterTestBase
     {
         Assert.Equal(1, await node.Agent.WaitForExitAsync(LongTimeout));
         Assert.Contains(
-            "etcd: this etcd holds the cluster's keys in its old v2 protocol (",
+            "etcd: this cluster has keys in the etcd v2 API (",
             node.ReadLogTail(),
             StringComparison.Ordinal
         );

@@ -76,12 +76,12 @@ public class FullDiskTests : ClusterTestBase
         await Eventually.HoldsAsync("the log names the slot", ShortTimeout, () =>
             leader.ReadLogTail(100).Contains("The replication slot forgotten keeps", StringComparison.Ordinal)
         );
-        await WaitForListedProblemAsync(leader, "the replication slot forgotten keeps more WAL");
+        await WaitForListedProblemAsync(leader, "the replication slot forgotten retains more WAL");
         await AssertWritableAsync(leader.Name);
 
         await leader.QueryAsync("SELECT pg_replication_slot_advance('forgotten', pg_current_wal_flush_lsn())");
         await Eventually.HoldsAsync("the warning is cleared", ShortTimeout, async () =>
-            await GetMetricAsync(leader, "haagent_in_trouble") == "0"
+            await GetMetricAsync(leader, "haagent_has_problem") == "0"
         );
     }
 }

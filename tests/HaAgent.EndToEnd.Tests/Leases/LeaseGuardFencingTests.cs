@@ -34,7 +34,7 @@ public class LeaseGuardFencingTests : ClusterTestBase
 
         Send(oldLeader.Agent.Pid, Signal.Continue);
         await Cluster.WaitUntilStreamingAsync(oldLeader, LongTimeout);
-        Assert.Contains("lease guard has ended PostgreSQL", oldLeader.ReadLogTail(500), StringComparison.Ordinal);
+        Assert.Contains("lease guard terminated PostgreSQL", oldLeader.ReadLogTail(500), StringComparison.Ordinal);
         await AssertWritableAsync(successor.Name);
         await AssertNoSplitBrainAsync();
     }
@@ -161,7 +161,9 @@ public class LeaseGuardFencingTests : ClusterTestBase
         );
         leader.Start();
         await Eventually.HoldsAsync("the agent has found its primary", ShortTimeout, () =>
-            leader.ReadLogTail(500).Contains("deadline left by a predecessor: False", StringComparison.Ordinal)
+            leader
+                .ReadLogTail(500)
+                .Contains("deadline inherited from the previous agent: False", StringComparison.Ordinal)
         );
         await WaitUntilPostgresHasExitedAsync(leader);
         Assert.True(

@@ -86,7 +86,7 @@ public class LogFileFailureTests : ClusterTestBase
         line is ['{', .., '}']
         && JsonNode.Parse(line) is { } json
         && (string?)json["rule_id"] == "P90"
-        && (string?)json["reason_id"] == "Steady"
+        && (string?)json["reason_id"] == "Leading"
         && (int?)json["event_id"] == 1001
         && (string?)json["message"] == "no action. I am (a), the leader with the lock";
 }

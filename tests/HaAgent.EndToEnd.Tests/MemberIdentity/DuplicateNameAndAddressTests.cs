@@ -97,7 +97,7 @@ public class DuplicateNameAndAddressTests : ClusterTestBase
         node.Start();
 
         await Eventually.HoldsAsync("the agent waits", LongTimeout, () =>
-            node.ReadLogTail().Contains("Leaving them alone", StringComparison.Ordinal)
+            node.ReadLogTail().Contains("This agent joins if their lease expires", StringComparison.Ordinal)
         );
         Assert.Equal(key, await Cluster.ReadLeaderKeyAsync());
         await Cluster.Etcd.RevokeLeaseAsync(key);

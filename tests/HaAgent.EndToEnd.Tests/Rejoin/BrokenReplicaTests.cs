@@ -50,7 +50,7 @@ public class BrokenReplicaTests : ClusterTestBase
         );
         Cluster.GetVolume(replica).Fill();
         Assert.Equal(200, (await replica.Rest.PostAsync("/reinitialize", new() { ["force"] = true })).StatusCode);
-        await WaitForReportedProblemAsync("no copy of the cluster could be made");
+        await WaitForReportedProblemAsync("replica creation failed");
 
         Cluster.GetVolume(replica).Free();
         await Cluster.WaitUntilStreamingAsync(replica, LongTimeout);

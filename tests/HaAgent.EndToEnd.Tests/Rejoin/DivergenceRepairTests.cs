@@ -11,8 +11,8 @@ namespace HaAgent.EndToEnd.Tests.Rejoin;
 public class DivergenceRepairTests : ClusterTestBase
 {
     [Theory]
-    [InlineData(true, "pg_rewind has failed", "remove_data_directory_on_rewind_failure")]
-    [InlineData(false, "its data has left the history of the leader", "remove_data_directory_on_diverged_timelines")]
+    [InlineData(true, "pg_rewind failed", "remove_data_directory_on_rewind_failure")]
+    [InlineData(false, "the timeline has diverged from the leader", "remove_data_directory_on_diverged_timelines")]
     public async Task StaysDiverged_UntilSettingAllowsReinitialize(bool usesRewind, string problem, string setting)
     {
         var oldPrimary = await StartAsync(
@@ -53,7 +53,7 @@ public class DivergenceRepairTests : ClusterTestBase
             && (await oldPrimary.Rest.GetAsync("/metrics"))
                 .Body.Split('\n')
                 .Any(line =>
-                    line.StartsWith("haagent_in_trouble", StringComparison.Ordinal)
+                    line.StartsWith("haagent_has_problem", StringComparison.Ordinal)
                     && line.EndsWith(" 1", StringComparison.Ordinal)
                 )
         );

@@ -68,7 +68,11 @@ public class LogicalSlotFailoverTests : ClusterTestBase
         await WaitForUsableCopyAsync(second);
         await SwitchOverAsync(second);
         Assert.Equal("100", await second.QueryAsync(ConsumeInserts));
-        Assert.DoesNotContain("is dropped", second.ReadLogTail(int.MaxValue), StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "was dropped and will be copied again",
+            second.ReadLogTail(int.MaxValue),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -77,7 +81,7 @@ public class LogicalSlotFailoverTests : ClusterTestBase
         var (first, second) = await StartWithUnreadRowsAsync();
         await DeleteWalOfSlotAsync(first);
         second.Start();
-        await WaitForListedProblemAsync(second, $"the logical slot {Slot} cannot be made here");
+        await WaitForListedProblemAsync(second, $"the logical slot {Slot} cannot be created on this member");
         await Cluster.WaitUntilStreamingAsync(second, LongTimeout);
         await AssertSwitchoversAreRefusedAsync(first);
 

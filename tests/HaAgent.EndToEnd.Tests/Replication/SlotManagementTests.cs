@@ -125,7 +125,7 @@ public class SlotManagementTests : ClusterTestBase
             && slots.ContainsKey("archive")
         );
         Assert.Equal(0, await CountSlotsAsync(leader, "slot_name = 'c' AND plugin IS NOT NULL"));
-        await WaitForListedProblemAsync(leader, "the logical slot c is not made");
+        await WaitForListedProblemAsync(leader, "the logical slot c is not created");
 
         await AssertUnknownSlotsAreDroppedAsync(leader);
         await AssertInvalidatedSlotsAreRecreatedAsync(leader);
@@ -193,13 +193,13 @@ public class SlotManagementTests : ClusterTestBase
             }
         );
         Assert.True(patched.StatusCode == 200, patched.Body);
-        await WaitForListedProblemAsync(leader, "the logical slot cdc cannot be made here");
+        await WaitForListedProblemAsync(leader, "the logical slot cdc cannot be created on this member");
         await Eventually.HoldsAsync("the log names the plugin", ShortTimeout, () =>
             leader
                 .ReadLogTail(100)
                 .Split('\n')
                 .Any(line =>
-                    line.Contains("are not as slots asks for", StringComparison.Ordinal)
+                    line.Contains("do not match the slots setting", StringComparison.Ordinal)
                     && line.Contains("not_installed", StringComparison.Ordinal)
                 )
         );

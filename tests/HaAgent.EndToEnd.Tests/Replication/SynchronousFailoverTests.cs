@@ -150,7 +150,7 @@ public class SynchronousFailoverTests : ClusterTestBase
         await WaitForSynchronousStandbyAsync(leader);
 
         await Cluster.Etcd.WriteAsync($"/service/{Cluster.Scope}/sync", "nonsense");
-        await WaitForLogAsync(leader, "Somebody else has changed /sync");
+        await WaitForLogAsync(leader, "/sync was changed by something other than the leader");
         var (hanging, other) = await WaitForSynchronousStandbyAsync(leader);
 
         var receiver = int.Parse(
@@ -158,7 +158,7 @@ public class SynchronousFailoverTests : ClusterTestBase
             CultureInfo.InvariantCulture
         );
         Assert.True(LinuxProcesses.Send(receiver, Signal.Stop));
-        await WaitForLogAsync(leader, $"The synchronous standby {hanging.Name} is connected and has confirmed nothing");
+        await WaitForLogAsync(leader, $"The synchronous standby {hanging.Name} is connected but has confirmed no WAL");
         await Eventually.HoldsAsync($"{other.Name} is the synchronous standby", LongTimeout, async () =>
             await GetListedRoleAsync(other) == "Sync Standby"
         );
@@ -175,7 +175,7 @@ public class SynchronousFailoverTests : ClusterTestBase
         await WaitForLogAsync(leader, "synchronous_node_count is 5, but only 2");
         await writer.WaitForCommitAsync(ShortTimeout);
         Assert.Single(File.ReadLines(leader.LogFile), line =>
-            line.Contains("Somebody else has changed /sync", StringComparison.Ordinal)
+            line.Contains("/sync was changed by something other than the leader", StringComparison.Ordinal)
         );
         await AssertNoRowsLostAsync(writer, Cluster.Nodes);
         await AssertNoSplitBrainAsync();

@@ -36,7 +36,7 @@ public class RestMutualTlsTests : ClusterTestBase
         Assert.True(switched.ExitCode == 0, switched.Err);
         await Cluster.WaitForLeaderAsync(candidate, ShortTimeout);
         Assert.Contains(
-            "released leader key: a candidate has everything",
+            "released leader key: a candidate has all WAL",
             await File.ReadAllTextAsync(oldLeader.LogFile),
             StringComparison.Ordinal
         );

@@ -83,7 +83,7 @@ public class WrongPasswordTests : ClusterTestBase
         Task WaitForLoginErrorAsync() =>
             Eventually.HoldsAsync("the agent logs that etcd rejects its login", ShortTimeout, () =>
                 Node.ReadLogTail(1000)
-                    .Contains($"etcd3.username = '{User}': etcd does not let this user in", StringComparison.Ordinal)
+                    .Contains($"etcd3.username = '{User}': etcd rejected this user name", StringComparison.Ordinal)
             );
     }
 
@@ -91,7 +91,7 @@ public class WrongPasswordTests : ClusterTestBase
     public async Task LogsOnceAndRecoversOnReload_WhenSuperuserPasswordIsWrong()
     {
         const string ExpectedError =
-            "postgresql.authentication.superuser.username = 'postgres': PostgreSQL does not let this user in";
+            "postgresql.authentication.superuser.username = 'postgres': PostgreSQL rejected the login";
         await PrepareAsync(Options);
         Node.Start();
         await Cluster.WaitForLeaderAsync(LongTimeout);

@@ -67,7 +67,7 @@ public class InvalidLocalConfigTests : ClusterTestBase
             await RunAgentAsync(Node.ConfigurationFile),
             setting,
             $"127.0.0.1:{port}",
-            "is already in use by another process. Stop that one, or choose another port."
+            "is already in use by another process. Stop that process, or choose another port."
         );
     }
 

@@ -31,7 +31,7 @@ public class ShortTtlNegotiationTests : ClusterTestBase
         // The short TTL applies only after all members have supported it for 200 s. Until then, the leader uses a TTL
         // that Patroni also accepts.
         Assert.Contains(
-            "ttl=5, loop_wait=1, retry_timeout=1 comes into force when",
+            "ttl=5, loop_wait=1, retry_timeout=1 will take effect",
             leader.ReadLogTail(1000),
             StringComparison.Ordinal
         );
@@ -52,7 +52,7 @@ public class ShortTtlNegotiationTests : ClusterTestBase
         await Cluster.WaitForCyclesAsync(3, ShortTimeout);
         Assert.All(Cluster.Nodes, node =>
             Assert.Contains(
-                "peer1 has not said that it can",
+                "peer1 does not support it",
                 Assert.Single(FindWarnings(node.ReadLogTail(1000))),
                 StringComparison.Ordinal
             )
@@ -62,8 +62,5 @@ public class ShortTtlNegotiationTests : ClusterTestBase
     }
 
     private static string[] FindWarnings(string log) =>
-        [
-            .. log.Split('\n')
-                .Where(line => line.Contains("is below what every member can keep", StringComparison.Ordinal)),
-        ];
+        [.. log.Split('\n').Where(line => line.Contains("(feature short-ttl)", StringComparison.Ordinal))];
 }

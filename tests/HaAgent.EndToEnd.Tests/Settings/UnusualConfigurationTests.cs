@@ -92,11 +92,7 @@ public class UnusualConfigurationTests : ClusterTestBase
             Assert.DoesNotContain("%20 :", node.ReadLogTail(10_000), StringComparison.Ordinal)
         ); // no password is logged
         Assert.All(Cluster.Nodes, node =>
-            Assert.DoesNotContain(
-                " line : PostgreSQL does not take",
-                node.ReadLogTail(10_000),
-                StringComparison.Ordinal
-            )
+            Assert.DoesNotContain(" line : PostgreSQL rejects", node.ReadLogTail(10_000), StringComparison.Ordinal)
         );
     }
 

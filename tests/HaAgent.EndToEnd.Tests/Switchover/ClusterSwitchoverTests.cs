@@ -165,7 +165,7 @@ public class ClusterSwitchoverTests : ClusterTestBase
         await Cluster.WaitForLeaderAsync(oldLeader, LongTimeout);
         await writer.WaitForCommitAsync(ShortTimeout);
         Assert.Contains(
-            "a clean end of PostgreSQL is not confirmed",
+            "PostgreSQL did not shut down cleanly",
             await File.ReadAllTextAsync(oldLeader.LogFile),
             StringComparison.Ordinal
         );

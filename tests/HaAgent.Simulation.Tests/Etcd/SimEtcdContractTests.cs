@@ -6,7 +6,7 @@ namespace HaAgent.Simulation.Tests.Etcd;
 /// <summary>
 /// Runs the DCS contract tests against the simulated etcd, to show that it behaves like the real one.
 /// </summary>
-public abstract class SimEtcdContractTests(int members) : DcsContract
+public abstract class SimEtcdContractTests(int members) : DcsContractTests
 {
     private readonly SimEtcdFixture _fixture = new(members);
 

@@ -26,7 +26,7 @@ internal sealed record DiskSnapshot(TimeSpan TakenAt, SimDirectory Directory, No
 
 internal enum RevertScope
 {
-    /// <summary>A file-level restore: the directory gets a new copy id, and the node record stays.</summary>
+    /// <summary>A file-level restore: the directory gets a different copy id, and the node record stays.</summary>
     DataDirectory,
 
     /// <summary>A block-level revert, as of a virtual machine: the node record goes back too.</summary>

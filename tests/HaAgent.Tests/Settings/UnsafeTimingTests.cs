@@ -45,7 +45,7 @@ public sealed class UnsafeTimingTests : IDisposable
     public void RefusesToStartAndNamesConstant_WhenTimingIsUnsafe()
     {
         var error = Assert.Throws<ConfigurationException>(() => Open("ttl: 10"));
-        Assert.Contains("AlarmThread.Latest", error.Message, StringComparison.Ordinal);
+        Assert.Contains(nameof(SafetyConstants.MaxTimerDelay), error.Message, StringComparison.Ordinal);
         Assert.Contains("ttl=10", error.Message, StringComparison.Ordinal);
     }
 

@@ -65,8 +65,8 @@ public sealed class PasswordFileTests : IDisposable
 
     [Theory]
     [InlineData("password_file: FILE", "\n", "the file is empty")]
-    [InlineData("password_file: FILE", "one\ntwo", "must hold one line")]
-    [InlineData("password_file: FILE", "a\0b", "must hold one line")]
+    [InlineData("password_file: FILE", "one\ntwo", "must contain one line")]
+    [InlineData("password_file: FILE", "a\0b", "must contain one line")]
     [InlineData("password_file: /nowhere", "x", "is not a regular file")]
     [InlineData("password_file: /dev/zero", "x", "is not a regular file")]
     [InlineData("password_file: [FILE]", "x", "must be a string")]

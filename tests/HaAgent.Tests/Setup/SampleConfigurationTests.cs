@@ -105,7 +105,7 @@ public sealed class SampleConfigurationTests : IDisposable
 
         Assert.Equal(1, run.ExitCode);
         Assert.All(run.Err.TrimEnd().Split('\n'), line =>
-            Assert.Contains("= '#FIXME': this is the placeholder", line, StringComparison.Ordinal)
+            Assert.Contains("= '#FIXME': is a placeholder", line, StringComparison.Ordinal)
         );
         Assert.Equal(
             [

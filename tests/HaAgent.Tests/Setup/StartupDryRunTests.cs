@@ -23,7 +23,7 @@ public sealed class StartupDryRunTests : IDisposable
     [Theory]
     [InlineData(
         """{ "postgresql": { "create_replica_methods": ["pgbackrest", "basebackup"], "pgbackrest": { "command": "'" } } }""",
-        "postgresql.pgbackrest.command = '(a command)': cannot be split into words"
+        "postgresql.pgbackrest.command = '(a command)': cannot be split into arguments"
     )]
     [InlineData(
         """{ "haagent": { "diverged_wal": { "max_age": "soon" } } }""",
@@ -66,7 +66,7 @@ public sealed class StartupDryRunTests : IDisposable
         "bootstrap.initdb = 'pgdata': is set by the agent itself; remove it."
     )]
     [InlineData("""{ "etcd3": { "protocol": "ftp" } }""", "etcd3.protocol = 'ftp': must be http or https.")]
-    [InlineData("""{ "etcd3": { "username": "root" } }""", "etcd3.password: is missing; a username needs one.")]
+    [InlineData("""{ "etcd3": { "username": "root" } }""", "etcd3.password: is required when username is set.")]
     [InlineData("""{ "haagent": { "guard": "perhaps" } }""", "haagent.guard = 'perhaps': must be on or off.")]
     [InlineData(
         """{ "haagent": { "script_timeout": "soon" } }""",

@@ -50,7 +50,7 @@ internal static class HaAgentMetrics
             Format(status?.AreCommitsDelayed == true ? 1 : 0)
         );
         metrics.WriteGauge(
-            "haagent_in_trouble",
+            "haagent_has_problem",
             "Value is 1 while this node has a problem that needs an operator; haagentctl list shows it.",
             Format(status?.Problem is null ? 0 : 1)
         );

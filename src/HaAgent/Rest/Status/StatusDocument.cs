@@ -112,7 +112,7 @@ internal static class StatusDocument
 
         if (status.Problem is { } problem)
         {
-            extension["trouble"] = SecretMask.MaskCredentials(problem);
+            extension["problem"] = SecretMask.MaskCredentials(problem);
         }
 
         if (status.AreCommitsDelayed)

@@ -8,7 +8,7 @@ namespace HaAgent.Dcs.Tests;
 /// <summary>
 /// The tests that every <see cref="IDcs"/> implementation must pass. Each implementation has a derived test class.
 /// </summary>
-public abstract class DcsContract
+public abstract class DcsContractTests
 {
     private const string MemberJson = """{"conn_url":"postgres://10.0.0.1:5432/postgres","state":"running"}""";
 
