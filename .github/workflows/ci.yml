@@ -17,7 +17,7 @@ concurrency:
   cancel-in-progress: true
 
 env:
-  # The build runs as root and the cache action as the runner user. Both must use the same package folder.
+  # The build runs as root and the cache action as the runner user. Both must use the same package directory.
   NUGET_PACKAGES: /home/runner/.nuget/packages
 
 # build.sh runs as root: it installs missing packages, and some tests create network namespaces and tmpfs mounts.
@@ -54,7 +54,7 @@ jobs:
           name: test-results
           path: artifacts/test-results
 
-  # The quick tier does not compile the native programs. The demo does, and fails over with them.
+  # The quick tier does not compile the native executables. The demo does, and fails over with them.
   demo:
     runs-on: ubuntu-24.04
     timeout-minutes: 20
