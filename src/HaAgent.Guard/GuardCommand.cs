@@ -7,7 +7,8 @@ using HaAgent.Guard.Processes;
 namespace HaAgent.Guard;
 
 /// <summary>
-/// The entry point of the lease guard process, <c>haagent guard FILE</c>. Only the agent starts this process.
+/// The entry point of the lease guard process, <c>haagent guard FILE</c>. The guard terminates PostgreSQL if the agent
+/// does not renew its leader lease in time. Only the agent starts this process.
 /// </summary>
 public static class GuardCommand
 {

@@ -17,8 +17,8 @@ internal static unsafe partial class GuardSetup
     private const int MaxOomScoreAdjustment = -900;
 
     /// <summary>
-    /// Leaves the agent's session and ignores signals, so that the guard survives signals meant for the agent and a log
-    /// file that has reached <c>LimitFSIZE</c>.
+    /// Leaves the agent's session and ignores termination signals. The guard then survives signals meant for the agent,
+    /// and the SIGXFSZ that is raised when the log file reaches <c>LimitFSIZE</c>.
     /// </summary>
     public static void Detach()
     {
@@ -35,7 +35,9 @@ internal static unsafe partial class GuardSetup
     }
 
     /// <summary>Locks the guard's memory, requests real-time priority and opts out of the OOM killer.</summary>
-    /// <returns>One warning for each step that failed, including the fix.</returns>
+    /// <returns>
+    /// One warning for each step that failed. Each warning names the systemd setting that fixes the problem.
+    /// </returns>
     public static List<string> AcquirePrivileges()
     {
         var warnings = new List<string>();

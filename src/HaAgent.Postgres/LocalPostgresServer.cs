@@ -30,12 +30,12 @@ namespace HaAgent.Postgres;
 /// </summary>
 /// <remarks>
 /// The event loop calls this class from a single-threaded <see cref="SynchronizationContext"/> that must never block.
-/// Jobs are therefore started with <c>Task.Run</c>, and the code below them has no context to capture and needs no
-/// <c>ConfigureAwait(false)</c>. The exceptions are the waits whose timeouts must work even if the thread pool is
-/// exhausted: <see cref="ProbeAsync"/>, <see cref="WaitForExitAsync"/> and calls to the disk thread. They start on the
-/// caller's thread and use <c>ConfigureAwait(false)</c>.
+/// Jobs are therefore started with <c>Task.Run</c>, so the code that they call has no context to capture and needs no
+/// <c>ConfigureAwait(false)</c>. A few waits must time out even if the thread pool is exhausted:
+/// <see cref="ProbeAsync"/>, <see cref="WaitForExitAsync"/> and calls to the disk thread. These start on the caller's
+/// thread and use <c>ConfigureAwait(false)</c>.
 /// <para>
-/// Disposing does not stop the server. It keeps running, and the next agent adopts it.
+/// Disposing this object does not stop the server. The server keeps running, and the next agent process adopts it.
 /// </para>
 /// </remarks>
 public sealed class LocalPostgresServer : IPostgresServer
@@ -87,8 +87,8 @@ public sealed class LocalPostgresServer : IPostgresServer
     public PostgresReading Latest => _context.Readings.Latest;
 
     /// <summary>
-    /// Whether HaAgent has started a server from this data directory before, as shown by the postmaster log file. Also
-    /// true if the disk does not respond within one second.
+    /// Returns whether HaAgent has ever started a server from this data directory, as shown by the postmaster log file.
+    /// Also returns true if the disk does not respond within one second.
     /// </summary>
     public async Task<bool> WasStartedByAgentAsync()
     {

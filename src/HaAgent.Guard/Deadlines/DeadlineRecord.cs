@@ -8,8 +8,8 @@ using Microsoft.Win32.SafeHandles;
 namespace HaAgent.Guard.Deadlines;
 
 /// <summary>
-/// A small memory-mapped file in the run directory that records until when the server of one data directory may accept
-/// writes. The agent extends the deadline, and the lease guard fences the server when the deadline passes.
+/// A small memory-mapped file that records the deadline until which the server of one data directory may accept
+/// writes. The agent extends the deadline. If it passes, the lease guard process fires: it terminates the server.
 /// </summary>
 /// <remarks>
 /// <para>The file has this layout. Numbers are little-endian.</para>
@@ -89,8 +89,8 @@ public sealed unsafe class DeadlineRecord : IDisposable
     public string Path { get; }
 
     /// <summary>
-    /// The deadline left by the previous agent, in nanoseconds of CLOCK_BOOTTIME, or null if the record was not armed
-    /// when it was opened.
+    /// The deadline that the previous agent process set, in nanoseconds of CLOCK_BOOTTIME. Null if the record was not
+    /// armed when it was opened.
     /// </summary>
     public long? InheritedDeadline { get; private set; }
 
@@ -127,7 +127,8 @@ public sealed unsafe class DeadlineRecord : IDisposable
     }
 
     /// <summary>
-    /// Whether the agent wakes the guard for an early deadline (see <see cref="TryArm"/>). Older agent versions do not.
+    /// Whether the agent wakes the guard when it sets a deadline that precedes the guard's next check (see
+    /// <see cref="TryArm"/>). Older agent versions do not.
     /// </summary>
     public bool AgentSendsWakeUps =>
         Volatile.Read(ref FieldAt(WakeUpPidOffset)) is var pid
@@ -334,8 +335,8 @@ public sealed unsafe class DeadlineRecord : IDisposable
         WriteHeader(expected, bootId);
         pathHash.CopyTo(expected[PathHashOffset..]);
 
-        // Ignore the version in the comparison. A record of another protocol version stays valid, and its guard keeps
-        // running until it is replaced.
+        // Ignore the version in the comparison. A record of another protocol version stays valid, and the guard of that
+        // version keeps running until a new guard replaces it.
         var version = header.Slice(VersionOffset, sizeof(int));
         version.CopyTo(expected[VersionOffset..]);
         var isValid = header.SequenceEqual(expected);

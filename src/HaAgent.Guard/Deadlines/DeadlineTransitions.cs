@@ -1,6 +1,6 @@
 namespace HaAgent.Guard.Deadlines;
 
-/// <summary>The state of a deadline record.</summary>
+/// <summary>The state of a deadline record, which tracks how long the server may accept writes.</summary>
 public enum DeadlineState
 {
     /// <summary>
@@ -18,7 +18,10 @@ public enum DeadlineState
     Fired,
 }
 
-/// <summary>The allowed transitions of the deadline field that the agent and the guard share.</summary>
+/// <summary>
+/// The allowed transitions of the deadline field. The agent and the lease guard process share this field in memory: the
+/// agent extends the deadline, and the guard terminates the server if the deadline passes.
+/// </summary>
 /// <remarks>
 /// The field is 0 (disarmed), -1 (fired) or the deadline in nanoseconds of CLOCK_BOOTTIME. Every transition is a
 /// compare-and-swap, and none allocates.

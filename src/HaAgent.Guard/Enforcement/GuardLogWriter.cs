@@ -11,7 +11,7 @@ namespace HaAgent.Guard.Enforcement;
 /// <param name="descriptor">The file descriptor to write to. Only tests override it.</param>
 internal sealed unsafe partial class GuardLogWriter(int descriptor = GuardLogWriter.StandardError)
 {
-    /// <summary>How long to wait for the log to become writable when a message should not be postponed.</summary>
+    /// <summary>How long to wait for the log to become writable, for messages that are written immediately.</summary>
     public const int WriteTimeoutMs = 1000;
 
     private const int MaxLineLength = 1024;
@@ -25,7 +25,8 @@ internal sealed unsafe partial class GuardLogWriter(int descriptor = GuardLogWri
     private int _descriptor = descriptor;
 
     /// <summary>
-    /// Writes both fencing messages to <c>/dev/null</c>, so that their code is loaded before the guard fires.
+    /// Writes both fencing messages to <c>/dev/null</c>, so that the code for them is already loaded when the guard has
+    /// to terminate a server.
     /// </summary>
     public void WarmUp()
     {
@@ -54,8 +55,8 @@ internal sealed unsafe partial class GuardLogWriter(int descriptor = GuardLogWri
 
     /// <summary>Logs that all processes of the server have exited.</summary>
     /// <param name="delayAfterDeadline">
-    /// Nanoseconds from the deadline to the start of the termination. Null if the record was already fired when this
-    /// server started or when this guard found it.
+    /// Nanoseconds from the deadline to the start of the termination. Null if the deadline record was already marked as
+    /// fired when the server started, or when this guard process started.
     /// </param>
     /// <param name="elapsed">Nanoseconds since the start of the termination.</param>
     public void LogTerminated(

@@ -4,12 +4,14 @@ using HaAgent.Guard.Processes;
 
 namespace HaAgent.Guard.Enforcement;
 
-/// <summary>Watches one deadline record and terminates the server when the deadline passes.</summary>
+/// <summary>
+/// The main loop of the lease guard process. It watches the deadline record, a memory-mapped file in which the agent
+/// records how long the server may accept writes. If the deadline passes, the guard fires: it terminates the server.
+/// </summary>
 /// <remarks>
-/// The loop depends only on the record and on <c>/proc</c>, not on the DCS, the network or the disk. It marks the
-/// record as fired before it sends the first signal, so an agent that resumes at that moment cannot extend the
-/// deadline. While the record is fired, <see cref="ServerTerminator"/> terminates every PostgreSQL process of the data
-/// directory.
+/// The loop depends only on the record and on <c>/proc</c>, not on the DCS, the network or the disk. The record is
+/// marked as fired before the first signal is sent, so an agent that resumes at that moment cannot extend the deadline.
+/// While the record is fired, <see cref="ServerTerminator"/> terminates every PostgreSQL process of the data directory.
 /// </remarks>
 internal sealed class GuardLoop(
     DeadlineRecord record,
@@ -131,12 +133,13 @@ internal sealed class GuardLoop(
     /// </summary>
     /// <returns>False if the guard must keep running.</returns>
     /// <remarks>
-    /// An operator may later start a server in this directory by hand. The reset keeps the guard of a later agent from
-    /// terminating that server because of this firing.
+    /// An operator may later start a server in this directory by hand. If the record were still fired, the guard of a
+    /// later agent would terminate that server.
     /// <para>
-    /// A running agent resets the record itself, because it must release the leader lock first, so this method checks
-    /// for an agent again. An agent that starts after that check finds no server and also resets the record. A record
-    /// that another guard has taken over is left to that guard.
+    /// The record must not be reset while an agent is running: the agent has to release the leader lock first, and then
+    /// resets the record itself. This method therefore checks for an agent again. If an agent starts just after that
+    /// check, it finds no server and would have reset the record anyway. If another guard has taken over, the record is
+    /// left to that guard.
     /// </para>
     /// </remarks>
     private bool TryResetBeforeExit()
@@ -161,8 +164,8 @@ internal sealed class GuardLoop(
             return;
         }
 
-        // The identity is kept only while orphans of a dead postmaster remain. Once they are gone, the inode may be
-        // reused, or another server may be started in a directory that was moved away.
+        // Forget the old identity, unless only orphans of the dead postmaster remain. Once they are gone, the inode may
+        // be reused, or another server may be started in a directory that was moved away.
         if (server.Identity != default && (server.FindPostmaster() != 0 || server.IsEmpty()))
         {
             server.Identity = default;

@@ -5,7 +5,8 @@ using HaAgent.Guard.Processes;
 namespace HaAgent.Guard.Enforcement;
 
 /// <summary>
-/// Terminates every PostgreSQL process of the data directory while the deadline record is fired, and logs the result.
+/// Terminates every PostgreSQL process of the data directory, and logs the result. Runs while the deadline record is
+/// marked as fired, which means that the agent did not renew its lease in time.
 /// </summary>
 internal sealed class ServerTerminator(DeadlineRecord record, ServerProcesses server, GuardLogWriter log)
 {
@@ -59,8 +60,8 @@ internal sealed class ServerTerminator(DeadlineRecord record, ServerProcesses se
     }
 
     /// <summary>
-    /// Ends and logs the termination in progress, if any. Call this when no process is left: either the guard found
-    /// none, or the agent found none and reset the record.
+    /// Ends and logs the termination in progress, if any. Call this when no server process is left: either the guard's
+    /// scan found none, or the agent found none and reset the record.
     /// </summary>
     public void Complete()
     {

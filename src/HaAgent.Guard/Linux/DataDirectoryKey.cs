@@ -5,12 +5,12 @@ using System.Text;
 namespace HaAgent.Guard.Linux;
 
 /// <summary>
-/// Derives the key that names a data directory's files in the run directory. All paths that resolve to the same
-/// directory give the same key.
+/// Derives a key from the path of a data directory. The agent uses the key in the names of its runtime files for that
+/// directory. All paths that resolve to the same directory give the same key.
 /// </summary>
 /// <remarks>
-/// The key is based on the path and not on the inode, because the directory may not exist yet and replica creation
-/// replaces it while the agent keeps running.
+/// The key is based on the path and not on the inode, because the directory may not exist yet, and replica creation
+/// replaces the directory while the agent keeps running.
 /// </remarks>
 public static partial class DataDirectoryKey
 {

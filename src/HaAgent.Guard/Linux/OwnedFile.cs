@@ -2,10 +2,13 @@ using System.Runtime.InteropServices;
 
 namespace HaAgent.Guard.Linux;
 
-/// <summary>Keeps writes from going through a link, a FIFO or a file that another user has put at a path.</summary>
+/// <summary>
+/// Checks files before they are written, so that a write cannot go to a link, a FIFO or a file that another user has
+/// placed at the path.
+/// </summary>
 /// <remarks>
-/// A path is examined and then opened by name. That is safe in a directory with the sticky bit, such as /tmp, where
-/// no other user can replace a file of ours. See statx(2) and inode(7).
+/// A path is examined and then opened by name. That is safe in a directory with the sticky bit, such as /tmp, where no
+/// other user can replace this user's files. See statx(2) and inode(7).
 /// </remarks>
 public static partial class OwnedFile
 {
@@ -17,7 +20,10 @@ public static partial class OwnedFile
     private const int AlreadyExists = 17;
     private const uint Root = 0;
 
-    /// <summary>Whether this is a regular file of this user that has no other name. Links are not followed.</summary>
+    /// <summary>
+    /// Whether the path is a regular file that belongs to this user and has no other hard links. Symbolic links are not
+    /// followed.
+    /// </summary>
     public static bool IsOwnedRegularFile(string path) =>
         Stat(path) is { IsRegular: true, Links: 1 } file && file.Owner == GetEffectiveUser();
 
@@ -25,8 +31,8 @@ public static partial class OwnedFile
     public static bool HasAnotherOwner(string path) => Stat(path) is { } file && file.Owner != GetEffectiveUser();
 
     /// <summary>
-    /// Whether this is a hard link, or a symbolic link or FIFO whose owner is not root, this user or the owner of its
-    /// directory.
+    /// Whether the path is a file with several hard links, or a symbolic link or FIFO with an untrusted owner. The
+    /// trusted owners are root, this user and the owner of the parent directory.
     /// </summary>
     public static bool IsUntrustedLink(string path) =>
         Stat(path) switch
@@ -39,7 +45,8 @@ public static partial class OwnedFile
         };
 
     /// <summary>
-    /// Creates an empty file with mode 0600 if the path is free. Afterwards <see cref="IsOwnedRegularFile"/> holds.
+    /// Creates an empty file with mode 0600 if nothing exists at the path. After the call,
+    /// <see cref="IsOwnedRegularFile"/> is true for the path.
     /// </summary>
     /// <exception cref="IOException">Something else is at the path, or the file cannot be created.</exception>
     public static void EnsureExists(string path)

@@ -4,7 +4,7 @@ using Microsoft.Win32.SafeHandles;
 namespace HaAgent.Guard.Linux;
 
 /// <summary>
-/// A handle to one process that, unlike a PID, can never refer to a later process. See pidfd_open(2).
+/// A handle to one process. Unlike a PID, the handle can never refer to a later process. See pidfd_open(2).
 /// </summary>
 /// <remarks>
 /// The system calls are made by number, because glibc before 2.36 has no wrappers for them. Both numbers are the same

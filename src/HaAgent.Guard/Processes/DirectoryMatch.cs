@@ -3,11 +3,14 @@ using HaAgent.Guard.Linux;
 
 namespace HaAgent.Guard.Processes;
 
-/// <summary>Decides whether a process belongs to a data directory. The agent and the guard both use it.</summary>
+/// <summary>
+/// Decides whether a process belongs to a data directory. The agent and the lease guard both use this class.
+/// </summary>
 /// <remarks>
 /// The same path can name different directories for two processes (mount namespaces, chroot), and different paths can
-/// name the same directory (bind mounts). So a path is evidence only for a process that has our view of the file
-/// system. Otherwise device and inode decide. See proc(5), <c>/proc/PID/cwd</c>, <c>root</c> and <c>ns/mnt</c>.
+/// name the same directory (bind mounts). Paths are therefore compared only for a process that has the same view of the
+/// file system as this process. Otherwise the device and inode are compared. See proc(5), <c>/proc/PID/cwd</c>,
+/// <c>root</c> and <c>ns/mnt</c>.
 /// </remarks>
 public static class DirectoryMatch
 {
@@ -16,10 +19,10 @@ public static class DirectoryMatch
     /// <summary>Whether a process runs PostgreSQL in the data directory. Does not allocate.</summary>
     /// <param name="paths">The absolute paths of the data directory, in UTF-8, without terminators.</param>
     /// <param name="knownIdentity">
-    /// Device and inode of the directory in which the current server was seen; zeros if none was. If they are given,
-    /// no path is looked up, so a hung disk cannot block the call.
+    /// The device and inode of the running server's directory, or zeros if unknown. If they are given, no path is
+    /// looked up, so a hung disk cannot block the call.
     /// </param>
-    /// <returns>False also if the process is gone or belongs to another user.</returns>
+    /// <returns>False if it does not, or if the process is gone or belongs to another user.</returns>
     public static bool IsServerIn(int pid, byte[][] paths, (long Device, long Inode) knownIdentity)
     {
         Span<byte> buffer = stackalloc byte[PathBufferSize];
@@ -28,11 +31,16 @@ public static class DirectoryMatch
             && HasWorkingDirectory(pid, paths, knownIdentity);
     }
 
-    /// <summary>Device and inode of a process's working directory; zeros if the process is gone.</summary>
+    /// <summary>
+    /// Returns the device and inode of a process's working directory, or zeros if the process is gone.
+    /// </summary>
     public static (long Device, long Inode) GetWorkingDirectoryIdentity(int pid) => ProcFs.GetIdentity(pid, "cwd"u8);
 
-    /// <summary>Whether a path names the same directory for a process as for us. It need not exist yet.</summary>
-    /// <returns>False also if the process is gone or belongs to another user.</returns>
+    /// <summary>
+    /// Whether a path names the same directory for the given process as for this process. The directory need not exist
+    /// yet.
+    /// </summary>
+    /// <returns>False if it does not, or if the process is gone or belongs to another user.</returns>
     public static bool SeesSameDirectory(int pid, string path)
     {
         if (SharesFileSystemView(pid))
@@ -55,7 +63,9 @@ public static class DirectoryMatch
         return false;
     }
 
-    /// <summary>Runs each check once, so that the guard need not load or compile code when it fires.</summary>
+    /// <summary>
+    /// Runs each check once, so that the guard need not load or compile code when it has to terminate a server.
+    /// </summary>
     internal static void WarmUp(int pid)
     {
         _ = HasWorkingDirectory(pid, ["/"u8.ToArray()], knownIdentity: default);
@@ -68,7 +78,7 @@ public static class DirectoryMatch
         var directory = GetWorkingDirectoryIdentity(pid);
         if (knownIdentity != default && directory == knownIdentity)
         {
-            return true; // even if it was renamed or deleted since
+            return true; // even if the directory has been renamed or deleted
         }
 
         Span<byte> buffer = stackalloc byte[PathBufferSize];
@@ -106,7 +116,10 @@ public static class DirectoryMatch
     /// <summary>
     /// Whether the process's working directory was deleted from the parent directory of <paramref name="path"/>.
     /// </summary>
-    /// <remarks>systemd can give each run of a service a new mount namespace, so this may be our own server.</remarks>
+    /// <remarks>
+    /// Such a process may be this agent's server even though its mount namespace differs, because systemd can give each
+    /// run of a service a new namespace.
+    /// </remarks>
     private static bool WasDeletedFrom(int pid, ReadOnlySpan<byte> path)
     {
         Span<byte> buffer = stackalloc byte[PathBufferSize];

@@ -4,7 +4,10 @@ using HaAgent.Guard.Linux;
 
 namespace HaAgent.Guard.Processes;
 
-/// <summary>A handle to a running lease guard process, backed by a pidfd.</summary>
+/// <summary>
+/// A handle, backed by a pidfd, to a running lease guard: the process that terminates PostgreSQL if the leader lease is
+/// not renewed in time.
+/// </summary>
 public sealed class GuardProcess : IDisposable
 {
     private readonly PidFd _handle;
@@ -40,10 +43,12 @@ public sealed class GuardProcess : IDisposable
     }
 
     /// <summary>
-    /// Kills all other guards whose deadline record has the same file name, such as a guard that watches a file that
-    /// has been replaced.
+    /// Kills all other guards whose deadline record has the same file name. For example, an old guard may still be
+    /// watching a file that has been replaced.
     /// </summary>
-    /// <param name="dataDirectory">A guard for which this path names a different directory is not killed.</param>
+    /// <param name="dataDirectory">
+    /// A guard is spared if this path names a different directory in its view of the file system.
+    /// </param>
     /// <returns>The PIDs of the killed guards.</returns>
     public static IReadOnlyList<int> KillOthers(int currentGuardPid, string recordPath, string dataDirectory)
     {
@@ -86,6 +91,7 @@ public sealed class GuardProcess : IDisposable
 
     public void Dispose() => _handle.Dispose();
 
+    /// <summary>Returns whether the process's command line is that of a guard for a matching record.</summary>
     /// <remarks>A process that was just started may still show its parent's command line for a moment.</remarks>
     private static bool IsGuard(int pid, Predicate<string> matchesRecord)
     {

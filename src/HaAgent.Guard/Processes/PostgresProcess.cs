@@ -14,7 +14,7 @@ internal static class PostgresProcess
     /// <param name="buffer">A scratch buffer that is large enough for a path.</param>
     public static bool IsServer(int pid, Span<byte> buffer)
     {
-        // an upgrade may replace the file while the server runs
+        // ReadLinkPath removes the " (deleted)" suffix that appears if a package upgrade has replaced the executable.
         var executable = ProcFs.ReadLinkPath(pid, "exe"u8, buffer);
         var name = executable.IsEmpty
             ? ProcFs.ReadFile(pid, "comm"u8, buffer).TrimEnd((byte)'\n')

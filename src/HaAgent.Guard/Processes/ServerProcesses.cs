@@ -8,10 +8,10 @@ namespace HaAgent.Guard.Processes;
 /// Finds the PostgreSQL processes of one data directory through <c>/proc</c> and terminates them with signals.
 /// </summary>
 /// <remarks>
-/// Every PostgreSQL process has the data directory as its working directory, and <see cref="DirectoryMatch"/> compares
-/// the two. This class reads no file in the data directory. <c>/proc/PID/cwd</c> comes from kernel memory, so it can be
-/// read while the disk hangs, and a reused PID cannot be mistaken for the old process. Archive commands and single-user
-/// servers have the same working directory but are excluded.
+/// Every PostgreSQL process has the data directory as its working directory, which is how <see cref="DirectoryMatch"/>
+/// recognizes the process. A reused PID therefore cannot be mistaken for a server process. This class reads no file in
+/// the data directory, and <c>/proc/PID/cwd</c> comes from kernel memory, so it works while the disk hangs. Archive
+/// commands and single-user servers have the same working directory but are excluded.
 /// <para>
 /// No method allocates after construction. The class is not thread-safe.
 /// </para>
@@ -50,8 +50,9 @@ public sealed unsafe partial class ServerProcesses : IDisposable
     /// <summary>Opens <c>/proc</c> for scanning, with a condition for sending signals.</summary>
     /// <param name="directories">The canonical paths of the data directory in UTF-8.</param>
     /// <param name="mayKill">
-    /// Called for each process after its pidfd is open; null allows every signal. A server that starts after this
-    /// callback has begun to return false is therefore never signaled, however long this code was delayed.
+    /// Returns whether signals may still be sent. Null allows every signal. The callback runs for each process after
+    /// its pidfd is open. So once the callback returns false, a server that starts later is never signaled, however
+    /// long this code was delayed.
     /// </param>
     internal ServerProcesses(byte[][] directories, Func<bool>? mayKill = null)
     {
@@ -94,7 +95,9 @@ public sealed unsafe partial class ServerProcesses : IDisposable
     public bool IsServerProcess(int pid) =>
         DirectoryMatch.IsServerIn(pid, _directories, Identity) && !PostgresProcess.IsSingleUser(pid);
 
-    /// <summary>Returns the PID of the postmaster, or 0 if there is none. Its orphans may still exist.</summary>
+    /// <summary>
+    /// Returns the PID of the postmaster, or 0 if there is none. Orphaned backends may exist even then.
+    /// </summary>
     public int FindPostmaster() => PostgresProcess.FindPostmaster(Scan());
 
     /// <summary>

@@ -14,9 +14,9 @@ namespace HaAgent.Postgres.Bootstrapping;
 /// cleanly.
 /// </summary>
 /// <remarks>
-/// No client can connect in the meantime: hot standby is off, and the server does not listen on TCP. The server is a
-/// child of the agent and carries <see cref="OrphanedTools.MarkerVariable"/>. It is killed if the job is canceled, or
-/// by the next agent if this one dies.
+/// No client can connect during the recovery: hot standby is off, and the server does not listen on TCP. The server is
+/// a child of the agent and is killed if the job is canceled. If the agent dies, the next agent process finds the
+/// server by <see cref="OrphanedTools.MarkerVariable"/> and kills it.
 /// </remarks>
 internal sealed class ArchiveRecovery(ServerContext context)
 {

@@ -138,8 +138,8 @@ internal sealed class ClusterBootstrapper(
     }
 
     /// <summary>
-    /// Whether the <c>pg_hba.conf</c> rules require SCRAM while this version's initdb would store the superuser's
-    /// password as an MD5 hash.
+    /// Returns whether initdb needs an explicit SCRAM option. That is the case if the <c>pg_hba.conf</c> rules require
+    /// SCRAM, but this version's initdb would store the superuser's password as an MD5 hash.
     /// </summary>
     private async Task<bool> NeedsScramOptionAsync(CancellationToken cancellationToken)
     {

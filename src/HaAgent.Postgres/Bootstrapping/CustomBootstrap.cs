@@ -94,7 +94,7 @@ internal sealed class CustomBootstrap(
             return targetProblem;
         }
 
-        // No server is running, so the PID file came with the backup.
+        // No server is running, so any PID file came with the backup and is stale.
         File.Delete(Path.Combine(options.DataDirectory, PostmasterPidFile.Name));
         CopiedDataDirectory.PrepareForStart(context);
         context.Files.AppendBootstrapHba(context.Configuration);

@@ -12,9 +12,7 @@ internal static class RecoveryTarget
 {
     private const string ActionParameter = "recovery_target_action";
 
-    /// <summary>
-    /// Settings that apply only to a standby, which never ends recovery by itself, and obsolete settings.
-    /// </summary>
+    /// <summary>Settings that are dropped: those that are obsolete, and those that apply only to a standby.</summary>
     private static readonly string[] StandbyOnlySettings =
     [
         "primary_conninfo",

@@ -10,17 +10,18 @@ namespace HaAgent.Postgres.Bootstrapping;
 /// backup.
 /// </summary>
 /// <remarks>
-/// A single-user backend needs no password and accepts no clients, so <c>pg_hba.conf</c> does not have to be opened
-/// temporarily, as Patroni does. The backend also performs crash recovery for a backup that needed no archive recovery.
+/// The password is set through a single-user backend, which needs no password and accepts no clients. Unlike Patroni,
+/// the agent therefore does not have to relax <c>pg_hba.conf</c> temporarily. The backend also performs crash recovery
+/// for a backup that needed no archive recovery.
 /// </remarks>
 internal static class SuperuserPassword
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromHours(12);
 
-    /// <summary>Sets the password.</summary>
+    /// <summary>Runs the single-user backend and sets the password, if one is configured.</summary>
     /// <param name="hasReplayed">
-    /// Whether WAL has already been replayed. If not, the backend runs even without a configured password, because
-    /// replay could exceed the timeout of the first start.
+    /// Whether WAL has already been replayed. If not, the backend runs even without a configured password, in order to
+    /// replay the WAL. Leaving the replay to the first start could exceed the start timeout.
     /// </param>
     /// <returns>An error message, or null on success.</returns>
     public static async Task<string?> SetAsync(

@@ -18,8 +18,8 @@ internal sealed class ConfigLayoutValidator(PostgresOptions options)
         CatchIoErrors(() => CheckDataDirectorySetting(ConfReader.Read(GetBaseFilePath(configuration))));
 
     /// <summary>
-    /// Returns why a newly created data directory could not be started, or null. This detects the problem before initdb
-    /// or a base backup runs.
+    /// Returns why a server could not be started in a newly created data directory, or null. Called before initdb or a
+    /// base backup runs, to detect the problem early.
     /// </summary>
     /// <remarks>Files inside the data directory are ignored, because they will be replaced.</remarks>
     public string? ValidateForCreation(PostgresEffectiveConfiguration configuration) =>
@@ -34,8 +34,8 @@ internal sealed class ConfigLayoutValidator(PostgresOptions options)
         });
 
     /// <summary>
-    /// Returns the path of the file with the settings that the agent does not manage, written by the operator or by
-    /// initdb. The file may not exist yet.
+    /// Returns the path of the base file, which holds the settings that the agent does not manage. The operator or
+    /// initdb writes that file, and it may not exist yet.
     /// </summary>
     public string GetBaseFilePath(PostgresEffectiveConfiguration configuration)
     {

@@ -51,7 +51,7 @@ internal static class DebianAutostart
             return null;
         }
 
-        // Other systems may use the same directory layout. Outside Debian's directory, a missing file is harmless.
+        // Other systems may use the same directory layout. A missing start.conf matters only below /etc/postgresql.
         var exists = File.Exists(file);
         if (
             exists

@@ -23,7 +23,10 @@ internal sealed class ParameterCatalogCache(ServerBinary binary, string dataDire
 
     private string CacheFile => Path.Combine(dataDirectory, "haagent.parameters.json");
 
-    /// <summary>Reads the previous agent's catalog, to check the first configuration from the DCS.</summary>
+    /// <summary>
+    /// Loads the cache file that a previous agent process wrote, so that the first configuration from the DCS can be
+    /// validated before the server runs.
+    /// </summary>
     public async Task LoadAsync()
     {
         try

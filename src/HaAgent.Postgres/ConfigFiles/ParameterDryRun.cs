@@ -11,9 +11,9 @@ namespace HaAgent.Postgres.ConfigFiles;
 /// Validates parameters with the installed <c>postgres</c> executable before they are written to the server's files.
 /// </summary>
 /// <remarks>
-/// <c>postgres -C</c> reads a configuration file as a start would, prints one parameter, and exits in about 20 ms. The
-/// parameters are checked in a temporary directory, so that errors in <c>postgresql.auto.conf</c> or in the base file
-/// are not attributed to them.
+/// <c>postgres -C</c> reads a configuration file in the same way as a starting server, prints one parameter, and exits
+/// in about 20 ms. The check runs in a temporary directory, so that errors in <c>postgresql.auto.conf</c> or
+/// <c>postgresql.base.conf</c> are not attributed to the checked parameters.
 /// </remarks>
 /// <param name="warn">Receives a message if the check is inconclusive.</param>
 internal sealed partial class ParameterDryRun(
@@ -28,8 +28,8 @@ internal sealed partial class ParameterDryRun(
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// An unknown name hides invalid values, so a second run may be needed, and a third to confirm that the remaining
-    /// parameters are valid.
+    /// If a name is unknown, PostgreSQL does not report invalid values. A second run finds those values, and a third
+    /// confirms that the remaining parameters are valid.
     /// </summary>
     private const int MaxRuns = 3;
 
@@ -45,7 +45,8 @@ internal sealed partial class ParameterDryRun(
     private volatile CachedResult? _lastResult;
 
     /// <summary>
-    /// Discards the cached result. A file or library that a value depends on may have been installed since.
+    /// Discards the cached result. A rejected value may have become valid, if a file or library that it needs has been
+    /// installed.
     /// </summary>
     public void ClearCache() => _lastResult = null;
 

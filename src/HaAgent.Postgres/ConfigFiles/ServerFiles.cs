@@ -136,13 +136,13 @@ internal sealed class ServerFiles(
     }
 
     /// <summary>
-    /// Whether the operator's file sets <c>data_directory</c>. Its spelling may differ from the command line, for
-    /// example through a symbolic link. PostgreSQL would report that as a pending restart unless the generated file
-    /// overrides it with the command line's spelling.
+    /// Returns whether the operator's included file sets <c>data_directory</c>. That file may spell the path
+    /// differently from the command line, for example through a symbolic link. PostgreSQL would then report a pending
+    /// restart, so the generated file must override the value with the command line's spelling.
     /// </summary>
     /// <remarks>
-    /// The generated file omits the parameter where possible. Otherwise, starting a manual copy of the data directory
-    /// would start the original server.
+    /// The generated file omits the parameter where possible. With the parameter, a server started from a manual copy
+    /// of the data directory would use the original directory.
     /// </remarks>
     private bool SetsDataDirectory(string include) =>
         ConfReader.Read(Path.GetFullPath(include, options.ConfigDirectory)).FindEffective("data_directory") is not null;

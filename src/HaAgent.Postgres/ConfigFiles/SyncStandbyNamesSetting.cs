@@ -17,8 +17,8 @@ internal sealed class SyncStandbyNamesSetting(PostgresOptions options, Func<bool
     private string? _names;
 
     /// <summary>
-    /// Held while the file is written. Without it, a file with an older value could overwrite the current value and
-    /// release commits that no standby has received.
+    /// Held while the configuration file is written. Without this lock, a write with an older value could overwrite the
+    /// current value, and PostgreSQL could acknowledge commits that no standby has received.
     /// </summary>
     public Lock WriteLock { get; } = new();
 

@@ -4,19 +4,23 @@ namespace HaAgent.Postgres.Control;
 
 /// <summary>A file next to the data directory that marks the directory as being created by the agent.</summary>
 /// <remarks>
-/// The marker is written first and removed last. Only its presence allows the agent to delete the directory's contents
-/// after a crash during creation (S5 in docs/invariants.md). It is outside the directory because pg_basebackup requires
-/// an empty target.
+/// The marker is written first and removed last. After a crash during creation, the agent may delete the directory's
+/// contents only if the marker exists (S5 in docs/invariants.md). The marker is outside the directory because
+/// pg_basebackup requires an empty target.
 /// <para>
-/// The first line names the creation method. Further lines list the tablespace directories that were empty before, or
-/// record that the server has accepted connections, in which case the directory is moved aside instead of deleted.
+/// The first line names the creation method. Further lines list the tablespace directories that were empty before the
+/// creation. Once the server has accepted connections, one line that records this fact replaces the list. The data
+/// directory is then moved aside instead of deleted.
 /// </para>
 /// </remarks>
 internal sealed class CreationMarker(PostgresOptions options)
 {
     private const string AcceptedConnectionsLine = "served";
 
-    /// <summary>In characters. The marker may be stored in an extended attribute, whose size is limited.</summary>
+    /// <summary>
+    /// The maximum length of the marker in characters. The marker may be stored in an extended attribute, whose size is
+    /// limited.
+    /// </summary>
     private const int MaxLength = 3000;
 
     private readonly SidecarFile _file = new(options, "creating");
@@ -26,7 +30,8 @@ internal sealed class CreationMarker(PostgresOptions options)
     public bool HasAcceptedConnections => Lines.Contains(AcceptedConnectionsLine);
 
     /// <summary>
-    /// The tablespace directories that were empty or missing before, so that their contents come from this creation.
+    /// The tablespace directories that were empty or missing before the creation began. Everything in them was
+    /// therefore written by the creation.
     /// </summary>
     public IEnumerable<string> Tablespaces => Lines.Where(Path.IsPathRooted);
 

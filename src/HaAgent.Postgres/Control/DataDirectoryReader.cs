@@ -75,8 +75,8 @@ internal sealed class DataDirectoryReader(
 
     private DataDirectory ReadWithoutControlFile(string path)
     {
-        // The agent's own creation was interrupted before it wrote the control file, which comes last. The directory
-        // contains no usable data, and the next attempt clears it.
+        // If the marker exists, the agent was interrupted while creating the directory, before the control file was
+        // written. The directory contains no usable data, and the next creation clears it.
         if (creationMarker.Exists)
         {
             return new DataDirectory.Empty();

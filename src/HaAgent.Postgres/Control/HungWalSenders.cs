@@ -10,8 +10,8 @@ internal static class HungWalSenders
     private const string Streaming = " streaming ";
 
     /// <summary>
-    /// Returns the walsenders that lag behind another one, or the only walsender. A walsender that has sent all WAL has
-    /// the highest LSN and does not block the shutdown.
+    /// Returns the walsenders that lag behind the most advanced walsender. A walsender that has sent all WAL has the
+    /// highest LSN and does not block the shutdown. If there is only one walsender, it is returned.
     /// </summary>
     /// <remarks>
     /// With <c>update_process_title = off</c>, titles contain no LSN. A slow walsender is then indistinguishable from a

@@ -28,7 +28,8 @@ internal sealed class PgControlData(
     }
 
     /// <summary>
-    /// Returns the primary's limits, which a standby's settings must not be lower than. Unknown limits are omitted.
+    /// Returns the primary's values of limits such as <c>max_connections</c>. A standby's settings must be at least as
+    /// high. Limits that cannot be read are omitted.
     /// </summary>
     public async Task<IReadOnlyDictionary<string, long>> ReadPrimaryLimitsAsync(CancellationToken cancellationToken)
     {
@@ -195,9 +196,10 @@ internal readonly record struct WalRecord(string ResourceManager, Lsn Position, 
 /// </param>
 internal sealed record WalDump(IReadOnlyList<WalRecord> Records, Lsn End)
 {
+    /// <summary>Parses the tool's standard output and standard error.</summary>
     /// <remarks>
-    /// <c>rmgr: XLOG len (rec/tot): 114/114, tx: 0, lsn: 0/01500028, prev 0/0150BA28, desc: CHECKPOINT_SHUTDOWN redo
-    /// ...</c>
+    /// A record looks like this: <c>rmgr: XLOG len (rec/tot): 114/114, tx: 0, lsn: 0/01500028, prev 0/0150BA28, desc:
+    /// CHECKPOINT_SHUTDOWN redo ...</c>
     /// </remarks>
     public static WalDump Parse(string output, string error)
     {
@@ -217,8 +219,8 @@ internal sealed record WalDump(IReadOnlyList<WalRecord> Records, Lsn End)
             }
         }
 
-        // "error in WAL record at 0/1500028: invalid record length at 0/15000A0: wanted 24, got 0" (13 to 15),
-        // "expected at least 24" (16 on).
+        // Example: "error in WAL record at 0/1500028: invalid record length at 0/15000A0: wanted 24, got 0". Since
+        // PostgreSQL 16, "wanted 24" reads "expected at least 24".
         var end = ExtractBetween(error + " ", "invalid record length at ", " ")?.TrimEnd(':');
         return new WalDump(records, Lsn.TryParse(end, out var lsn) ? lsn : Lsn.Unknown);
     }

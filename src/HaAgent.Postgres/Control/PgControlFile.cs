@@ -13,8 +13,8 @@ namespace HaAgent.Postgres.Control;
 /// <remarks>
 /// The byte offsets from <c>catalog/pg_control.h</c> are unchanged since PostgreSQL 11: system_identifier 0,
 /// pg_control_version 8, state 16, checkPoint 32, checkPointCopy.ThisTimeLineID 48. The structure ends with a CRC-32C
-/// of all preceding bytes. Its offset depends on the version, so the parser searches for it, and detects a torn read in
-/// any version.
+/// of all preceding bytes. The offset of the checksum depends on the version, so the parser searches for it. This
+/// detects a torn read in any version.
 /// </remarks>
 internal sealed record PgControlFile(string SystemIdentifier, ControlState State, WalPosition Checkpoint)
 {

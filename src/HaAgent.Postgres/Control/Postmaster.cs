@@ -113,7 +113,7 @@ internal sealed class Postmaster : IDisposable
     /// <summary>Tracks a process that was just started. Returns false if another server is already tracked.</summary>
     public bool AdoptStarted(TrackedProcess tracked)
     {
-        // The observer may have found it through its pid file already.
+        // The server monitor may already have found the process through its PID file.
         return Track(tracked, new ServerProcess.Running(tracked.Pid, Instant.Now(_clock)))
             || (_state.Process is ServerProcess.Running running && running.Pid == tracked.Pid);
     }
@@ -122,7 +122,7 @@ internal sealed class Postmaster : IDisposable
     public int LastPid { get; private set; }
 
     /// <summary>
-    /// Whether the PID belongs to a process that is not a server of this directory: either an unrelated process, or the
+    /// Whether the PID belongs to a process that is not a server of this directory: either an unrelated process, or a
     /// dead postmaster that init has not reaped yet.
     /// </summary>
     public bool IsPidUsedByOtherProcess(int pid)
@@ -230,11 +230,12 @@ internal sealed class Postmaster : IDisposable
         return Track(tracked, singleUser ? new ServerProcess.SingleUser(pid) : new ServerProcess.Running(pid, since));
     }
 
+    /// <summary>Returns whether the process is this directory's postmaster or single-user backend.</summary>
     /// <remarks>
-    /// The working directory and the executable must match. A start time that differs from the PID file is not
-    /// conclusive, because a change of the wall clock shifts the computed time, and overlooking a running primary would
-    /// be the worse error. In that case the process is accepted if it is the postmaster among this directory's
-    /// processes.
+    /// The working directory and the executable must match. A start time that differs from the PID file does not rule
+    /// the process out: a change of the wall clock shifts the computed time, and overlooking a running primary would be
+    /// the worse error. Such a process is accepted if a scan of this directory's processes identifies it as the
+    /// postmaster.
     /// </remarks>
     private bool IsServer(int pid, bool singleUser, long? startedAt)
     {
@@ -279,10 +280,11 @@ internal sealed class Postmaster : IDisposable
         return true;
     }
 
+    /// <summary>Kills the remaining backends, then records the exit.</summary>
     /// <remarks>
-    /// A backend notices the death of its postmaster only when it next waits. Until then it can finish a commit and
-    /// acknowledge it. The server therefore counts as stopped only when none of its processes remain. Before that, no
-    /// server is started here and the leader lock is not released (S1 in docs/invariants.md).
+    /// A backend notices the death of its postmaster only when it next waits. Until then the backend can finish and
+    /// acknowledge a commit. The server therefore counts as stopped only when none of its processes remain. While any
+    /// remain, the agent neither starts a server nor releases the leader lock (S1 in docs/invariants.md).
     /// </remarks>
     private async Task HandleExitAsync(TrackedProcess tracked, TaskCompletionSource exitCompletion)
     {
@@ -298,7 +300,8 @@ internal sealed class Postmaster : IDisposable
             tracked.Dispose();
         }
 
-        // Raise the event first, so that code waiting for the exit sees it in the next reading.
+        // Raise the event before completing the task, so that code that awaits the task finds the exit in the next
+        // reading.
         try
         {
             Changed?.Invoke();
@@ -310,9 +313,9 @@ internal sealed class Postmaster : IDisposable
     }
 
     /// <summary>
-    /// Kills the processes whose postmaster is gone, but not a server that was started in the meantime. A backend that
-    /// is just starting or exiting has no title of its own. It is recognized as a fork without exec, which a postmaster
-    /// never is.
+    /// Kills the processes whose postmaster is gone, but not a newly started server. A backend that is just starting or
+    /// exiting has no title of its own. Such a backend is recognized because it was forked without exec, which is never
+    /// true of a postmaster.
     /// </summary>
     /// <returns>The number of processes found.</returns>
     private int KillOrphans()

@@ -2,11 +2,14 @@ using HaAgent.Postgres.Settings;
 
 namespace HaAgent.Postgres.Control;
 
-/// <summary>A file next to the data directory that marks a rewind or a removal as started but not finished.</summary>
+/// <summary>
+/// A file next to the data directory that marks a rewind, or the removal of the directory, as started but not finished.
+/// </summary>
 /// <remarks>
 /// An interrupted rewind leaves a directory that looks complete. The control file is updated last, so a server would
-/// start with pages from two histories. The rewind cannot be repeated either, because it determines what to copy from
-/// WAL that the first run may have replaced. See the warning in the PostgreSQL manual under "pg_rewind".
+/// start with pages from two histories. The rewind cannot be repeated either: <c>pg_rewind</c> reads the local WAL to
+/// decide what to copy, and the first run may have replaced that WAL. See the warning in the PostgreSQL manual under
+/// "pg_rewind".
 /// </remarks>
 internal sealed class RewindMarker(PostgresOptions options)
 {

@@ -34,7 +34,7 @@ internal static class SocketLocks
             && ProcScan.IsServerProcess(running.Pid, [options.DataDirectory, realPath])
         )
         {
-            return; // A server was just started manually, and the files belong to it.
+            return; // An operator has just started a server manually, and the files belong to that server.
         }
 
         ClearDataDirectory(realPath);
@@ -63,7 +63,8 @@ internal static class SocketLocks
     }
 
     /// <summary>
-    /// Checks a lock file. Its first line is the postmaster's PID, and its second line is the data directory.
+    /// Returns whether a lock file is stale. The file's first line is the postmaster's PID, and its second line is the
+    /// data directory.
     /// </summary>
     /// <param name="dataDirectoryPaths">The paths of the local data directory, in which no server is running.</param>
     private static bool IsStale(string[] lines, string[] dataDirectoryPaths)

@@ -22,10 +22,15 @@ internal sealed record DivergedBranch(Lsn Fork, ImmutableArray<WalRange> Timelin
 {
     private static readonly Lsn Unbounded = new(ulong.MaxValue);
 
-    /// <summary>Identifies the branch in the name of a save, for example <c>tl1_0-3000148</c>.</summary>
+    /// <summary>
+    /// Identifies the branch in the name of the directory to which its WAL is saved, for example <c>tl1_0-3000148</c>.
+    /// </summary>
     public string Key => $"tl{Timelines[^1].Timeline}_{(Fork.IsKnown ? Fork.ToString().Replace('/', '-') : "unknown")}";
 
-    /// <summary>Finds the last common timeline as <c>pg_rewind</c> does (<c>findCommonAncestorTimeline</c>).</summary>
+    /// <summary>
+    /// Returns the diverged branch of the local history. The last common timeline is found as in <c>pg_rewind</c>
+    /// (<c>findCommonAncestorTimeline</c>).
+    /// </summary>
     public static DivergedBranch Find(Timeline timeline, ImmutableArray<HistoryLine> history, DivergenceFacts facts)
     {
         var local = BuildRanges(timeline, history);
@@ -35,7 +40,8 @@ internal sealed record DivergedBranch(Lsn Fork, ImmutableArray<WalRange> Timelin
             .TakeWhile(pair => pair.First.Timeline == pair.Second.Timeline && pair.First.Start == pair.Second.Start)
             .Count();
 
-        // Two servers wrote to a timeline with the same number and start. The history files do not show the fork point.
+        // If two servers wrote different WAL to a timeline with the same number and start, the history files do not
+        // show the fork point.
         var isTimelineNumberReused = common == local.Length && facts.IsSameTimeline == false;
         var fork =
             common == 0 || isTimelineNumberReused ? Unbounded : Lsn.Min(local[common - 1].End, leader[common - 1].End);
@@ -75,7 +81,7 @@ internal sealed record DivergedBranch(Lsn Fork, ImmutableArray<WalRange> Timelin
         return ranges;
     }
 
-    /// <summary>The parts of the branch before <paramref name="localEnd"/> that no segment covers.</summary>
+    /// <summary>Returns the parts of the branch before <paramref name="localEnd"/> that no segment covers.</summary>
     public IEnumerable<(Lsn Start, Lsn End)> FindGaps(IEnumerable<WalSegment> segments, Lsn localEnd)
     {
         if (!Fork.IsKnown)

@@ -7,7 +7,10 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Postgres.DivergedWal;
 
-/// <summary>The directory with one member's saves. Each save is a subdirectory named <c>TIME_KEY</c>.</summary>
+/// <summary>
+/// The directory in which one member keeps diverged WAL. A save is the WAL that was copied in one operation. Each save
+/// is a subdirectory named <c>TIME_KEY</c>, where KEY is <see cref="DivergedBranch.Key"/>.
+/// </summary>
 /// <remarks>Methods throw <see cref="IOException"/> and <see cref="UnauthorizedAccessException"/>.</remarks>
 internal sealed partial class DivergedWalArchive(string root)
 {
@@ -19,8 +22,10 @@ internal sealed partial class DivergedWalArchive(string root)
 
     public string Root => root;
 
-    /// <summary>Finds the configured or default location. Null if no default location is writable.</summary>
-    /// <param name="home">The user's home directory. Null: that of this process.</param>
+    /// <summary>
+    /// Returns the archive in the configured or default location, or null if no default location is writable.
+    /// </summary>
+    /// <param name="home">The user's home directory, or null to use the home directory of this process.</param>
     public static DivergedWalArchive? Locate(PostgresOptions options, string? home = null)
     {
         // The port distinguishes clusters on one host that have the same scope in different namespaces.
@@ -30,21 +35,23 @@ internal sealed partial class DivergedWalArchive(string root)
             return new DivergedWalArchive(Path.Combine(configured, member));
         }
 
-        // An administrator may have created this directory for the agent below a parent that only root can write to.
+        // If only root can write to the parent, an administrator may have created this directory for the agent.
         var sibling = options.DataDirectory + ".haagent-diverged-wal";
         if (options.IsParentDirectoryWritable || UnixFileSystem.IsDirectoryWritable(sibling))
         {
             return new DivergedWalArchive(sibling);
         }
 
-        // The run directory is unsuitable, because a reboot empties it.
+        // Fall back to the home directory. The run directory is unsuitable, because a reboot empties it.
         home ??= Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
         return UnixFileSystem.IsDirectoryWritable(home) && !DivergedWalOptions.IsWithin(home, options.DataDirectory)
             ? new DivergedWalArchive(Path.Combine(home, "haagent-diverged-wal", member))
             : null;
     }
 
-    /// <summary>The bytes of WAL in a save. History files and the README do not count against the limit.</summary>
+    /// <summary>
+    /// Returns the bytes of WAL in a save. History files and the README do not count against the size limit.
+    /// </summary>
     public static long GetSize(DirectoryInfo save) =>
         save.EnumerateFiles().Where(file => WalSegment.IsSegmentName(file.Name)).Sum(file => file.Length);
 
@@ -65,12 +72,12 @@ internal sealed partial class DivergedWalArchive(string root)
         FlushToDisk(output);
     }
 
-    /// <summary>The complete saves with this key.</summary>
+    /// <summary>Returns the complete saves with this key.</summary>
     public List<DirectoryInfo> Find(string key) =>
         [.. ListSaves().Where(save => save.Name.EndsWith("_" + key, StringComparison.Ordinal))];
 
     /// <summary>Creates the directory of a new save, which counts as incomplete until <see cref="Commit"/>.</summary>
-    /// <returns>Its current path, and its path after the commit.</returns>
+    /// <returns>The directory's current path, and its path after the commit.</returns>
     public (string Staging, string Final) Begin(string key, DateTimeOffset now)
     {
         var name = string.Create(CultureInfo.InvariantCulture, $"{now.UtcDateTime:yyyyMMdd'T'HHmmss.fff'Z'}_{key}");
@@ -121,7 +128,10 @@ internal sealed partial class DivergedWalArchive(string root)
 
     private static void FlushToDisk(FileStream file) => file.Flush(flushToDisk: true);
 
-    /// <summary>Newest first. Entries with other names belong to the operator and are never touched.</summary>
+    /// <summary>
+    /// Returns the saves, newest first. Entries that are not named like a save belong to the operator and are never
+    /// touched.
+    /// </summary>
     private List<DirectoryInfo> ListSaves()
     {
         if (!Directory.Exists(root))

@@ -7,7 +7,10 @@ using HaAgent.Postgres.Wal;
 
 namespace HaAgent.Postgres.DivergedWal;
 
-/// <summary>Saves WAL that the leader lacks outside the data directory, and deletes old saves.</summary>
+/// <summary>
+/// Copies diverged WAL, which the leader does not have, to a directory outside the data directory. Each such copy is
+/// called a save. Old saves are deleted periodically.
+/// </summary>
 /// <remarks>See docs/adr/0030-save-diverged-wal.md.</remarks>
 internal sealed class DivergedWalSaver : IDisposable
 {
@@ -63,10 +66,12 @@ internal sealed class DivergedWalSaver : IDisposable
     /// <remarks>Does not wait for a running prune, which a hung disk could block forever.</remarks>
     public void Dispose() => _pruneTimer.Dispose();
 
-    /// <returns>The problem, or null.</returns>
+    /// <summary>Saves the diverged WAL, if there is any.</summary>
+    /// <returns>An error message, or null on success.</returns>
     private async Task<string?> TrySaveAsync(DivergenceFacts facts, CancellationToken cancellationToken)
     {
-        // After an interrupted rewind or removal, pg_wal is no longer the local history. It was saved before.
+        // After an interrupted rewind or removal, pg_wal no longer holds the local history. The save has already run,
+        // before that operation began.
         if (Options.MaxSize == 0 || _context.RewindMarker.Exists || !Directory.Exists(WalDirectory))
         {
             return null;
@@ -81,7 +86,7 @@ internal sealed class DivergedWalSaver : IDisposable
         var segments = allSegments.FindAll(branch.Contains);
         var archive = DivergedWalArchive.Locate(_context.Options);
 
-        // Report gaps only once. The first attempt has saved any segments that were recycled since.
+        // Report gaps only the first time a branch is saved. Segments that were recycled later are in the earlier save.
         var isFirstAttempt = archive is null || archive.Find(branch.Key).Count == 0;
         foreach (var (start, end) in isFirstAttempt ? branch.FindGaps(segments, facts.Local.Lsn) : [])
         {
@@ -119,7 +124,8 @@ internal sealed class DivergedWalSaver : IDisposable
             DivergedWalLog.OverLimit(_context.Log, range.Start, range.End);
         }
 
-        // The file system may be that of the data directory, and pg_rewind destroys the data if it runs out of space.
+        // Use at most half of the free space. The data directory may be on the same file system, and pg_rewind destroys
+        // the data if it runs out of space.
         var free = new DriveInfo(UnixFileSystem.FindNearestExistingDirectory(archive.Root)).AvailableFreeSpace;
         var fitting = SelectSegments(branch, wanted, free / 2 / segmentSize);
         if (fitting.Count > 0)
@@ -132,8 +138,8 @@ internal sealed class DivergedWalSaver : IDisposable
             : null;
     }
 
-    /// <summary>Removes the segments that an earlier attempt has saved from <paramref name="segments"/>.</summary>
-    /// <returns>The total size of the saves that contain them, in bytes.</returns>
+    /// <summary>Removes from <paramref name="segments"/> those that an earlier save already contains.</summary>
+    /// <returns>The total size of those earlier saves, in bytes.</returns>
     private long RemoveAlreadySaved(DivergedWalArchive archive, DivergedBranch branch, List<WalSegment> segments)
     {
         var size = 0L;
@@ -141,7 +147,7 @@ internal sealed class DivergedWalSaver : IDisposable
         {
             if (segments.RemoveAll(segment => segment.HasCopyIn(save.FullName)) > 0)
             {
-                save.LastWriteTimeUtc = _context.Clock.GetUtcNow().UtcDateTime; // the age counts from the last attempt
+                save.LastWriteTimeUtc = _context.Clock.GetUtcNow().UtcDateTime; // restarts the max_age period
                 size += DivergedWalArchive.GetSize(save);
                 DivergedWalLog.AlreadySaved(_context.Log, save.FullName);
             }
@@ -207,7 +213,10 @@ internal sealed class DivergedWalSaver : IDisposable
         }
     }
 
-    /// <summary>Resolves symbolic links, which the check of the configuration cannot do.</summary>
+    /// <summary>
+    /// Returns whether the path is inside the data directory or <c>pg_wal</c>. Unlike the validation of the
+    /// configuration, this check resolves symbolic links.
+    /// </summary>
     private bool IsInsideDataDirectory(string path)
     {
         var resolved = UnixFileSystem.GetRealPath(UnixFileSystem.FindNearestExistingDirectory(path)) ?? path;

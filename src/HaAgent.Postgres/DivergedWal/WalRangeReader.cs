@@ -16,7 +16,9 @@ internal sealed partial class WalRangeReader(ProcessRunner runner, string waldum
 
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(10);
 
-    /// <summary>The position after a record of <paramref name="length"/> bytes, with headers and padding.</summary>
+    /// <summary>
+    /// Returns the LSN after a record of <paramref name="length"/> bytes, allowing for page headers and padding.
+    /// </summary>
     public static Lsn GetEndOfRecord(Lsn start, ulong length, long segmentSize)
     {
         var (position, remaining) = (start.Value, length);
@@ -35,7 +37,10 @@ internal sealed partial class WalRangeReader(ProcessRunner runner, string waldum
         string.Join(' ', BuildArguments(directory, range).Prepend(waldump).Select(ShellArguments.Quote));
 
     /// <summary>Cuts a range off after its last valid record, so that <c>pg_waldump</c> reports no error.</summary>
-    /// <returns>Null if it has no record. The range as given if the tool fails for another reason.</returns>
+    /// <returns>
+    /// The trimmed range, or null if the range has no record. The range is unchanged if the tool fails for another
+    /// reason.
+    /// </returns>
     public async Task<WalRange?> TrimAsync(
         string directory,
         WalRange range,

@@ -111,8 +111,9 @@ internal static class AtomicFile
         File.ReadAllText(path) == content && File.GetUnixFileMode(path) == mode;
 
     /// <summary>
-    /// Denies other users access to <c>pg_hba.conf</c> and <c>pg_ident.conf</c>, as Debian does. Authentication rules
-    /// may contain a password (<c>ldapbindpasswd</c>, <c>radiussecrets</c>).
+    /// Returns the mode for a new configuration file. As on Debian, other users get no access to <c>pg_hba.conf</c> and
+    /// <c>pg_ident.conf</c>, because authentication rules may contain a password (<c>ldapbindpasswd</c>,
+    /// <c>radiussecrets</c>).
     /// </summary>
     private static UnixFileMode GetModeForNewFile(string path, string dataDirectory) =>
         Path.GetFileName(path) is "pg_hba.conf" or "pg_ident.conf"

@@ -74,8 +74,8 @@ internal static unsafe partial class UnixFileSystem
     }
 
     /// <summary>
-    /// Identifies a file across reboots and remounts: by its birth time in nanoseconds, or by its inode number where
-    /// the file system has no birth times. Empty if the file cannot be examined.
+    /// Returns an ID that identifies a file across reboots and remounts: the birth time in nanoseconds, or the inode
+    /// number if the file system has no birth times. Returns an empty string if the file cannot be examined.
     /// </summary>
     public static string GetPersistentId(string path)
     {
@@ -97,7 +97,7 @@ internal static unsafe partial class UnixFileSystem
     /// <summary>The effective user ID of this process.</summary>
     public static uint CurrentUser => EffectiveUser();
 
-    /// <summary>The path with all symbolic links resolved; null when it does not exist.</summary>
+    /// <summary>Returns the path with all symbolic links resolved, or null if the path does not exist.</summary>
     public static string? GetRealPath(string path)
     {
         const int MaxPathBytes = 4096;

@@ -14,7 +14,7 @@ namespace HaAgent.Postgres.Introspection;
 /// The properties of a running local server that are needed to generate an agent configuration for it.
 /// </summary>
 /// <param name="Settings">
-/// The parameters set by its files, command line and environment, and those that must be equal on all members.
+/// The parameters from the server's files, command line and environment, and those that must be equal on all members.
 /// </param>
 /// <param name="ReplicationUser">
 /// The only replication role that is not a superuser. Null if there is none or more than one.
@@ -33,8 +33,9 @@ public sealed record RunningServer(
 
     /// <summary>The <c>cluster_name</c> that the operator chose, or null if there is none.</summary>
     /// <remarks>
-    /// Debian's default name, such as <c>15/main</c>, is ignored because it is the same on every host. With that scope,
-    /// two independent databases would be treated as one cluster, and the second agent would stop its server.
+    /// Debian's default name, such as <c>15/main</c>, is ignored because it is the same on every host. With that name
+    /// as the scope, two independent servers would be treated as one cluster, and the agent that joined second would
+    /// stop its server.
     /// </remarks>
     public string? Scope =>
         Settings["cluster_name"] is { Length: > 0 } name && !name.Contains('/', StringComparison.Ordinal) ? name : null;

@@ -11,8 +11,8 @@ namespace HaAgent.Postgres.Introspection;
 public static class ServerSection
 {
     /// <summary>
-    /// Commands, which may contain secrets, and paths on this host. They are never written to the DCS, which other
-    /// users may be able to read.
+    /// Parameters that hold commands, which may contain secrets, or paths on this host. They are never written to the
+    /// DCS, which other users may be able to read.
     /// </summary>
     private static readonly HashSet<string> LocalParameters = new(StringComparer.OrdinalIgnoreCase)
     {
@@ -31,14 +31,14 @@ public static class ServerSection
     };
 
     /// <summary>
-    /// Extension parameters, whose names contain a dot, are local too. Any of them may be a secret such as a key.
+    /// Returns whether the parameter stays in the local configuration. This includes extension parameters, whose names
+    /// contain a dot, because any of them may hold a secret.
     /// </summary>
     private static bool IsLocal(string name) =>
         LocalParameters.Contains(name) || name.Contains('.', StringComparison.Ordinal);
 
     /// <summary>
-    /// Parameters that have their own agent setting or that the agent computes, such as a standby's upstream server and
-    /// its password.
+    /// Parameters that have their own agent setting, or that the agent computes, such as <c>primary_conninfo</c>.
     /// </summary>
     private static readonly HashSet<string> ManagedParameters = new(StringComparer.OrdinalIgnoreCase)
     {
@@ -139,8 +139,8 @@ public static class ServerSection
     }
 
     /// <summary>
-    /// Whether the agent would use this value. A rejected value is omitted, so that the output shows no value that has
-    /// no effect.
+    /// Returns whether the agent would use this value. A rejected value would have no effect, so it is omitted from the
+    /// generated configuration.
     /// </summary>
     private static bool IsAccepted(string name, string value)
     {

@@ -168,14 +168,15 @@ internal sealed class PostmasterStarter(
     /// <summary>Returns the plan for another attempt after a failed start, or null if a retry would not help.</summary>
     private async Task<FilePlan?> PlanRetryAsync(FilePlan failed, Func<Task<FilePlan>> buildPlan)
     {
-        // The server may have reported an invalid pg_hba.conf only in its own log. If the rules have changed since the
-        // last successful start, retry with the old ones.
+        // An invalid pg_hba.conf may be reported only in the server's own log, so it cannot be ruled out as the cause.
+        // If the rules have changed since the last successful start, retry with the old ones.
         if (!failed.KeepsHba && context.Backups.RestoreHba())
         {
             return failed with { KeepsHba = true };
         }
 
-        // A standby may have found higher limits of its primary in the WAL. The control file then contains them.
+        // A standby stops if the WAL shows that its primary has higher limits, such as max_connections. The control
+        // file then contains those limits, so a new plan raises the standby's values.
         var next = failed.IsPrimary ? failed : await buildPlan() with { KeepsHba = failed.KeepsHba };
         return next.Parameters.BuildCommandLine().SequenceEqual(failed.Parameters.BuildCommandLine()) ? null : next;
     }
@@ -194,6 +195,7 @@ internal sealed class PostmasterStarter(
         }
 
         context.Files.Write(plan, context.Warn);
+        // The files are now up to date, so a later check need not log that there is nothing to reload.
         _ = context.IsFirstComparison();
         StatsTempDirectory.Prepare(
             context.Files.GetConfPath(plan.Configuration),
@@ -255,7 +257,8 @@ internal sealed class PostmasterStarter(
     }
 
     /// <summary>
-    /// Waits for the status in the PID file or for the postmaster's exit. Does not connect to the server.
+    /// Waits until the PID file reports that the server is ready, or until the postmaster exits. Does not connect to
+    /// the server.
     /// </summary>
     private async Task<StartResult> WaitUntilReadyAsync(
         Instant readyDeadline,
@@ -301,7 +304,7 @@ internal sealed class PostmasterStarter(
 
     /// <summary>
     /// Refreshes <see cref="ReadingCache.Latest"/>, caches the server's parameter catalog, and backs up the
-    /// configuration files that it accepted.
+    /// configuration files that the server accepted.
     /// </summary>
     private async Task AfterReadyAsync(CancellationToken cancellationToken)
     {

@@ -34,10 +34,11 @@ internal sealed class ServerCommands(ServerContext context)
             return null;
         });
 
+    /// <summary>Resumes replay if PostgreSQL paused it because a limit is lower than on the primary.</summary>
     /// <remarks>
     /// Since version 14, a standby pauses replay if its primary has a higher limit, such as <c>max_connections</c>.
-    /// Resuming makes it shut down, and the next start applies the higher limit. The server reports this like a pause
-    /// by the operator, so the limits are compared to distinguish the two.
+    /// Resuming makes the standby shut down, and the next start applies the higher limit. The server reports such a
+    /// pause in the same way as a pause by the operator, so the limits are compared to distinguish the two.
     /// </remarks>
     public Task<StepResult> ResumeReplayAsync(CancellationToken cancellationToken) =>
         StepRunner.RunAsync(context, "checking why replay is paused", isRoutine: true, async () =>
@@ -58,10 +59,12 @@ internal sealed class ServerCommands(ServerContext context)
             return null;
         });
 
+    /// <summary>Requests a promotion, unless the deadline has passed.</summary>
     /// <remarks>
-    /// Like <c>pg_ctl promote</c>, this creates a file and sends a signal. The file alone can trigger the promotion,
-    /// because the postmaster checks for it whenever a child signals. The deadline is therefore checked immediately
-    /// before the file is created, and a file that was created too late is removed before the signal is sent.
+    /// Like <c>pg_ctl promote</c>, this method creates a file and sends a signal. The file alone can trigger the
+    /// promotion, because the postmaster checks for the file whenever a child signals. The deadline is therefore
+    /// checked immediately before the file is created, and a file that was created too late is removed before the
+    /// signal is sent.
     /// </remarks>
     public Task<StepResult> PromoteAsync(Timeline next, Instant deadline, CancellationToken cancellationToken) =>
         StepRunner.RunAsync(context, "promotion", () =>

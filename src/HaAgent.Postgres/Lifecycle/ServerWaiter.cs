@@ -9,8 +9,8 @@ using HaAgent.Postgres.Runtime;
 namespace HaAgent.Postgres.Lifecycle;
 
 /// <summary>
-/// Waits for the server to exit, to lose its clients, or to reach a state in its control file, and unblocks a stalled
-/// shutdown or promotion.
+/// Waits until the server has exited, has no more clients, or has reached a given state in its control file. Also
+/// unblocks a stalled shutdown or promotion.
 /// </summary>
 internal sealed class ServerWaiter(ServerContext context)
 {
@@ -25,7 +25,8 @@ internal sealed class ServerWaiter(ServerContext context)
     private static readonly TimeSpan WakeUpInterval = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
-    /// After this time a promotion has either begun or is blocked by something that a signal cannot resolve.
+    /// How long the startup process is woken repeatedly. After this time, a promotion has either begun or is blocked by
+    /// something that a signal cannot resolve.
     /// </summary>
     private static readonly TimeSpan PromotionTimeout = TimeSpan.FromSeconds(2);
 
@@ -91,9 +92,10 @@ internal sealed class ServerWaiter(ServerContext context)
         }
     }
 
+    /// <summary>Returns a description of what the shutdown is waiting for.</summary>
     /// <remarks>
     /// PostgreSQL waits first for its clients, then for each walsender to send all WAL, then for the shutdown
-    /// checkpoint. The text changes whenever there is progress, even with <c>update_process_title = off</c>.
+    /// checkpoint. The description changes whenever there is progress, even with <c>update_process_title = off</c>.
     /// </remarks>
     public async Task<string> DescribeShutdownBlockerAsync(Instant deadline)
     {
@@ -114,6 +116,7 @@ internal sealed class ServerWaiter(ServerContext context)
         }
     }
 
+    /// <summary>Terminates the walsenders that block a shutdown and make no progress.</summary>
     /// <remarks>
     /// Acts only while a primary is waiting for nothing but its walsenders: its clients are gone, and its shutdown
     /// checkpoint has not begun.

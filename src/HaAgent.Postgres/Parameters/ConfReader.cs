@@ -14,8 +14,8 @@ internal sealed record ConfSetting(string Name, string Value, string File, int L
 
 /// <summary>Parses <c>postgresql.conf</c> and its included files as PostgreSQL does (<c>guc-file.l</c>).</summary>
 /// <remarks>
-/// The agent needs these values quickly and before a start. <c>pg_file_settings</c> requires a running server, and
-/// <c>postgres -C</c> returns only one value per call, without file and line.
+/// The agent needs the settings quickly, and before the server starts. <c>pg_file_settings</c> requires a running
+/// server, and <c>postgres -C</c> returns only one value per call, without file and line.
 /// </remarks>
 internal static partial class ConfReader
 {
@@ -82,7 +82,7 @@ internal static partial class ConfReader
             return;
         }
 
-        // FIFOs and devices have length zero, and reading them might never end.
+        // FIFOs and devices have length zero. Treat them as empty, because reading them might never end.
         var length = new FileInfo(UnixFileSystem.GetRealPath(path) ?? path).Length;
         if (length > MaxBytes)
         {

@@ -45,8 +45,8 @@ internal static class ControlledParameters
         name is "listen_addresses" or "port" or "cluster_name" || Find(name) is { IsPassedOnCommandLine: true };
 
     /// <summary>
-    /// Returns the agent setting that replaces a parameter. Such parameters select which server is started, so setting
-    /// them directly could only select the wrong one.
+    /// Returns the agent setting that must be used instead of a PostgreSQL parameter. Such parameters select which
+    /// server is started, so setting them directly could start the wrong one.
     /// </summary>
     /// <returns>Null if the operator may set the parameter.</returns>
     public static string? GetReplacementSetting(string parameter) =>

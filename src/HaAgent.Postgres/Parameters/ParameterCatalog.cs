@@ -68,7 +68,8 @@ internal sealed class ParameterCatalog : IParameterCatalog
     /// <returns>The reason why the value is invalid, or null if it is valid.</returns>
     public string? Check(string name, JsonNode value)
     {
-        // The agent has its own, stricter limits for these, and translates their old names and values.
+        // For controlled parameters, the agent applies its own stricter limits, and translates obsolete names and
+        // values.
         if (ControlledParameters.IsControlled(name))
         {
             return null;

@@ -84,8 +84,8 @@ internal static class PostgresConfFile
     public static bool IsGenerated(string content) => content.StartsWith(Header, StringComparison.Ordinal);
 
     /// <summary>
-    /// Whether <c>guc-file.l</c> accepts the name, which is stricter than <c>SET</c>. An invalid name could inject
-    /// another line or make the server reject the whole file.
+    /// Returns whether the configuration file parser (<c>guc-file.l</c>) accepts the name. That parser is stricter than
+    /// <c>SET</c>. An invalid name could inject another line or make the server reject the whole file.
     /// </summary>
     public static bool IsValidName(string name)
     {

@@ -3,8 +3,8 @@ using HaAgent.Postgres.Versions;
 namespace HaAgent.Postgres.Parameters;
 
 /// <summary>
-/// Identifies and builds recovery settings. The list of names is the same for all versions, because it determines where
-/// a setting is written.
+/// Identifies and builds recovery settings. The list of names includes obsolete ones and is the same for all versions.
+/// A listed setting is never written to the main section of the configuration file.
 /// </summary>
 internal static class RecoveryParameters
 {
@@ -69,7 +69,8 @@ internal static class RecoveryParameters
 
         settings["recovery_target_timeline"] = "latest";
 
-        // Explicitly empty, so that old values in another file can neither end recovery nor name another primary.
+        // Set these to empty explicitly, so that old values in another file can neither end recovery nor name another
+        // primary.
         foreach (var target in (string[])["", "_name", "_time", "_xid", "_lsn"])
         {
             settings["recovery_target" + target] = "";

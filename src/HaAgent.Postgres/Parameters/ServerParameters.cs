@@ -52,7 +52,8 @@ internal sealed record ServerParameters(
         var values = RemoveRejected(configured, rejected, warn);
         foreach (var (name, value) in ControlledParameters.Defaults)
         {
-            // Replace a rejected value with the cluster's default, so that no other file determines it.
+            // If a controlled parameter was rejected, write its default, so that the value cannot come from another
+            // file.
             values.TryAdd(name, value);
         }
 

@@ -11,10 +11,14 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Postgres.Persistence;
 
-/// <summary>Keeps the <see cref="NodeRecord"/> in a JSON file next to the data directory.</summary>
+/// <summary>
+/// Keeps the <see cref="NodeRecord"/>, the state that this node must remember across restarts, in a JSON file next to
+/// the data directory.
+/// </summary>
 /// <remarks>
-/// The file has a disk thread of its own. Saves happen in the order of the calls, a slow <c>fsync</c> does not delay
-/// the probes of the data directory, and a hanging disk blocks neither the caller nor the exit of the agent.
+/// All I/O on the file runs on a dedicated thread. As a result, saves happen in the order of the calls, and a slow
+/// <c>fsync</c> does not delay the probes of the data directory. A hung disk blocks neither the caller nor the exit of
+/// the agent.
 /// </remarks>
 public sealed class NodeRecordFile : INodeRecordFile, IDisposable
 {

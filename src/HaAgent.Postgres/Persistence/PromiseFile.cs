@@ -7,19 +7,23 @@ using HaAgent.Postgres.Settings;
 namespace HaAgent.Postgres.Persistence;
 
 /// <summary>
-/// Stores the failsafe promise not to lead in a file next to the data directory, so that it also binds the next agent
-/// that starts this server.
+/// Stores the failsafe promise: this node's commitment to a leader not to take over before a given time. The promise is
+/// kept in a file next to the data directory, so that it still applies after the agent restarts.
 /// </summary>
 /// <remarks>
-/// The file has one line: the boot ID, the promise's expiry on that boot's clock, its duration (both in ticks of 100
-/// ns), and the leader's name. After a reboot the elapsed time is unknown, so the full duration applies again.
+/// The file has one line: the boot ID, the promise's expiry on that boot's clock, the promise's duration, and the
+/// leader's name. Times are in ticks of 100 ns. After a reboot the elapsed time is unknown, so the full duration
+/// applies again.
 /// </remarks>
 public sealed class PromiseFile(PostgresOptions options, TimeProvider clock) : IPromiseFile
 {
     /// <summary>The duration assumed if the file cannot be read. It is longer than any usual <c>ttl</c>.</summary>
     private static readonly TimeSpan FallbackDuration = TimeSpan.FromMinutes(1);
 
-    /// <summary>Longer than any valid <c>ttl</c>, and short enough for a timer.</summary>
+    /// <summary>
+    /// A promise with more time remaining is treated as corrupt. The limit is longer than any valid <c>ttl</c>, and
+    /// short enough for a timer.
+    /// </summary>
     private static readonly TimeSpan MaxDuration = TimeSpan.FromDays(7);
 
     private readonly SidecarFile _file = new(options, "promise");
@@ -111,7 +115,8 @@ public sealed class PromiseFile(PostgresOptions options, TimeProvider clock) : I
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                // The remaining file is harmless. At worst it delays this node by one ttl after the next reboot.
+                // Leaving the file is harmless. At worst, this node waits one extra ttl after the next reboot before it
+                // may lead.
             }
         }
     }

@@ -9,7 +9,7 @@ using HaAgent.Postgres.Settings;
 namespace HaAgent.Postgres.Preflight;
 
 /// <summary>
-/// Checks before the agent starts whether the configuration files belong to the data directory. Changes nothing.
+/// Checks at startup whether PostgreSQL's configuration files belong to the data directory. Changes nothing.
 /// </summary>
 internal static class LayoutCheck
 {
@@ -18,10 +18,13 @@ internal static class LayoutCheck
     /// </summary>
     private const string DebianConfigRoot = "/etc/postgresql";
 
-    /// <summary>Returns a description of the problem.</summary>
+    /// <summary>Checks the configuration files and describes the first problem.</summary>
     /// <param name="dynamicConfig">The dynamic configuration known so far, which may set <c>custom_conf</c>.</param>
     /// <param name="debianConfigRoot">Overrides Debian's directory in tests.</param>
-    /// <returns>Null if there is no problem, or if a server is already running and therefore needs its agent.</returns>
+    /// <returns>
+    /// Null if there is no problem. Also null if a server is already running, because the agent must then start in
+    /// order to manage that server.
+    /// </returns>
     public static string? FindProblem(
         PostgresOptions options,
         JsonObject dynamicConfig,
@@ -96,8 +99,8 @@ internal static class LayoutCheck
     }
 
     /// <summary>
-    /// Returns null if the setting is absent or the file is unreadable. An unreadable file belongs to another user's
-    /// cluster.
+    /// Returns the <c>data_directory</c> of the cluster that is configured in this directory. Returns null if the
+    /// setting is absent, or if the file is unreadable and thus belongs to another user's cluster.
     /// </summary>
     private static string? ReadDataDirectorySetting(string configDirectory)
     {

@@ -153,14 +153,20 @@ public static class PostgresPreflight
         }
     }
 
-    /// <summary>In a directory with the sticky bit, only its owner can replace the files of other users.</summary>
+    /// <summary>
+    /// Returns whether the sticky bit prevents replacing the file. In a sticky directory, only the directory's owner
+    /// can replace the files of other users.
+    /// </summary>
     private static bool IsProtectedByStickyBit(string file, string directory) =>
         OwnedFile.HasAnotherOwner(file)
         && UnixFileSystem.Stat(directory) is var (owner, mode)
         && mode.HasFlag(UnixFileMode.StickyBit)
         && owner != UnixFileSystem.CurrentUser;
 
-    /// <summary>Another user's file in /tmp must not keep the agent of a running primary from starting.</summary>
+    /// <summary>
+    /// Returns true if there is no <c>postmaster.pid</c>. If a server may be running, the sticky bit is not reported:
+    /// another user's file in /tmp must not prevent the agent of a running primary from starting.
+    /// </summary>
     private static bool IsPidFileAbsent(PostgresOptions options) =>
         !File.Exists(Path.Combine(options.DataDirectory, "postmaster.pid"));
 
@@ -261,8 +267,8 @@ public static class PostgresPreflight
     }
 
     /// <summary>
-    /// Checks that the listen addresses can be bound. Skipped if the local server is running, because it keeps its port
-    /// while no agent runs.
+    /// Checks that the listen addresses can be bound. The check is skipped if the local server is already running,
+    /// because that server is using the port.
     /// </summary>
     private static void CheckListen(PostgresOptions options, List<ConfigurationException> problems)
     {

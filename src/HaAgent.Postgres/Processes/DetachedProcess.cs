@@ -8,11 +8,11 @@ namespace HaAgent.Postgres.Processes;
 /// <remarks>
 /// A managed process cannot fork, because only async-signal-safe code may run between fork and exec. Instead,
 /// <c>posix_spawn</c> starts util-linux's <c>setsid --fork --wait</c>, whose child creates a session and executes the
-/// command. As soon as the agent has a pidfd for the child, it kills setsid. The child is then reparented to init and
-/// survives the agent.
+/// command. As soon as the agent has a pidfd for the child, the agent kills setsid. The child is then reparented to
+/// init and survives the agent.
 /// <para>
-/// <c>--wait</c> makes the PID reliable: it cannot be reused while the process is a child of the live setsid. Fencing
-/// must be able to signal a postmaster from its start, long before it writes its PID file.
+/// Fencing must be able to signal a postmaster from its start, long before the postmaster writes its PID file.
+/// <c>--wait</c> makes this safe: the PID cannot be reused while the process is a child of the running setsid.
 /// </para>
 /// <para>
 /// <see cref="System.Diagnostics.Process"/> is unsuitable. It cannot redirect output to a file, and PostgreSQL's

@@ -6,17 +6,18 @@ using HaAgent.Guard.Processes;
 namespace HaAgent.Postgres.Processes;
 
 /// <summary>
-/// Kills tools that are still writing to the data directory. Two such tools running at the same time would corrupt it.
+/// Kills leftover tools that are still writing to the data directory. Two such tools running at the same time would
+/// corrupt the directory.
 /// </summary>
 /// <remarks>
-/// A killed agent leaves pg_basebackup, pg_rewind or a custom command running. Only one agent can hold the lock on the
-/// data directory, so no other agent can be using these tools, and they are killed before any other work starts.
+/// A killed agent may leave pg_basebackup, pg_rewind or a custom command running. Only one agent can hold the lock on
+/// the data directory, so no other agent can be using these tools. They are killed before any other work starts.
 /// </remarks>
 internal static class OrphanedTools
 {
     /// <summary>
-    /// An environment variable that marks custom commands that fill a data directory. Its value is the directory. Child
-    /// processes inherit it, so they can be found even after they are reparented.
+    /// The environment variable that marks a custom command as writing to a data directory. The value is the
+    /// directory's path. Child processes inherit the variable, so they can be found even after they are reparented.
     /// </summary>
     public const string MarkerVariable = "HAAGENT_FILLS";
 

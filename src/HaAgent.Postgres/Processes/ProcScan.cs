@@ -24,14 +24,15 @@ internal readonly record struct ProcEntry(int Pid, int ParentPid, string Title, 
 /// <remarks>
 /// The kernel resolves <c>/proc/PID/cwd</c> from memory, so these methods work while the disk hangs. All PostgreSQL
 /// processes use the data directory as their working directory. Archive commands do so too, but they are not named
-/// postgres and are not reported here. <see cref="ServerProcesses"/> kills those.
+/// postgres and are not reported here.
 /// </remarks>
 internal static partial class ProcScan
 {
     private const string DeletedSuffix = " (deleted)";
 
     /// <summary>
-    /// The PostgreSQL processes whose working directory is one of <paramref name="directories"/> (canonical paths).
+    /// Returns the PostgreSQL processes whose working directory is one of <paramref name="directories"/> (canonical
+    /// paths).
     /// </summary>
     /// <param name="knownDirectory">See <see cref="DirectoryMatch.IsServerIn"/>.</param>
     public static List<ProcEntry> FindServerProcesses(
@@ -64,7 +65,7 @@ internal static partial class ProcScan
         (long, long) knownDirectory = default
     ) => DirectoryMatch.IsServerIn(pid, ToUtf8(directories), knownDirectory);
 
-    /// <summary>The postmaster among <paramref name="processes"/>; null when there is none.</summary>
+    /// <summary>Returns the postmaster among <paramref name="processes"/>, or null if there is none.</summary>
     public static ProcEntry? FindPostmaster(List<ProcEntry> processes)
     {
         // A new child that has not set its title yet looks like its parent. The postmaster is therefore the process
@@ -92,7 +93,9 @@ internal static partial class ProcScan
     /// <summary>Returns the children of a process by scanning all processes.</summary>
     public static List<int> FindChildren(int parent) => [.. EnumeratePids().Where(pid => GetParentPid(pid) == parent)];
 
-    /// <summary>Titles of the children of a process. Much cheaper than a scan of all processes.</summary>
+    /// <summary>
+    /// Returns the titles of a process's children. This is much cheaper than a scan of all processes.
+    /// </summary>
     public static List<string> GetChildTitles(int pid)
     {
         var titles = new List<string>();
@@ -181,7 +184,8 @@ internal static partial class ProcScan
     }
 
     /// <summary>
-    /// Checks the name of the executable, or the command name if <c>/proc/PID/exe</c> cannot be read.
+    /// Returns whether the process runs PostgreSQL, judging by the name of its executable. The command name is used if
+    /// <c>/proc/PID/exe</c> cannot be read.
     /// </summary>
     public static bool IsPostgres(int pid)
     {

@@ -37,7 +37,8 @@ internal sealed record ProcessResult(int? ExitCode, string Output, string Error)
     public bool Succeeded => ExitCode == 0;
 
     /// <summary>
-    /// In characters. Enough for the last lines of output, and short enough for a log entry or a REST response.
+    /// The maximum length of the summary in characters: enough for the last lines of output, and short enough for a log
+    /// entry or a REST response.
     /// </summary>
     private const int MaxErrorSummaryLength = 2000;
 

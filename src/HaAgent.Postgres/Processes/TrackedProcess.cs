@@ -27,8 +27,8 @@ internal sealed class TrackedProcess : IDisposable
     public Task Exited => _exited.Task;
 
     /// <summary>
-    /// Opens a pidfd, or returns null if the process does not exist. The caller must verify the identity of the process
-    /// after this call, because the PID could be reused before it.
+    /// Opens a pidfd, or returns null if the process does not exist. The PID may have been reused before the pidfd was
+    /// opened, so the caller must verify the identity of the process afterward.
     /// </summary>
     public static TrackedProcess? TryOpen(int pid, KernelEvents events) =>
         PidFd.TryOpen(pid) is { } handle ? new TrackedProcess(pid, handle, events) : null;

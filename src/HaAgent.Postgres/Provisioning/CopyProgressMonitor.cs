@@ -7,12 +7,12 @@ using HaAgent.Postgres.Runtime;
 namespace HaAgent.Postgres.Provisioning;
 
 /// <summary>
-/// Reports progress in the log and in the server reading while a data directory is being filled, and aborts a copy that
-/// has stalled.
+/// Monitors a base backup or restore that fills the data directory. Reports progress in the log and in the cached
+/// server status, and aborts the copy if it stalls.
 /// </summary>
 /// <param name="pollInterval">How often progress is measured.</param>
 /// <param name="stallTimeout">
-/// The copy is aborted if neither the directory size nor the CPU time of its processes changes for this long.
+/// The copy is aborted if neither the directory size nor the CPU time of the copying processes changes for this long.
 /// </param>
 internal sealed class CopyProgressMonitor(ServerContext context, TimeSpan pollInterval, TimeSpan stallTimeout)
 {

@@ -8,8 +8,8 @@ namespace HaAgent.Postgres.Provisioning;
 
 /// <summary>Runs a custom command that fills the data directory, and validates the result.</summary>
 /// <remarks>
-/// Two commands writing to one data directory would corrupt it. Therefore no process that the command started is left
-/// when the call returns, whether it succeeded, failed or was canceled.
+/// Two commands writing to one data directory would corrupt it. Therefore all processes that the command started are
+/// killed before the call returns, whether the command succeeded, failed or was canceled.
 /// </remarks>
 internal sealed class DataDirectoryCommand(ServerContext context, DataDirectoryManager directoryManager)
 {
@@ -38,8 +38,8 @@ internal sealed class DataDirectoryCommand(ServerContext context, DataDirectoryM
         // pgBackRest does not restore into a missing directory.
         UnixFileSystem.CreatePrivateDirectories(context.DataDirectory);
 
-        // Let a shell find and execute the command. On a dead mount that can hang, and inside this process it would
-        // block the start of every other child process.
+        // Let a shell find and execute the command. The lookup can hang on a dead mount, and a hang inside this process
+        // would block the start of every other child process.
         var command = new Command("/bin/sh", ["-c", "exec \"$@\"", "sh", executable, .. arguments])
         {
             Environment = environment,

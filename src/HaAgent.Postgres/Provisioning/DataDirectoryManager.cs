@@ -13,10 +13,10 @@ internal sealed class DataDirectoryManager(ServerContext context)
     private readonly DataDirectoryReader _reader = new(context.Options, context.CreationMarker, context.RewindMarker);
 
     /// <summary>
-    /// Removes the leftovers of an earlier attempt and writes the creation marker. Any other content prevents the
-    /// creation.
+    /// Removes the leftovers of a failed creation and writes the creation marker. Fails if the directory contains
+    /// anything else.
     /// </summary>
-    /// <param name="tablespaces">Further directories that the method will write to.</param>
+    /// <param name="tablespaces">Further directories that the creation method will write to.</param>
     /// <returns>An error message, or null if the directory is now marked and is empty or missing.</returns>
     public string? PrepareForCreation(string method, params IEnumerable<string> tablespaces)
     {
@@ -44,7 +44,7 @@ internal sealed class DataDirectoryManager(ServerContext context)
         );
         if (Directory.Exists(directory))
         {
-            // The tools reject hidden files too, so remove them. Only lost+found is kept.
+            // initdb and pg_basebackup reject even hidden files, so remove them. Only lost+found is kept.
             ClearContents(directory);
             RestrictPermissions();
         }
@@ -71,8 +71,8 @@ internal sealed class DataDirectoryManager(ServerContext context)
     }
 
     /// <summary>
-    /// Keeps the files for the next method or attempt, but deletes the control file. No server can then start from
-    /// them, and the directory counts as empty.
+    /// Keeps the files so that a later replica creation can reuse them, but deletes the control file. No server can
+    /// then start from the files, and the directory counts as empty.
     /// </summary>
     public void KeepForUpdate()
     {
@@ -139,7 +139,7 @@ internal sealed class DataDirectoryManager(ServerContext context)
 
         if (reason != DiscardReason.CreationFailed)
         {
-            // Keep the old data if it could not be replaced.
+            // Keep the old data if a new replica could not be created afterward.
             if (
                 (context.Layout.ValidateForCreation(context.Configuration) ?? ValidateTablespaceDirectories()) is
                 { } problem
@@ -193,8 +193,8 @@ internal sealed class DataDirectoryManager(ServerContext context)
     }
 
     /// <summary>
-    /// Checks for files of other major versions in the tablespace directories. They would not be removed, and
-    /// pg_basebackup rejects a non-empty directory.
+    /// Checks for files of other major versions in the tablespace directories. The agent does not remove such files,
+    /// and pg_basebackup rejects a non-empty directory.
     /// </summary>
     private string? ValidateTablespaceDirectories()
     {
@@ -230,7 +230,7 @@ internal sealed class DataDirectoryManager(ServerContext context)
             return;
         }
 
-        // Find the links first, because that requires PG_VERSION, which is about to be removed.
+        // Find the links first: the lookup reads PG_VERSION, which is about to be removed.
         var linkedDirectories = GetExclusiveLinkedDirectories();
         try
         {
@@ -268,8 +268,8 @@ internal sealed class DataDirectoryManager(ServerContext context)
     }
 
     /// <summary>
-    /// Clears the tablespace directories recorded in the creation marker. A failed base backup leaves files there
-    /// without links to them.
+    /// Clears the tablespace directories recorded in the creation marker. A failed base backup may leave files in those
+    /// directories without the links in <c>pg_tblspc</c> that lead to them.
     /// </summary>
     private void ClearRecordedTablespaces()
     {
@@ -296,7 +296,8 @@ internal sealed class DataDirectoryManager(ServerContext context)
     }
 
     /// <summary>
-    /// Keeps the directory itself, because it may be a mount point and the operator chose its owner and mode.
+    /// Deletes the contents of a directory. The directory itself is kept, because it may be a mount point and the
+    /// operator chose its owner and mode.
     /// </summary>
     private static void ClearContents(string directory) =>
         Delete(new DirectoryInfo(directory).EnumerateFileSystemInfos().Where(entry => entry.Name != "lost+found"));

@@ -46,7 +46,7 @@ internal sealed class DataDirectoryMover(ILogger log)
 
         foreach (var linked in linkedDirectories)
         {
-            // The next cluster may use the same directory, so the old data must no longer link to it.
+            // Point the link at the moved contents, because the next cluster may use the original directory.
             var link = Path.Combine(target, Path.GetRelativePath(dataDirectory, linked.Link));
             // An interrupted removal may already have deleted the link.
             if (new FileInfo(link).LinkTarget is not null)
@@ -81,8 +81,8 @@ internal sealed class DataDirectoryMover(ILogger log)
 
         try
         {
-            // If an agent was killed during a move, the target already contains part of this data and must be kept. A
-            // name conflict shows that the target is from an older move instead.
+            // If an agent was killed during this move, the target already contains part of the data and must be kept.
+            // But if a name exists on both sides, the target is left over from an older move and is deleted.
             if (entries.Exists(entry => Path.Exists(Path.Combine(target, entry.Name))))
             {
                 DeleteIfExists(target);

@@ -159,7 +159,10 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
         return (null, null, connectionError);
     }
 
-    /// <summary>Waits for a spawn in progress: that postmaster may have read old files and needs a SIGHUP.</summary>
+    /// <summary>
+    /// Returns whether a postmaster is running. Waits for a spawn in progress, because that postmaster may have read
+    /// the old files and then needs a SIGHUP.
+    /// </summary>
     private bool HasPostmaster()
     {
         lock (context.SpawnGate)

@@ -48,7 +48,7 @@ internal sealed class FilePlanner(ServerContext context)
                 cancellationToken
             );
 
-        // Read each time, because a standby learns new limits while it replays its primary's WAL.
+        // Read the limits each time, because they change as a standby replays its primary's WAL.
         var primaryLimits = isPrimary
             ? new Dictionary<string, long>()
             : await context.ControlData.ReadPrimaryLimitsAsync(cancellationToken);

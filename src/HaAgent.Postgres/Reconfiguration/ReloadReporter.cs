@@ -14,7 +14,7 @@ namespace HaAgent.Postgres.Reconfiguration;
 internal sealed class ReloadReporter(SqlSession session, ServerContext context)
 {
     /// <summary>
-    /// Values of parameters whose names contain one of these are not logged. Commands, connection strings and extension
+    /// If a parameter's name contains one of these, its value is not logged. Commands, connection strings and extension
     /// parameters may contain secrets.
     /// </summary>
     private static readonly string[] SecretNameParts = ["_command", "_conninfo", "."];
@@ -46,8 +46,8 @@ internal sealed class ReloadReporter(SqlSession session, ServerContext context)
     /// </summary>
     public async Task BackUpAcceptedFilesAsync()
     {
-        // Read the files before querying the server: during a start, another job may write rules that the server
-        // rejects.
+        // Read the files before querying the server. During a start, another job may write invalid rules after the
+        // query, and those must not be backed up.
         var files = context.Backups.ReadCurrentFiles(context.Configuration);
         if (await IsHbaValidAsync())
         {
@@ -184,8 +184,8 @@ internal sealed class ReloadReporter(SqlSession session, ServerContext context)
     {
         foreach (var row in files)
         {
-            // An entry without a file refers to a removed setting that needs a restart, such as a recovery setting
-            // after a promotion.
+            // Skip entries without a file. Such an entry is a removed setting that needs a restart, such as a recovery
+            // setting after a promotion.
             if (
                 row is [var name, _, string error, string file, var line, _]
                 && !(name is string known && pendingNames.Contains(known))

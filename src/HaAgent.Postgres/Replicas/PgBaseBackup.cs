@@ -16,6 +16,7 @@ internal sealed class PgBaseBackup(ServerContext context, DataDirectoryManager d
     /// </summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromDays(7);
 
+    /// <summary>Takes a base backup of the source, and retries once after a failure.</summary>
     /// <returns>An error message, or null on success.</returns>
     public async Task<string?> CopyAsync(UpstreamAddress source, CancellationToken cancellationToken)
     {
@@ -92,6 +93,7 @@ internal sealed class PgBaseBackup(ServerContext context, DataDirectoryManager d
         return null;
     }
 
+    /// <summary>Kills leftover processes and removes the partial base backup.</summary>
     /// <remarks>
     /// pg_basebackup streams WAL in a second process. That process survives if the first is killed, and would write
     /// into the next base backup.

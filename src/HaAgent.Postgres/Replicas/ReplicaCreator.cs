@@ -63,7 +63,7 @@ internal sealed class ReplicaCreator(ServerContext context, DataDirectoryManager
 
         if (context.CreationMarker.Exists && context.Postmaster.Process is ServerProcess.None)
         {
-            // Remove the files that were kept for a next method.
+            // All methods have failed, so remove any files that a keep_data method left for reuse.
             directoryManager.CleanUpFailedCreation();
         }
 
@@ -89,11 +89,12 @@ internal sealed class ReplicaCreator(ServerContext context, DataDirectoryManager
         CancellationToken cancellationToken
     )
     {
-        // This throws if a process of an earlier attempt is stuck in the kernel, so that no second writer is started.
+        // This throws if a leftover process is stuck in the kernel, so that no second writer is started.
         await OrphanedTools.KillAllAsync(context.DataDirectory, context.Clock);
         return method.Program is { } program
             ? await RunCustomMethodAsync(method, program, source, systemIdentifier, cancellationToken)
-            : await _baseBackup.CopyAsync(source!, cancellationToken); // only selected if there is a source
+            // The source is not null here: without one, SelectMethods excludes basebackup.
+            : await _baseBackup.CopyAsync(source!, cancellationToken);
     }
 
     private async Task<string?> RunCustomMethodAsync(

@@ -9,7 +9,8 @@ namespace HaAgent.Postgres.Replicas;
 /// <summary>Determines the directories into which <c>pg_basebackup</c> will write the source's tablespaces.</summary>
 /// <remarks>
 /// <c>pg_basebackup</c> rejects a non-empty directory, yet leaves its partial output there after a failure, possibly
-/// without the links in <c>pg_tblspc</c>. The source is therefore queried before the base backup.
+/// without the links in <c>pg_tblspc</c>. The source is therefore queried before the base backup, so that the agent
+/// knows which directories to clean up.
 /// </remarks>
 internal sealed partial class TablespaceLocator(ServerContext context)
 {
@@ -17,6 +18,7 @@ internal sealed partial class TablespaceLocator(ServerContext context)
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
+    /// <summary>Returns the local directories for the source's tablespaces.</summary>
     /// <returns>An empty list if the source cannot be queried. The base backup can proceed anyway.</returns>
     public async Task<List<string>> GetTargetDirectoriesAsync(
         UpstreamAddress source,

@@ -12,8 +12,8 @@ using Npgsql;
 namespace HaAgent.Postgres.Rewind;
 
 /// <summary>
-/// Collects the local WAL position and the leader's timeline history. The core decides from these facts whether the
-/// server has diverged.
+/// Collects the local WAL position and the leader's timeline history. HaAgent.Core decides from these facts whether the
+/// local server has diverged from the leader.
 /// </summary>
 internal sealed class DivergenceInspector(ServerContext context)
 {
@@ -28,8 +28,8 @@ internal sealed class DivergenceInspector(ServerContext context)
                 return new DivergenceFacts { Error = $"the conn_url of {leader.Name} is '{leader.ConnUrl}'" };
             }
 
-            // Query the leader even if the local position is unknown. Its facts are sufficient to replace the local
-            // data.
+            // Query the leader even if the local position is unknown. The leader's facts are enough to decide whether
+            // the local data may be replaced.
             var facts = await ReadLocalPositionAsync(cancellationToken);
             return await AddLeaderFactsAsync(facts, leader, address, cancellationToken);
         }

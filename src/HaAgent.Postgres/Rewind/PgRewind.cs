@@ -39,7 +39,10 @@ internal sealed class PgRewind(
     private readonly WalArchiveCommands _archive = new(context);
     private readonly SingleUserRecovery _recovery = new(context);
 
-    /// <summary>Performs the steps that do not need the leader. Calling it again has no further effect.</summary>
+    /// <summary>
+    /// Performs the preparation that does not need the leader, such as crash recovery. Repeating the call has no
+    /// further effect.
+    /// </summary>
     /// <returns>The reason why a rewind is not possible now, or null if it is.</returns>
     public async Task<RewindResult?> PrepareAsync(CancellationToken cancellationToken) =>
         await CatchIoErrorsAsync(() => PrepareDataDirectoryAsync(cancellationToken));
@@ -55,8 +58,8 @@ internal sealed class PgRewind(
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // Without the marker, pg_rewind has not changed anything, so an error such as a full disk has not damaged
-            // the data directory.
+            // If the rewind marker does not exist, pg_rewind has not changed anything, so an error such as a full disk
+            // has not damaged the data directory.
             return Report(context.RewindMarker.Exists ? RewindOutcome.Failed : RewindOutcome.NotStarted, e.Message);
         }
     }
@@ -65,14 +68,14 @@ internal sealed class PgRewind(
     {
         if (context.Postmaster.Process is not ServerProcess.None)
         {
-            // The server's last processes may still be exiting, so the rewind is retried.
+            // The server's last processes may still be exiting. NotStarted makes the caller retry.
             return Report(RewindOutcome.NotStarted, "the server is running");
         }
 
         if (context.Layout.ValidateForStart(context.Configuration) is { } layoutProblem)
         {
             // pg_rewind may start a server itself, which this problem would prevent. The data is intact and must not be
-            // removed, so the rewind is retried.
+            // removed, so report NotStarted, which makes the caller retry.
             return Report(RewindOutcome.NotStarted, layoutProblem);
         }
 
@@ -152,7 +155,7 @@ internal sealed class PgRewind(
     {
         if (result.Succeeded)
         {
-            // Remove the marker first, so that a later failure does not invalidate the data directory.
+            // Remove the marker first, so that a later failure does not leave the data directory marked as damaged.
             context.RewindMarker.Remove();
             if (context.Configuration.HasLogicalSlots)
             {
@@ -192,7 +195,7 @@ internal sealed class PgRewind(
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The marker may exist despite the error, and would invalidate the intact data directory.
+            // The marker may exist despite the error, and would mark the intact data directory as damaged.
             context.RewindMarker.Remove();
             throw;
         }
@@ -210,8 +213,8 @@ internal sealed class PgRewind(
     }
 
     /// <summary>
-    /// Whether pg_rewind failed before it began to copy. It must have exited with its own error message, and its
-    /// complete output must lack the <c>--progress</c> line that announces the copying.
+    /// Returns whether pg_rewind failed before it began to copy. That is certain only if the tool exited with its own
+    /// error message, and its complete output lacks the <c>--progress</c> line that announces the copying.
     /// </summary>
     private static bool HasChangedNothing(ProcessResult result)
     {
@@ -222,7 +225,7 @@ internal sealed class PgRewind(
             && !output.Contains("need to copy", StringComparison.Ordinal);
     }
 
-    /// <summary>Whether the control file shows pg_rewind the server's final LSN and timeline.</summary>
+    /// <summary>Returns whether pg_rewind can read the server's final LSN and timeline from the control file.</summary>
     /// <remarks>
     /// Before version 16, pg_rewind reads only the timeline of the last checkpoint. If the server switched timelines
     /// and stopped before its next checkpoint, that timeline is outdated, and pg_rewind would find nothing to do.
@@ -276,7 +279,7 @@ internal sealed class PgRewind(
             environment[name] = value;
         }
 
-        // This reads files and may fail, so do it before the marker is written.
+        // Building the arguments reads files and may fail, so do it before the marker is written.
         var arguments = BuildArguments(connection, out var usesRestoreCommand);
         WriteMarker();
         while (true)
@@ -308,8 +311,8 @@ internal sealed class PgRewind(
         ];
         var hasSeparateConfigDirectory = context.Options.ConfigDirectory != context.DataDirectory;
 
-        // With --restore-target-wal, pg_rewind fails unless the server's files set restore_command. Those of a former
-        // primary do not.
+        // With --restore-target-wal, pg_rewind fails unless the server's files set restore_command. The files of a
+        // former primary do not set it.
         usesRestoreCommand =
             (!hasSeparateConfigDirectory || version.Has(PostgresCapability.RewindConfigFile))
             && ConfReader.Read(context.Files.GetConfPath(configuration)).FindEffective("restore_command")

@@ -10,17 +10,20 @@ namespace HaAgent.Postgres.Rewind;
 /// <summary>Checks for problems that would stop <c>pg_rewind</c> after it has begun to change files.</summary>
 /// <remarks>
 /// After such a failure the member must be reinitialized. <c>pg_rewind</c> reads every file of the leader and
-/// overwrites the local file of the same name. It also links to the leader's tablespace paths without checking their
-/// contents.
+/// overwrites the local file of the same name. The tool also creates links to the leader's tablespace paths without
+/// checking what those paths contain on this host.
 /// </remarks>
 internal sealed class RewindPreparation(ServerContext context)
 {
-    /// <summary>The check opens every file. 200,000 files took 7 s, and a cold cache takes longer.</summary>
+    /// <summary>
+    /// Generous, because the check opens every file on the leader. In a test, 200,000 files took 7 s, and a cold cache
+    /// takes longer.
+    /// </summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
     /// <summary>
-    /// The routine that raises "permission denied for function". An unreadable file has the same SQLSTATE, and the
-    /// message may be translated.
+    /// The PostgreSQL routine that raises "permission denied for function". Only the routine identifies that error: an
+    /// unreadable file has the same SQLSTATE, and the message may be translated.
     /// </summary>
     private const string FunctionAclRoutine = "aclcheck_error";
 
@@ -96,7 +99,7 @@ internal sealed class RewindPreparation(ServerContext context)
 
     /// <summary>
     /// Requests a checkpoint if the source has none on its new timeline. Before version 16, <c>pg_rewind</c> would
-    /// otherwise find nothing to do. This requires a superuser.
+    /// otherwise find nothing to do. Only a superuser can request the checkpoint.
     /// </summary>
     /// <returns>An error message, or null if the checkpoint exists.</returns>
     private static async Task<string?> EnsureCheckpointAsync(SqlSession source)
@@ -171,7 +174,7 @@ internal sealed class RewindPreparation(ServerContext context)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // Nothing has changed yet and the operator can create the directory, so the rewind is retried.
+            // Nothing has changed yet and the operator can create the directory. NotStarted makes the caller retry.
             return new RewindResult(
                 RewindOutcome.NotStarted,
                 $"the leader has a tablespace in {location}. Create that directory on this host, owned by the PostgreSQL user ({e.Message})"

@@ -11,12 +11,13 @@ namespace HaAgent.Postgres.Rewind;
 /// <remarks>
 /// Single-user mode does not support standby mode, so the signal files are removed. The next start recreates them.
 /// <c>archive_command</c> is replaced by a command that always fails, so that no WAL needed by the rewind is recycled.
-/// Existing archive status files would defeat that, so they are removed too.
+/// The archive status files are removed too, because segments that are marked as archived would still be recycled.
 /// </remarks>
 internal sealed class SingleUserRecovery(ServerContext context)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromHours(12);
 
+    /// <summary>Runs the recovery.</summary>
     /// <returns>An error message, or null if the data directory was recovered.</returns>
     public async Task<string?> RunAsync(CancellationToken cancellationToken)
     {
@@ -34,8 +35,8 @@ internal sealed class SingleUserRecovery(ServerContext context)
             arguments.AddRange(["-c", $"{name}={value}"]);
         }
 
-        // The following options override those of the last start, which may refer to the original of a manually copied
-        // directory. Also, Debian's pg_ctlcluster passes the configuration file with -c, which is not parsed above.
+        // Set the paths explicitly. If this directory was copied manually, the options of the last start refer to the
+        // original. Also, Debian's pg_ctlcluster passes the configuration file with -c, which ParseOptions ignores.
         var configurationFile = context.Files.GetConfPath(context.Configuration);
         if (File.Exists(configurationFile))
         {

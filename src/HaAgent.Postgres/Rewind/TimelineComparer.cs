@@ -9,13 +9,14 @@ using HaAgent.Postgres.Wal;
 namespace HaAgent.Postgres.Rewind;
 
 /// <summary>
-/// Compares WAL to determine whether the local timeline is the same as the timeline with that ID in the leader's
-/// history.
+/// Determines whether the local timeline is the same as the timeline with that ID in the leader's history. Two servers
+/// that are promoted independently can choose the same ID, so the WAL itself is compared.
 /// </summary>
 /// <remarks>
-/// The first record of a timeline contains the time of the promotion and is therefore unique. In addition, the WAL must
-/// be equal just before the local end, or just before the leader left the timeline. A standby is never ahead of its
-/// primary, because PostgreSQL sends only flushed WAL.
+/// Two places are compared. The first is the timeline's first record, which contains the time of the promotion and is
+/// therefore unique. The second is just before the end of the local WAL, or just before the leader left the timeline if
+/// that is earlier. If the leader has not written that far, the timelines differ: PostgreSQL sends only flushed WAL, so
+/// a standby is never ahead of its primary.
 /// </remarks>
 internal static class TimelineComparer
 {
@@ -34,7 +35,7 @@ internal static class TimelineComparer
     /// <summary>The size of a record header, which ends with the record's checksum.</summary>
     private const int RecordHeaderSize = 24;
 
-    /// <summary>Fewer bytes could be equal by chance.</summary>
+    /// <summary>The minimum length of a comparison. Fewer bytes could be equal by chance.</summary>
     private const int MinComparisonBytes = 256;
 
     /// <summary>Every WAL segment size is a multiple of this.</summary>
@@ -91,7 +92,8 @@ internal static class TimelineComparer
             return isStartEqual;
         }
 
-        // Compare the end even if the start is equal: a copy of the server may have accepted writes since.
+        // Compare the end even if the start is equal: a copy of the server may have accepted different writes later on
+        // the same timeline.
         var length = (int)Math.Min(PageSize, ((end.Value - 1) % MinSegmentSize) + 1);
         return length >= MinComparisonBytes
             ? await IsWalEqualAsync(dataDirectory, leader, timeline, new Lsn(end.Value - (ulong)length), length)
@@ -99,8 +101,8 @@ internal static class TimelineComparer
     }
 
     /// <summary>
-    /// Compares a range of WAL. Returns false also if the leader has not written that far, and null if either server
-    /// has removed part of the range.
+    /// Returns whether a range of WAL is equal on both servers. Returns false if the leader has not written that far,
+    /// and null if either server has removed part of the range.
     /// </summary>
     private static async Task<bool?> IsWalEqualAsync(
         string dataDirectory,

@@ -14,7 +14,8 @@ internal sealed partial class WalArchiveCommands(ServerContext context)
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromMinutes(10);
 
     /// <summary>
-    /// Archives the segments that are ready. A rewind removes WAL of the old timeline, which may exist nowhere else.
+    /// Archives the segments that are marked as ready. The rewind will remove WAL of the old timeline, and that WAL may
+    /// exist nowhere else.
     /// </summary>
     public async Task ArchiveReadyAsync(CancellationToken cancellationToken)
     {

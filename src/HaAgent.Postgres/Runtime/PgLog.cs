@@ -4,7 +4,9 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Postgres.Runtime;
 
-/// <summary>Log events of the local server: 4xxx, and 5300. An id is never reused or renumbered.</summary>
+/// <summary>
+/// Log events of the local server. Their IDs are 4000 to 4999, and 5300. An ID is never reused or renumbered.
+/// </summary>
 internal static partial class PgLog
 {
     [LoggerMessage(

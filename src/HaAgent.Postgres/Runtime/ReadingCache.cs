@@ -4,7 +4,8 @@ using HaAgent.Core.Server;
 namespace HaAgent.Postgres.Runtime;
 
 /// <summary>
-/// Holds the latest <see cref="PostgresReading"/>, which several probes update. Reading it never blocks.
+/// Holds the latest <see cref="PostgresReading"/>: the observed state of the data directory, the postmaster and the SQL
+/// probe. Several probes update the value. Getting it never blocks.
 /// </summary>
 internal sealed class ReadingCache
 {
@@ -12,8 +13,8 @@ internal sealed class ReadingCache
     private volatile PostgresReading _latest = PostgresReading.NotProbed;
 
     /// <summary>
-    /// Raised when a reading changes in more than its times and LSNs. Handlers run on the updating thread, outside the
-    /// lock.
+    /// Raised when the reading changes, unless only its timestamps and LSNs change. Handlers run on the updating
+    /// thread, outside the lock.
     /// </summary>
     /// <remarks>
     /// LSNs change constantly on a busy server. If they counted as a change, every probe would wake the event loop,

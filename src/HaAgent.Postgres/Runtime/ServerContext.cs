@@ -51,7 +51,7 @@ internal sealed class ServerContext : IDisposable
         }
     }
 
-    /// <summary>The local options; names, addresses and paths among them never change.</summary>
+    /// <summary>The local options. A reload never changes their names, addresses and paths.</summary>
     public PostgresOptions Options => _configuration.Local;
 
     public TimeProvider Clock { get; }
@@ -73,8 +73,8 @@ internal sealed class ServerContext : IDisposable
     public Postmaster Postmaster { get; }
 
     /// <summary>
-    /// Held from the spawn of a postmaster until <see cref="Postmaster"/> knows it. In that interval the postmaster may
-    /// already have read its configuration, although no process is reported.
+    /// Held from the spawn of a postmaster until <see cref="Postmaster"/> tracks the new process. In that interval the
+    /// postmaster may already have read its configuration, although no process is reported.
     /// </summary>
     public Lock SpawnGate { get; } = new();
 
@@ -115,9 +115,9 @@ internal sealed class ServerContext : IDisposable
     /// Returns the variables that a <c>postgres</c> process needs in addition to the <see cref="CleanEnvironment"/>.
     /// </summary>
     /// <remarks>
-    /// The PID in a stale lock file may be in use by an unrelated process, or by the dead postmaster until init reaps
-    /// it. PostgreSQL would treat that process as a running server, unless <c>PG_GRANDPARENT_PID</c> declares it to be
-    /// an ancestor.
+    /// The PID in a stale lock file may belong to an unrelated process, or to a dead postmaster that init has not
+    /// reaped yet. PostgreSQL would treat that process as a running server, unless <c>PG_GRANDPARENT_PID</c> declares
+    /// the process to be an ancestor.
     /// </remarks>
     public Dictionary<string, string> BuildServerEnvironment()
     {
@@ -165,7 +165,7 @@ internal sealed class ServerContext : IDisposable
         Events.Dispose();
     }
 
-    /// <summary>Logs a warning once per configuration, however often the files are written.</summary>
+    /// <summary>Logs a warning, unless the same text has been logged since the configuration last changed.</summary>
     public void Warn(string text)
     {
         if (IsFirstReport(text))
@@ -174,7 +174,10 @@ internal sealed class ServerContext : IDisposable
         }
     }
 
-    /// <summary>Returns true only for the first comparison of the files with the current configuration.</summary>
+    /// <summary>
+    /// Records that the server's files were compared with the current configuration. Returns true only for the first
+    /// call since the configuration last changed.
+    /// </summary>
     public bool IsFirstComparison() => IsFirstReport("the files were compared");
 
     /// <summary>Returns true only for the first call with this text since the configuration last changed.</summary>

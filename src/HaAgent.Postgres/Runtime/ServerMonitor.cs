@@ -10,7 +10,7 @@ using HaAgent.Postgres.Wal;
 namespace HaAgent.Postgres.Runtime;
 
 /// <summary>
-/// Polls the data directory, the postmaster process and the probe query, and publishes the results to the
+/// Polls the data directory, the postmaster process and the server's SQL status, and publishes the results to the
 /// <see cref="ReadingCache"/>.
 /// </summary>
 internal sealed class ServerMonitor : IAsyncDisposable
@@ -58,7 +58,8 @@ internal sealed class ServerMonitor : IAsyncDisposable
         _onDemandProbe = new PostgresProbe(context.Connections, loginFailures, timelines, context.Clock);
         context.Postmaster.Changed += OnProcessChanged;
 
-        // The history is unknown, so the first reading assumes that the server has only just stopped.
+        // The state before the agent started is unknown, so the first reading assumes that the server has only just
+        // stopped.
         context.Readings.Update(before => before with { Process = context.Postmaster.Process });
     }
 
@@ -85,7 +86,9 @@ internal sealed class ServerMonitor : IAsyncDisposable
         await StartPoll(repeat: false).ConfigureAwait(false);
     }
 
-    /// <summary>Returns the latest reading, with an SQL result that was measured after this call began.</summary>
+    /// <summary>
+    /// Returns the latest reading, with the result of an SQL probe that started after this call began.
+    /// </summary>
     public async Task<PostgresReading> ProbeAsync(Instant deadline, CancellationToken cancellationToken)
     {
         Task<SqlReading> reading;
@@ -217,7 +220,8 @@ internal sealed class ServerMonitor : IAsyncDisposable
                 _isRepollRequested = false;
                 if (!repeat)
                 {
-                    // A request that arrives before this task completes must start a new one, or it would be lost.
+                    // Mark the poll as finished now, under the lock. Otherwise a request that arrives just before this
+                    // task completes would be lost.
                     _pollTask = Task.CompletedTask;
                 }
             }
@@ -229,7 +233,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
         var diskPoll = PollDiskAsync();
         if (_context.Postmaster.Process is not ServerProcess.Running known || _pidFile?.Pid != known.Pid)
         {
-            // The disk poll may find a server, and reads the address on which it listens.
+            // Wait for the disk poll first: it may find a server, and it reads the address to connect to.
             await diskPoll;
         }
 
@@ -254,7 +258,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
         {
             var process = _context.Postmaster.Process;
 
-            // The pid file is read last, so that it shows a server that was started while the WAL was being read.
+            // The PID file is read last, so that it shows a server that was started while the WAL was being read.
             var (canonical, directory, pidFile) = await _context.Disk.RunAsync(
                 () =>
                     (
@@ -320,12 +324,12 @@ internal sealed class ServerMonitor : IAsyncDisposable
         // Leave the caller's lock and the event loop, and continue on the thread pool.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
 
-        // A failure of the previous measurement is reported to its own caller.
+        // A failure of the previous probe is reported to that probe's callers.
         await ((Task)previous).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await Task.Delay(_rateLimiter.GetDelay(_context.Now), _context.Clock);
         lock (_gate)
         {
-            // This measurement starts now, so later callers need a new one.
+            // This probe starts now, so later callers need a new one.
             _currentMeasurement = _nextMeasurement!;
             _nextMeasurement = null;
         }

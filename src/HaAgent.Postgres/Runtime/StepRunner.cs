@@ -8,10 +8,12 @@ namespace HaAgent.Postgres.Runtime;
 /// <summary>Runs a step of a job, logs its outcome, and converts expected exceptions to a failed result.</summary>
 internal static class StepRunner
 {
+    /// <summary>Runs the step and logs its outcome.</summary>
     /// <param name="body">Returns an error message, or null on success.</param>
     public static Task<StepResult> RunAsync(ServerContext context, string step, Func<Task<string?>> body) =>
         RunAsync(context, step, isRoutine: false, body);
 
+    /// <summary>Runs the step and logs its outcome.</summary>
     /// <param name="isRoutine">Whether the step runs so often that only failures are logged.</param>
     /// <param name="body">Returns an error message, or null on success.</param>
     public static async Task<StepResult> RunAsync(
@@ -39,7 +41,7 @@ internal static class StepRunner
     }
 
     /// <summary>Runs <paramref name="body"/> without logging.</summary>
-    /// <returns>Its error message or that of an expected exception, or null on success.</returns>
+    /// <returns>The error message from the body or from an expected exception, or null on success.</returns>
     public static async Task<string?> TryAsync(Func<Task<string?>> body)
     {
         try

@@ -4,11 +4,14 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Postgres.Settings;
 
-/// <summary>The section <c>haagent.diverged_wal</c> of the local configuration.</summary>
+/// <summary>
+/// The section <c>haagent.diverged_wal</c> of the local configuration. It controls how WAL that the leader lacks is
+/// saved before a rewind or a removal of the data directory.
+/// </summary>
 /// <param name="Directory"><c>dir</c>, an absolute path. Null selects the default location.</param>
-/// <param name="MaxSize"><c>max_size</c> in bytes, for all saves of this member together. Zero disables saving.</param>
-/// <param name="MaxAge"><c>max_age</c>, after which a save is deleted.</param>
-/// <param name="IsRequired"><c>required</c>: a failed save postpones the rewind or removal.</param>
+/// <param name="MaxSize"><c>max_size</c> in bytes, for all saved WAL of this member. Zero disables saving.</param>
+/// <param name="MaxAge"><c>max_age</c>, after which saved WAL is deleted.</param>
+/// <param name="IsRequired"><c>required</c>: whether a failure to save postpones the rewind or removal.</param>
 internal sealed record DivergedWalOptions(string? Directory, long MaxSize, TimeSpan MaxAge, bool IsRequired)
 {
     public const string Section = "haagent.diverged_wal";
@@ -53,7 +56,9 @@ internal sealed record DivergedWalOptions(string? Directory, long MaxSize, TimeS
             : options;
     }
 
-    /// <summary>Whether <paramref name="path"/> is <paramref name="directory"/> or below it, by their text.</summary>
+    /// <summary>
+    /// Whether <paramref name="path"/> is <paramref name="directory"/> or below it. Symbolic links are not resolved.
+    /// </summary>
     public static bool IsWithin(string path, string directory) =>
         (path + "/").StartsWith(directory + "/", StringComparison.Ordinal);
 

@@ -115,7 +115,7 @@ public sealed class PostgresEffectiveConfiguration
             (option, reason) => warnings.Add($"{setting}: ignoring {option}: it {reason}");
     }
 
-    /// <summary>The local part: addresses, paths and credentials.</summary>
+    /// <summary>The settings from the local configuration file: addresses, paths and credentials.</summary>
     internal PostgresOptions Local { get; }
 
     /// <summary>One message for each ignored setting. They are logged once per configuration change.</summary>
@@ -131,7 +131,7 @@ public sealed class PostgresEffectiveConfiguration
     public ImmutableSortedDictionary<string, string> RecoveryConf { get; }
 
     /// <summary>
-    /// <c>standby_cluster.recovery_min_apply_delay</c>, or null if it is not set. It applies only to the standby
+    /// <c>standby_cluster.recovery_min_apply_delay</c>, or null if it is not set. The delay applies only to the standby
     /// leader.
     /// </summary>
     internal string? StandbyApplyDelay { get; }
@@ -159,7 +159,9 @@ public sealed class PostgresEffectiveConfiguration
 
     public string ConfigBaseName => ReadText("config_base_name") ?? "postgresql";
 
-    /// <summary>The file to include instead of the base file, or null.</summary>
+    /// <summary>
+    /// The file that the generated <c>postgresql.conf</c> includes instead of <c>postgresql.base.conf</c>, or null.
+    /// </summary>
     public string? CustomConf => ReadText("custom_conf");
 
     public string? KrbServiceName => ReadText("krbsrvname");
@@ -335,8 +337,8 @@ public sealed class PostgresEffectiveConfiguration
     }
 
     /// <summary>
-    /// Removes the recovery settings from <paramref name="parameters"/>. If there are any, they replace
-    /// <c>recovery_conf</c> entirely.
+    /// Removes the recovery settings from <paramref name="parameters"/> and returns them. If there are none, returns
+    /// <paramref name="recoveryConf"/> instead.
     /// </summary>
     private static ImmutableSortedDictionary<string, string> MoveRecoveryParameters(
         SortedDictionary<string, string> parameters,

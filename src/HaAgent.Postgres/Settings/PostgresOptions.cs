@@ -24,7 +24,8 @@ public sealed class PostgresOptions
     public required string Scope { get; init; }
 
     /// <summary>
-    /// The member name. It is the replica's <c>application_name</c>, and its slot name is derived from it.
+    /// The member name. A replica uses this name as its <c>application_name</c>, and the replica's slot name is derived
+    /// from it.
     /// </summary>
     public required string Name { get; init; }
 
@@ -67,8 +68,8 @@ public sealed class PostgresOptions
     public ImmutableArray<string> BootstrapHba { get; init; } = [];
 
     /// <summary>
-    /// The directory for files that must survive an agent restart but not a reboot. If null, they are kept next to the
-    /// data directory.
+    /// The directory for files that must survive an agent restart but need not survive a reboot. If null, those files
+    /// are kept next to the data directory.
     /// </summary>
     public string? RunDirectory { get; init; }
 
@@ -85,7 +86,8 @@ public sealed class PostgresOptions
     internal JsonObject Section { get; }
 
     /// <summary>
-    /// Replaces a socket directory that is inside the data directory. The first access performs blocking I/O.
+    /// The socket directory to use if all configured ones are inside the data directory. The first access performs
+    /// blocking I/O.
     /// </summary>
     internal string FallbackSocketDirectory => _fallbackSocketDirectory.Value;
 
@@ -157,8 +159,8 @@ public sealed class PostgresOptions
 
     /// <summary>Returns a copy with the reloadable settings and credentials of <paramref name="reloaded"/>.</summary>
     /// <remarks>
-    /// Names, addresses and paths are kept, because the running server, its member key and its lock depend on them. The
-    /// bootstrap settings are kept too.
+    /// Names, addresses and paths are kept, because the running server, the member key and the lock on the data
+    /// directory depend on them. The bootstrap settings are kept too.
     /// </remarks>
     internal PostgresOptions WithReloaded(PostgresOptions reloaded) =>
         new(reloaded.Section, _fallbackSocketDirectory)

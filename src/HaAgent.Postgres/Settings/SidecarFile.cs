@@ -3,12 +3,12 @@ using HaAgent.Postgres.FileSystem;
 namespace HaAgent.Postgres.Settings;
 
 /// <summary>
-/// A small state file that describes a data directory. It is stored next to the directory, whose contents belong to
-/// PostgreSQL and its tools.
+/// A small state file that describes a data directory. The file is stored next to the data directory, because the
+/// directory's contents belong to PostgreSQL and its tools.
 /// </summary>
 /// <remarks>
-/// If the parent directory is not writable, the file is stored in the run directory. Because a reboot empties that
-/// directory, the content is then also stored in an extended attribute of the data directory.
+/// If the parent directory is not writable, the file is stored in the agent's run directory. A reboot empties the run
+/// directory, so the content is then also stored in an extended attribute of the data directory.
 /// </remarks>
 /// <param name="name">The suffix of the file name, for example <c>creating</c>.</param>
 internal sealed class SidecarFile(PostgresOptions options, string name)

@@ -5,8 +5,8 @@ namespace HaAgent.Postgres.Settings;
 
 /// <summary>Parses <c>unix_socket_directories</c> and keeps sockets out of the data directory.</summary>
 /// <remarks>
-/// <c>pg_rewind</c> copies every file in the leader's data directory. If it finds a socket, it fails after it has
-/// already changed files, and it has no option to exclude one.
+/// <c>pg_rewind</c> copies every file in the leader's data directory and has no option to exclude one. A socket there
+/// makes the tool fail after it has already changed files.
 /// </remarks>
 internal static class SocketDirectories
 {
@@ -63,7 +63,8 @@ internal static class SocketDirectories
     }
 
     /// <summary>
-    /// PostgreSQL resolves a relative path against the data directory. An abstract socket (<c>@name</c>) is not a file.
+    /// Returns whether a socket directory is inside the data directory. PostgreSQL resolves a relative path against the
+    /// data directory. An abstract socket (<c>@name</c>) is not a file.
     /// </summary>
     private static bool IsInDataDirectory(string item, PostgresOptions options)
     {
@@ -75,9 +76,9 @@ internal static class SocketDirectories
     }
 
     /// <summary>
-    /// Returns a socket directory for this server alone, because <c>pg_hba.conf</c> may trust every user who can reach
-    /// the socket. The path is relative, so that it fits the length limit of socket paths. The agent itself still
-    /// connects through TCP. Performs blocking I/O.
+    /// Returns a private socket directory for this server. It must be private because <c>pg_hba.conf</c> may trust
+    /// every user who can reach the socket. The path is relative, so that it fits the length limit of socket paths. The
+    /// agent itself still connects through TCP. Performs blocking I/O.
     /// </summary>
     public static string GetFallbackDirectory(PostgresOptions options) =>
         Path.GetRelativePath(

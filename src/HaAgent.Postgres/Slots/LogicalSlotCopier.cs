@@ -129,7 +129,10 @@ internal sealed class LogicalSlotCopier(ServerContext context)
         return null;
     }
 
-    /// <returns>Null if the slot is gone or invalidated, or if replay has not reached it yet.</returns>
+    /// <summary>Returns the slot's <c>restart_lsn</c> and the local replay LSN.</summary>
+    /// <returns>
+    /// Null if the slot is gone or invalidated, or if replay has not reached the slot's <c>restart_lsn</c> yet.
+    /// </returns>
     private async Task<(Lsn Restart, Lsn Replayed)?> ReadRangeAsync(string slot, CancellationToken cancellationToken)
     {
         await using var session = await context.ConnectAsync(Timeout, cancellationToken);
@@ -147,8 +150,8 @@ internal sealed class LogicalSlotCopier(ServerContext context)
     }
 
     /// <summary>
-    /// Checks for conditions under which a copied slot would prevent PostgreSQL from starting, or could not be decoded
-    /// from.
+    /// Checks whether a copy of the slot would work: the copy must not prevent PostgreSQL from starting, and decoding
+    /// from it must be possible.
     /// </summary>
     /// <param name="plannedCopies">The number of other slots that will be copied along with this one.</param>
     /// <returns>Null if the slot can be copied, an empty string if it already exists, otherwise the reason.</returns>
@@ -205,7 +208,10 @@ internal sealed class LogicalSlotCopier(ServerContext context)
         return null;
     }
 
-    /// <summary>Copying a slot requires a restart, so check first that its WAL could be fetched afterwards.</summary>
+    /// <summary>
+    /// Returns why the WAL that the slot needs could not be fetched, or null. Copying a slot requires a restart, so
+    /// this is checked beforehand.
+    /// </summary>
     private async Task<string?> ValidateWalAvailableAsync(
         Upstream leader,
         Lsn restart,

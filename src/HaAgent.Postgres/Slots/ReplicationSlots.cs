@@ -38,7 +38,8 @@ internal static partial class ReplicationSlots
             catch (PostgresException e)
                 when (change is SlotChange.AdvanceLogical && e.SqlState is UndefinedFile or NotInPrerequisiteState)
             {
-                // The slot's WAL is gone. Drop the slot, so that the next comparison copies it from the leader again.
+                // The slot's WAL is gone. Drop the slot, so that the agent later finds it missing and copies it from
+                // the leader again.
                 await session.ReopenIfBrokenAsync();
                 await session.QueryAsync(PostgresQueries.DropSlot, change.Name);
                 problems.Add($"{change.Name} was dropped and will be copied again: {SqlErrors.Describe(e)}");

@@ -16,8 +16,8 @@ internal sealed class SlotFiles(string dataDirectory)
     private const string StateFileName = "state";
 
     /// <summary>
-    /// The database OID follows the magic number, checksum, version, length and the 64-byte name. It is zero for a
-    /// physical slot.
+    /// The offset of the database OID in the state file, after the magic number, checksum, version, length and 64-byte
+    /// name. The OID is zero for a physical slot.
     /// </summary>
     /// <remarks>See <c>ReplicationSlotOnDisk</c> in PostgreSQL's <c>slot.c</c>.</remarks>
     private const int DatabaseOidOffset = 16 + 64;

@@ -12,12 +12,15 @@ using HaAgent.Postgres.Wal;
 
 namespace HaAgent.Postgres.Slots;
 
-/// <summary>Fetches the files that decoding from a slot's <c>restart_lsn</c> needs and a replica lacks.</summary>
+/// <summary>
+/// Fetches the WAL and snapshot files that a replica lacks in order to decode from a logical slot's <c>restart_lsn</c>.
+/// </summary>
 /// <remarks>
-/// A base backup starts at a later LSN than a slot whose consumer lags, and a replica without the slot removes old WAL
-/// at restartpoints. The primary keeps it for its own slot. See docs/adr/0029-usable-copies-of-logical-slots.md.
+/// The files can be missing for two reasons. If the slot's consumer lags, a base backup starts after the slot's
+/// <c>restart_lsn</c>. And until the replica has the slot, restartpoints remove old WAL. The primary still has the
+/// files, because its own slot retains them. See docs/adr/0029-usable-copies-of-logical-slots.md.
 /// </remarks>
-/// <param name="primary">A session with the privileges that <c>pg_rewind</c> needs.</param>
+/// <param name="primary">A session on the primary, with the privileges that <c>pg_rewind</c> needs.</param>
 /// <param name="restart">The <c>restart_lsn</c> of the slot.</param>
 /// <param name="replayed">The replay LSN of this replica. Later WAL arrives by streaming.</param>
 internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession primary, Lsn restart, Lsn replayed)
@@ -36,7 +39,9 @@ internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession p
     public SlotWalState State { get; private set; }
 
     /// <summary>Finds the missing segments, oldest first.</summary>
-    /// <returns>Their names, and why they cannot be fetched; <c>Problem</c> is null if they can.</returns>
+    /// <returns>
+    /// The segment names, and the reason why they cannot be fetched. <c>Problem</c> is null if they can be fetched.
+    /// </returns>
     public async Task<(List<string> Segments, string? Problem)> FindGapAsync()
     {
         var layout = (await primary.QueryAsync(PostgresQueries.WalLayout))[0];
@@ -63,9 +68,9 @@ internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession p
         return (missing, CheckFreeSpace(missing.Count * segmentBytes));
     }
 
-    /// <summary>Fetches what is missing, and sets <see cref="State"/>.</summary>
-    /// <param name="budget">No further segment is started after this time.</param>
-    /// <returns>Why the segments cannot be fetched; null if they can.</returns>
+    /// <summary>Fetches the missing files, and sets <see cref="State"/>.</summary>
+    /// <param name="budget">No further segment is started after this much time has passed.</param>
+    /// <returns>The reason why the segments cannot be fetched, or null if they can.</returns>
     /// <exception cref="IOException">A file could not be written, or the local server has stopped.</exception>
     public async Task<string?> FetchAsync(string slot, TimeSpan budget)
     {
@@ -124,9 +129,10 @@ internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession p
         }
     }
 
+    /// <summary>Fetches the serialized snapshot at <c>restart_lsn</c> and the rewrite mapping files.</summary>
     /// <remarks>
-    /// Without the serialized snapshot at <c>restart_lsn</c>, decoding waits for a new consistent point and silently
-    /// skips the transactions that commit before it. Mappings are needed after <c>VACUUM FULL</c> of a catalog.
+    /// Without the snapshot, decoding waits for a new consistent point and silently skips the transactions that commit
+    /// before that point. The mappings are needed after <c>VACUUM FULL</c> of a catalog.
     /// </remarks>
     private async Task FetchDecodingStateAsync()
     {
@@ -159,7 +165,7 @@ internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession p
             var file = new FileStream(temporary, options);
             await using (file)
             {
-                // The last, empty read proves that the primary has not recycled the file meanwhile.
+                // The final, empty read would fail if the primary had recycled the file during the download.
                 while (await ReadChunkAsync($"{directory}/{name}", file.Position) is [_, ..] chunk)
                 {
                     await file.WriteAsync(chunk);
@@ -188,7 +194,10 @@ internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession p
         AtomicFile.Write(path, "", AtomicFile.GetMode(path, context.DataDirectory));
     }
 
-    /// <summary>Once the server is down, a rewind or a base backup may own the data directory.</summary>
+    /// <summary>
+    /// Aborts the fetch if the server has stopped or restarted. A rewind or a base backup may then be writing to the
+    /// data directory.
+    /// </summary>
     private void ThrowIfServerStopped()
     {
         if (_server is not ServerProcess.Running || context.Postmaster.Process != _server)
@@ -197,7 +206,10 @@ internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession p
         }
     }
 
-    /// <summary>A full disk would stop the replica, so use at most half of the free space.</summary>
+    /// <summary>
+    /// Returns an error message if the WAL would take more than half of the free space, otherwise null. A full disk
+    /// would stop the replica.
+    /// </summary>
     private string? CheckFreeSpace(long neededBytes)
     {
         var directory = Path.Combine(context.DataDirectory, WalDirectory);
@@ -235,7 +247,9 @@ internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession p
 
     private string GetLocalPath(string directory, string name) => Path.Combine(context.DataDirectory, directory, name);
 
-    /// <returns>The LSN in the name of a snapshot or mapping file; unknown for any other name.</returns>
+    /// <summary>
+    /// Returns the LSN in the name of a snapshot or mapping file, or an unknown LSN for any other name.
+    /// </summary>
     private static Lsn ParseLsn(string name) =>
         DecodingFilePattern().Match(name) is { Success: true } match
         && Lsn.TryParse($"{match.Groups["high"].Value}/{match.Groups["low"].Value}", out var lsn)

@@ -21,7 +21,7 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
 
     /// <summary>Creates a data source that connects to the local server as the superuser.</summary>
     /// <param name="pidFile">
-    /// The PID file. Its address is correct even if the configuration has changed since the start.
+    /// The PID file. The address in it is correct even if the configuration has changed since the server started.
     /// </param>
     /// <param name="statementTimeoutMs">The statement timeout, or 0 for none.</param>
     /// <param name="database">The database, or null for the configured one.</param>
@@ -47,8 +47,8 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
         );
         if (pidFile?.Version.Has(PostgresCapability.IdleSessionTimeout) == true)
         {
-            // The probe's connection is idle between polls. If it timed out, the agent could not even apply a corrected
-            // value.
+            // The probe's connection is idle between polls. If a short idle_session_timeout closed the agent's
+            // sessions, the agent could not even apply a corrected value.
             builder.Options += " -c idle_session_timeout=0";
         }
 
@@ -57,8 +57,8 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
 
     /// <summary>Returns the connection string for a physical replication connection to the local server.</summary>
     /// <remarks>
-    /// Npgsql accepts no data source for replication connections, so certificate revocation cannot be checked. The
-    /// connection only reads the timeline ID from the local host.
+    /// Npgsql accepts no data source for replication connections, so certificate revocation cannot be checked. That is
+    /// acceptable, because the connection only reads the timeline ID from the local host.
     /// </remarks>
     public string BuildLocalReplicationString(Control.PostmasterPidFile? pidFile)
     {
@@ -121,7 +121,9 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
         return new LocalEndpoint(hosts[0] == "::" ? "::1" : hosts[0], port);
     }
 
-    /// <summary>The first absolute path of the list in <c>unix_socket_directories</c>.</summary>
+    /// <summary>
+    /// Returns the first absolute path in a <c>unix_socket_directories</c> list, or null if there is none.
+    /// </summary>
     internal static string? FindFirstSocketDirectory(string directories) =>
         SocketDirectories.Split(directories).Find(item => item.StartsWith('/'));
 

@@ -6,7 +6,8 @@ using Npgsql;
 namespace HaAgent.Postgres.Sql;
 
 /// <summary>
-/// Runs the probe query on a dedicated, persistent connection. The caller must not run two probes concurrently.
+/// Queries the local server's status (<see cref="PostgresQueries.Probe"/>) on a dedicated, persistent connection. The
+/// caller must not run two probes concurrently.
 /// </summary>
 /// <remarks>
 /// A probe returns by its deadline even if the server hangs. A connection that misses the deadline is abandoned and
@@ -44,7 +45,8 @@ internal sealed class PostgresProbe(
             return (new SqlReading.Unknown("the deadline passed before the probe could start"), 0);
         }
 
-        // A session that was opened before the pid file was read lacks the options that depend on the version.
+        // Reconnect if the session was opened before the PID file was read, because it lacks the options that depend on
+        // the server version.
         var session = _session is { } open && open.Process.Equals(process) ? open : null;
         if (session is null || (pidFile is not null && !session.WasOpenedWithPidFile))
         {
@@ -150,6 +152,7 @@ internal sealed class PostgresProbe(
 
     private void Abandon() => Abandon(_session);
 
+    /// <summary>Discards the session and closes it in the background, unless it has already been replaced.</summary>
     /// <param name="pending">The call that may still be running on the session, or null.</param>
     private void Abandon(Session? session, Task? pending = null)
     {

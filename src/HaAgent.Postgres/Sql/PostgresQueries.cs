@@ -12,8 +12,8 @@ internal static class PostgresQueries
     /// <remarks>
     /// <c>in_recovery</c> is evaluated once and guards the functions that fail in the other role. A primary's timeline
     /// is taken from the name of its current WAL segment. All columns have built-in types, so Npgsql need not load
-    /// types. The last column is true while a standby may still have local WAL to replay: it requests streaming, or
-    /// waits to retry, only after reaching the end of that WAL.
+    /// types. The last column is true while a standby may still have local WAL to replay. That phase is over once the
+    /// standby requests streaming or waits to retry, because it does either only at the end of its local WAL.
     /// </remarks>
     public const string Probe = """
         SELECT r.in_recovery,
@@ -142,15 +142,15 @@ internal static class PostgresQueries
     public const string AdvanceSlot = "SELECT pg_replication_slot_advance(($1::text)::name, ($2::text)::pg_lsn)::text";
 
     /// <summary>
-    /// Advances a logical slot, but never backwards. PostgreSQL would reject that with the same error code as for
-    /// missing WAL.
+    /// Advances a logical slot, but never moves it backward. PostgreSQL would reject a backward move with the same
+    /// error code as for missing WAL.
     /// </summary>
     public const string AdvanceLogicalSlot = """
         SELECT pg_replication_slot_advance(slot_name, GREATEST(($2::text)::pg_lsn, confirmed_flush_lsn))::text
         FROM pg_replication_slots WHERE slot_name = ($1::text)::name
         """;
 
-    /// <summary>Changes when a backend has read its configuration files again.</summary>
+    /// <summary>The time at which this session's backend last read the configuration files.</summary>
     public const string ConfigurationLoadedAt = "SELECT EXTRACT(EPOCH FROM pg_conf_load_time())::float8";
 
     public const string Parameters =
@@ -181,8 +181,8 @@ internal static class PostgresQueries
     /// The current lines of <c>pg_hba.conf</c>, and whether each would make the server reject the file.
     /// </summary>
     /// <remarks>
-    /// A rule that can never match, such as <c>hostssl</c> without TLS, has an error but is accepted. Its type is not
-    /// null.
+    /// A rule that can never match, such as <c>hostssl</c> without TLS, has an error but is accepted. Only rejected
+    /// rules have a null <c>type</c>, so the query tests that column.
     /// </remarks>
     public const string HbaLines =
         "SELECT line_number, error, type IS NULL FROM pg_hba_file_rules ORDER BY line_number";
@@ -216,9 +216,9 @@ internal static class PostgresQueries
     public const string ReadHistoryFile = "SELECT pg_read_binary_file($1::text)";
 
     /// <summary>
-    /// Reads $2 bytes of a primary's WAL on timeline $4 (eight hexadecimal digits), from LSN $1 minus one byte up to
-    /// LSN $3. Returns the segment name, the offset, the bytes, and whether the primary has flushed that far. The bytes
-    /// are null if it has not, or if the segment was removed.
+    /// Reads $2 bytes of a primary's WAL on timeline $4 (eight hexadecimal digits). The range starts one byte before
+    /// LSN $1 and ends at LSN $3. Returns the segment name, the offset, the bytes, and whether the primary has flushed
+    /// up to $3. The bytes are null if the range is not flushed yet or the segment was removed.
     /// </summary>
     /// <remarks>
     /// $1 is one byte past the start because, for an LSN at a segment boundary, PostgreSQL would return the previous

@@ -2,10 +2,11 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Postgres.Sql;
 
-/// <summary>Limits on-demand probes of the server, as used during an election, to 8 per 20 ms.</summary>
+/// <summary>Limits on-demand probes of the server, such as those during an election, to 8 per 20 ms.</summary>
 /// <remarks>
-/// The 8 probes may run back to back, so a few callers never wait and many callers wait at most 20 ms. A fixed delay of
-/// 1 ms would not work, because timers round to kernel ticks and would wait either 0 or 4 ms.
+/// The 8 probes may run back to back. Under light load callers therefore never wait, and under heavy load they wait at
+/// most 20 ms. A fixed delay of 1 ms would not work, because timers round to kernel ticks and would wait either 0 or 4
+/// ms.
 /// </remarks>
 internal sealed class ProbeRateLimiter
 {
@@ -15,7 +16,7 @@ internal sealed class ProbeRateLimiter
     private Instant _windowEnd = Instant.Zero;
     private int _probeCount;
 
-    /// <returns>How long the next caller has to wait, in whole milliseconds.</returns>
+    /// <summary>Returns how long the next probe has to wait, in whole milliseconds.</summary>
     public TimeSpan GetDelay(Instant now) =>
         _probeCount < MaxProbesPerWindow ? TimeSpan.Zero : _windowEnd.DelayFrom(now);
 

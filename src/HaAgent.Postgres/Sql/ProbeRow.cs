@@ -7,9 +7,10 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Postgres.Sql;
 
-/// <summary>Converts the result row of <see cref="PostgresQueries.Probe"/> to a reading.</summary>
+/// <summary>Parses the result row of <see cref="PostgresQueries.Probe"/>, the query for the server's status.</summary>
 internal static class ProbeRow
 {
+    /// <summary>Parses the current row.</summary>
     /// <returns>The reading, <c>server_version_num</c>, and whether the timeline came from a WAL receiver.</returns>
     public static (SqlReading.Answered Reading, int Version, bool HasReceiver) Read(DbDataReader row, Instant askedAt)
     {

@@ -11,6 +11,7 @@ namespace HaAgent.Postgres.Sql;
 /// </remarks>
 internal sealed class ReplayTimelineQuery(PostgresConnections connections, TimeProvider clock)
 {
+    /// <summary>Returns the timeline that IDENTIFY_SYSTEM reports.</summary>
     /// <param name="pidFile">The PID file, which contains the server's address.</param>
     /// <exception cref="TimeoutException">The server did not respond in time.</exception>
     /// <exception cref="Npgsql.NpgsqlException">The server rejected the request, or the connection broke.</exception>

@@ -21,7 +21,7 @@ internal sealed class ReplicaTimelineTracker(
     /// <summary>The delay after a failed query. Each failure writes a line to the server's log.</summary>
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(30);
 
-    /// <summary>A login needs at least this time.</summary>
+    /// <summary>The query is skipped if less time than this is available, because the login could not finish.</summary>
     private static readonly TimeSpan MinQueryTime = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _gate = new();
@@ -49,14 +49,13 @@ internal sealed class ReplicaTimelineTracker(
     }
 
     /// <summary>
-    /// Returns the reading with the server's replay timeline, unless that is already known for the current replay LSN.
+    /// Queries the server's replay timeline and adds it to the reading. The query is skipped if it has already run at
+    /// the current replay LSN.
     /// </summary>
     /// <param name="reading">The result of <see cref="Track"/> for a standby without a WAL receiver.</param>
     /// <param name="pidFile">The PID file, which contains the server's address.</param>
-    /// <param name="deadline">
-    /// The deadline of the whole probe. The query may use half of the remaining time. If it fails, the reading is
-    /// returned unchanged.
-    /// </param>
+    /// <param name="deadline">The deadline of the whole probe. The query may use half of the remaining time.</param>
+    /// <returns>The updated reading, or the original reading if the query fails or is skipped.</returns>
     public async Task<SqlReading.Answered> AddReplayTimelineAsync(
         SqlReading.Answered reading,
         PostmasterPidFile? pidFile,

@@ -85,8 +85,8 @@ internal sealed class SqlSession : IAsyncDisposable
         });
 
     /// <summary>
-    /// Reopens the connection if necessary. Npgsql closes it after any system error (SQLSTATE class 58), such as a
-    /// missing file, although most of them affect only one statement.
+    /// Reopens the connection if necessary. Npgsql closes the connection after any system error (SQLSTATE class 58),
+    /// such as a missing file, although most such errors affect only one statement.
     /// </summary>
     public Task ReopenIfBrokenAsync() =>
         RunWithDeadlineAsync(async token =>

@@ -12,11 +12,14 @@ using Npgsql;
 namespace HaAgent.Postgres.StandbyClusters;
 
 /// <summary>
-/// Queries the source cluster and the local WAL of a standby leader, to determine whether a promotion would lose data.
+/// Determines whether promoting a standby cluster would lose data. Runs on the standby leader, and compares the local
+/// WAL with the WAL positions of the source cluster from which it replicates.
 /// </summary>
 internal sealed class SourceSurveyor(ServerContext context, ServerMonitor observer)
 {
-    /// <summary>Larger than a checkpoint record plus a page header.</summary>
+    /// <summary>
+    /// How many bytes at the end of the WAL are examined. This is more than a checkpoint record plus a page header.
+    /// </summary>
     private const ulong TailLength = 256;
     private const ulong PageSize = 8192;
 
@@ -117,7 +120,8 @@ internal sealed class SourceSurveyor(ServerContext context, ServerMonitor observ
             return false;
         }
 
-        // With archiving on, the checkpoint is the first record of its segment, and only padding precedes it.
+        // With archiving on, the checkpoint is the first record of its segment, and only padding precedes it. So if the
+        // tail yields no record, retry from the start of the last page.
         var tail = end.Value - TailLength;
         var page = (end.Value - 1) / PageSize * PageSize;
         ulong[] starts = page > tail ? [tail, page] : [tail];
@@ -138,7 +142,9 @@ internal sealed class SourceSurveyor(ServerContext context, ServerMonitor observ
         return false;
     }
 
-    /// <summary>Whether nothing follows the record. Its aligned length is 120 bytes in PostgreSQL 13 to 18.</summary>
+    /// <summary>
+    /// Whether nothing follows the checkpoint record, whose aligned length is 120 bytes in PostgreSQL 13 to 18.
+    /// </summary>
     private static bool IsLastRecord(Lsn checkpoint, Lsn end)
     {
         const ulong CheckpointLength = 120;

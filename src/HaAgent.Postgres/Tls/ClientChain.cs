@@ -10,6 +10,7 @@ namespace HaAgent.Postgres.Tls;
 /// </summary>
 internal static class ClientChain
 {
+    /// <summary>Adds the intermediate certificates from the file to the TLS options.</summary>
     /// <param name="options">The TLS options, which already contain the client certificate and its key.</param>
     /// <param name="file">The path of the PEM file, or null if no client certificate is configured.</param>
     public static void AddToHandshake(SslClientAuthenticationOptions options, string? file)

@@ -21,7 +21,10 @@ internal sealed partial class RevocationChecker
 
     private RevocationChecker(List<RevocationList> lists, string source) => (_lists, _source) = (lists, source);
 
-    /// <summary>Returns null if revocation is not to be checked.</summary>
+    /// <summary>
+    /// Loads the CRLs. Returns null if no directory is configured and the file has no CRL, in which case revocation is
+    /// not checked.
+    /// </summary>
     public static RevocationChecker? Load(string? file, string? directory)
     {
         var fromFile = file is null ? [] : Read(file);

@@ -73,7 +73,8 @@ internal sealed class RevocationList
     /// <summary>Whether the CRL has the issuer's name and a valid signature.</summary>
     /// <remarks>
     /// Signature algorithms that .NET cannot verify (EdDSA, RSA-PSS with arbitrary salt length) are accepted unchecked.
-    /// The operator installed the file, and rejecting it would keep the agent from a server that replication can reach.
+    /// The operator installed the file, and rejecting it would prevent the agent from connecting to a server that libpq
+    /// accepts.
     /// </remarks>
     public bool IsIssuedBy(X509Certificate2 issuer) =>
         _issuer.AsSpan().SequenceEqual(issuer.SubjectName.RawData) && IsSignedBy(issuer);

@@ -33,8 +33,8 @@ internal sealed record ServerVerification(
     public string? CaFile => RootFile == SystemTrustStore ? null : RootFile;
 
     /// <summary>
-    /// Returns null if any certificate is accepted. As in libpq, <c>require</c> verifies the certificate if root
-    /// certificates exist.
+    /// Returns the verification that the options require, or null if any certificate is accepted. As in libpq,
+    /// <c>sslmode=require</c> verifies the certificate if root certificates exist.
     /// </summary>
     /// <param name="options">The connection options, by libpq keyword.</param>
     public static ServerVerification? FromOptions(IReadOnlyDictionary<string, string> options)

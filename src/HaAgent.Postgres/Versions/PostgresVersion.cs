@@ -35,8 +35,8 @@ public readonly record struct PostgresVersion(int Number)
     }
 
     /// <summary>
-    /// Reads what <c>postgres --version</c> prints, or the content of <c>PG_VERSION</c>: <c>15.18</c>, <c>16beta1</c>,
-    /// <c>15</c>.
+    /// Parses the output of <c>postgres --version</c> or the content of <c>PG_VERSION</c>, for example <c>15.18</c>,
+    /// <c>16beta1</c> or <c>15</c>.
     /// </summary>
     public static bool TryParse(string? text, out PostgresVersion version)
     {

@@ -29,7 +29,7 @@ internal static class TimelineHistory
                 && TryParseSwitchPoint(fields[1], out var switchPoint)
             )
             {
-                // The line is published by GET /history, and the reason may contain the arbitrary name of a restore
+                // Escape the reason: GET /history publishes it, and it may contain the arbitrary name of a restore
                 // point.
                 var reason = fields.Length > 2 ? PrintableText.Escape(fields[2]) : "";
                 lines.Add(new HistoryLine(new Timeline(parent), switchPoint, reason, null, null));

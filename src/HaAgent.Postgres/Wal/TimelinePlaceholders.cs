@@ -5,19 +5,20 @@ using HaAgent.Postgres.FileSystem;
 namespace HaAgent.Postgres.Wal;
 
 /// <summary>
-/// Writes empty timeline history files, so that a promotion does not reuse a timeline ID that another server has used.
+/// Writes placeholder history files, so that a promotion does not reuse a timeline ID that another server has used.
 /// PostgreSQL chooses the first ID that has no history file.
 /// </summary>
 /// <remarks>
 /// A running standby ignores a placeholder ("new timeline 2 is not a child of database system timeline 1"), but a
-/// starting standby would treat it as the latest timeline and never finish starting. Placeholders are therefore removed
-/// before a start, unless a real history file follows them. In that case they must stay, because replicas that follow
-/// across the gap request each file from this server.
+/// starting standby would treat the placeholder as the latest timeline and never finish starting. Placeholders are
+/// therefore removed before a start, unless a higher timeline has a real history file. In that case they must stay,
+/// because replicas that follow across the gap request each file from this server.
 /// </remarks>
 internal static class TimelinePlaceholders
 {
     /// <summary>
-    /// The maximum number of IDs to skip. A larger gap indicates a corrupt DCS key, which must not prevent a promotion.
+    /// The maximum number of IDs to skip. A larger gap indicates a corrupt record of used timelines in the DCS, which
+    /// must not prevent a promotion.
     /// </summary>
     public const uint MaxSkipped = 1000;
 
@@ -53,7 +54,7 @@ internal static class TimelinePlaceholders
         return skipped;
     }
 
-    /// <summary>Removes the placeholders that no real history file follows.</summary>
+    /// <summary>Removes the placeholders whose timeline is higher than that of every real history file.</summary>
     /// <exception cref="IOException">A file could not be read or removed.</exception>
     public static void RemoveUnused(string dataDirectory)
     {

@@ -43,8 +43,13 @@ internal static class WalEndReader
         }
     }
 
-    /// <summary>Returns the last page, and if possible the earlier pages of the record that it continues.</summary>
-    /// <remarks>That record may be an XLOG_SWITCH, and its LSN is needed to check <c>xl_prev</c> of the next.</remarks>
+    /// <summary>
+    /// Returns the last page. If that page continues a record, the earlier pages of the record are included where
+    /// possible.
+    /// </summary>
+    /// <remarks>
+    /// The continued record may be an XLOG_SWITCH. Its LSN is also needed to check <c>xl_prev</c> of the next record.
+    /// </remarks>
     private static List<WalPage> ReadLastPages(WalPageReader segment, WalPage last)
     {
         List<WalPage> pages = [last];
@@ -94,7 +99,9 @@ internal static class WalEndReader
         return limit;
     }
 
-    /// <returns>The header, which may span two pages. It is shorter if the second page was not written.</returns>
+    /// <summary>
+    /// Returns the record header, which may span two pages. The result is shorter if the second page was not written.
+    /// </summary>
     private static byte[] ReadRecordHeader(List<WalPage> pages, ulong position)
     {
         var header = new List<byte>(RecordHeaderSize);
@@ -107,6 +114,7 @@ internal static class WalEndReader
         return [.. header];
     }
 
+    /// <summary>Returns whether the header belongs to a current record.</summary>
     /// <remarks>
     /// A primary fills the rest of its last page with zeros. A standby writes only the bytes that it receives, so
     /// records from the earlier use of a recycled segment may follow. Only <c>xl_prev</c> identifies them as stale.
@@ -127,7 +135,9 @@ internal static class WalEndReader
         return previous is null ? link < position : link == previous;
     }
 
-    /// <returns>The LSN after a record of this length; null if the record continues beyond the last page.</returns>
+    /// <summary>
+    /// Returns the LSN after a record of this length, or null if the record continues beyond the last page.
+    /// </summary>
     private static ulong? Advance(List<WalPage> pages, ulong position, uint length)
     {
         var remaining = WalPage.Align(length);

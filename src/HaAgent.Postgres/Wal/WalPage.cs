@@ -17,7 +17,9 @@ internal sealed class WalPage(byte[] bytes)
 
     public ushort Magic => BinaryPrimitives.ReadUInt16LittleEndian(bytes);
 
-    /// <summary>The LSN of the page's first byte. In a recycled segment it is still that of the earlier use.</summary>
+    /// <summary>
+    /// The LSN of the page's first byte. A page in a recycled segment keeps its old LSN until it is overwritten.
+    /// </summary>
     public ulong Start => BinaryPrimitives.ReadUInt64LittleEndian(bytes.AsSpan(8));
 
     public ulong End => Start + (ulong)bytes.Length;
@@ -28,7 +30,10 @@ internal sealed class WalPage(byte[] bytes)
     /// <summary>Whether the page begins with the rest of a record from the previous page.</summary>
     public bool ContinuesRecord => (Info & FirstIsContinuation) != 0;
 
-    /// <summary>The LSN after the continued record; <see cref="End"/> or more if no record can begin here.</summary>
+    /// <summary>
+    /// The LSN at which the first new record on this page begins, after any continued record. The value is
+    /// <see cref="End"/> or higher if the continued record fills the page.
+    /// </summary>
     public ulong FirstRecord =>
         DataStart + (ContinuesRecord ? Align(BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(16))) : 0);
 

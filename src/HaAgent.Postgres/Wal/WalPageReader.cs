@@ -27,7 +27,7 @@ internal sealed record WalPageReader(
     private const uint MinPageBytes = 1 << 10;
     private const uint MaxPageBytes = 1 << 16;
 
-    /// <summary>Finds the last used segment of the highest timeline; null if there is none.</summary>
+    /// <summary>Returns a reader for the last used segment of the highest timeline, or null if there is none.</summary>
     public static WalPageReader? FindLast(string walDirectory, string systemIdentifier) =>
         Directory
             .EnumerateFiles(walDirectory)
@@ -58,7 +58,10 @@ internal sealed record WalPageReader(
         return last;
     }
 
-    /// <summary>Reads the page at an LSN from any segment of this timeline; null if it is not there.</summary>
+    /// <summary>
+    /// Reads the page at an LSN from any segment of this timeline. Returns null if that page is missing or was not
+    /// written.
+    /// </summary>
     public WalPage? ReadPage(ulong lsn)
     {
         var name = string.Create(
@@ -104,7 +107,7 @@ internal sealed record WalPageReader(
     private static uint ParseNamePart(string name, int index) =>
         uint.Parse(name.AsSpan(index * 8, 8), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);
 
-    /// <returns>Null if the file is missing or too short.</returns>
+    /// <summary>Reads a byte range. Returns null if the file is missing or too short.</summary>
     private static byte[]? Read(string path, long offset, int length)
     {
         try

@@ -20,7 +20,7 @@ internal sealed record WalSegment(string FilePath, Timeline Timeline, Lsn Start,
 
     public static bool IsSegmentName(string name) => name.Length == NameLength && name.All(char.IsAsciiHexDigitUpper);
 
-    /// <summary>Lists the segments of a directory by timeline and LSN.</summary>
+    /// <summary>Returns the segments in a directory, ordered by timeline and LSN.</summary>
     /// <exception cref="IOException">The directory or a segment cannot be read.</exception>
     public static List<WalSegment> List(string walDirectory) =>
         [
