@@ -51,8 +51,8 @@ public static class DcsSections
         if (unsupported.Length > 0)
         {
             var sections = string.Join(" and ", unsupported);
-            return $"The configuration uses {sections}, which this version does not support. Use patronictl for that cluster. "
-                + $"If the cluster uses etcd, {HowToConfigure}";
+            return $"The configuration uses {sections}, which this version does not support. "
+                + $"Use patronictl for that cluster. If the cluster uses etcd, {HowToConfigure}";
         }
 
         return Supported.FirstOrDefault(name => root[name] is not null) is { } emptySection

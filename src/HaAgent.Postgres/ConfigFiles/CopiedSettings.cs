@@ -17,7 +17,7 @@ internal static class CopiedSettings
 {
     public static readonly string[] TlsFiles = ["ssl_cert_file", "ssl_key_file", "ssl_ca_file", "ssl_crl_file"];
 
-    private const string CommentPrefix = "# (of the member that this was copied from) ";
+    private const string CommentPrefix = "# (host-specific setting of the source member) ";
 
     /// <summary>Addresses and file locations, which the agent sets itself.</summary>
     private static readonly string[] HostSpecificParameters =
@@ -83,7 +83,7 @@ internal static class CopiedSettings
             .Where(setting => setting.Value.StartsWith('/') && !File.Exists(setting.Value))
             .Select(setting =>
                 $"{setting.Location} came from the other member and sets {setting.Name} = '{setting.Value}', which this user cannot find here. PostgreSQL "
-                + $"does not start without it: put the file there, or set postgresql.parameters.{setting.Name} in this member's own file"
+                + $"does not start without it: put the file there, or set postgresql.parameters.{setting.Name} in this member's local configuration"
             );
     }
 

@@ -17,8 +17,8 @@ internal static class DebianAutostart
     private const string ClustersDirectory = "/etc/postgresql";
 
     private const string Content = """
-        # The agent for high availability starts and stops this server. Debian must not start it at boot:
-        # an old primary would take writes beside the new one.
+        # HaAgent starts and stops this server. Debian must not start it at boot:
+        # an old primary would accept writes alongside the new one.
         disabled
 
         """;

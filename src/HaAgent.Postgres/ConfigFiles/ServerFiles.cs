@@ -209,8 +209,8 @@ internal sealed class ServerFiles(
                 var backup = backups.ReadBackup(name);
                 warn(
                     backup is null
-                        ? $"{path} is missing, and there is no copy of it: PostgreSQL uses the defaults for its settings"
-                        : $"{path} was missing and is restored from the copy in {options.DataDirectory}"
+                        ? $"{path} is missing, and there is no backup of it: PostgreSQL uses the defaults for its settings"
+                        : $"{path} was missing and is restored from the backup in {options.DataDirectory}"
                 );
                 WriteIfDifferent(path, backup ?? "");
             }
@@ -242,7 +242,7 @@ internal sealed class ServerFiles(
             }
 
             warn(
-                $"postgresql.parameters.{parameter} = '{configured}': {fullPath} does not exist. PostgreSQL gets the lines of postgresql.{name} instead"
+                $"postgresql.parameters.{parameter} = '{configured}': {fullPath} does not exist. Using postgresql.{name} instead"
             );
         }
 

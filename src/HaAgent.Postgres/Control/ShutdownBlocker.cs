@@ -23,7 +23,7 @@ internal static class ShutdownBlocker
         var clients = titles.Count(title => BackendTitle.IsClient(title, clusterName));
         if (clients > 0)
         {
-            return $"{clients} client backend{(clients == 1 ? "" : "s")} to end";
+            return $"{clients} client backend{(clients == 1 ? "" : "s")} to exit";
         }
 
         if (state is ControlState.ShuttingDown)
@@ -38,7 +38,7 @@ internal static class ShutdownBlocker
         )
         {
             return AppendProcesses(
-                    "its last processes to end",
+                    "its last processes to exit",
                     ": ",
                     [.. FindTitles(titles, Archiver), .. FindTitles(titles, WalSender)]
                 ) + (unarchivedSegments > 0 ? $"; WAL files still to be archived: {unarchivedSegments}" : "");

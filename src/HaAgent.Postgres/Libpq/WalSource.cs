@@ -66,5 +66,7 @@ internal sealed record WalSource(ImmutableArray<UpstreamAddress> Hosts, StandbyC
     private static UpstreamAddress ParseAddress(Upstream upstream, string url) =>
         UpstreamAddress.TryParse(url, out var address)
             ? address
-            : throw new FormatException($"cannot follow {upstream.Name}: its conn_url is '{upstream.ConnUrl}'");
+            : throw new FormatException(
+                $"cannot follow {upstream.Name}: its conn_url is invalid: '{upstream.ConnUrl}'"
+            );
 }

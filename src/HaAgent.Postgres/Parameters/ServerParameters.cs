@@ -143,7 +143,7 @@ internal sealed record ServerParameters(
             {
                 warn(
                     $"Removing parameter={name} value={values[name]} from the config: with it {reserved} connections are reserved, and "
-                        + $"max_connections={values["max_connections"]} leaves none to others"
+                        + $"max_connections={values["max_connections"]} leaves none for ordinary clients"
                 );
                 values.Remove(name);
             }

@@ -69,7 +69,7 @@ public static class ServerDryRun
                 problems,
                 setting,
                 path,
-                $"does not exist, and only root may create it in {directory}. Create it, and give it to the user that the agent runs as."
+                $"does not exist, and only root may create it in {directory}. Create it, and change its owner to the user that the agent runs as."
             );
         }
     }
@@ -128,7 +128,7 @@ public static class ServerDryRun
                     problems,
                     setting,
                     path,
-                    "there is no such directory. Create it, and give it to the user that PostgreSQL runs as."
+                    "there is no such directory. Create it, and change its owner to the user that PostgreSQL runs as."
                 );
             }
         }

@@ -28,7 +28,7 @@ internal sealed class ReplicaCreator(ServerContext context, DataDirectoryManager
         UpstreamAddress? address = null;
         if (plan.Source is { } source && !UpstreamAddress.TryParse(source.ConnUrl, out address))
         {
-            return $"cannot copy {source.Name}: its conn_url is '{source.ConnUrl}'";
+            return $"cannot create a replica from {source.Name}: invalid conn_url '{source.ConnUrl}'";
         }
 
         if (context.Layout.ValidateForCreation(context.Configuration) is { } layoutProblem)

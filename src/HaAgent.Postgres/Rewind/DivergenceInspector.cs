@@ -25,7 +25,7 @@ internal sealed class DivergenceInspector(ServerContext context)
         {
             if (!UpstreamAddress.TryParse(leader.ConnUrl, out var address))
             {
-                return new DivergenceFacts { Error = $"the conn_url of {leader.Name} is '{leader.ConnUrl}'" };
+                return new DivergenceFacts { Error = $"the conn_url of {leader.Name} is invalid: '{leader.ConnUrl}'" };
             }
 
             // Query the leader even if the local position is unknown. The leader's facts are enough to decide whether

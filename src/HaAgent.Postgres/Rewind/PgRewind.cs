@@ -109,7 +109,7 @@ internal sealed class PgRewind(
     {
         if (!UpstreamAddress.TryParse(leader.ConnUrl, out var address))
         {
-            return Report(RewindOutcome.NotStarted, $"the conn_url of {leader.Name} is '{leader.ConnUrl}'");
+            return Report(RewindOutcome.NotStarted, $"the conn_url of {leader.Name} is invalid: '{leader.ConnUrl}'");
         }
 
         var localFiles = context.Backups.ReadFilesBeforeRewind(context.Configuration);

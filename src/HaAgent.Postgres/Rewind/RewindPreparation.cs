@@ -124,7 +124,7 @@ internal sealed class RewindPreparation(ServerContext context)
         {
             // The SQLSTATE can be the same as for an unreadable file, but this failure may be temporary and must not
             // cause the data directory to be discarded.
-            return $"the checkpoint of the remote primary has failed. Its log says why ({SqlErrors.Describe(e)})";
+            return $"the checkpoint of the remote primary failed; see its server log ({SqlErrors.Describe(e)})";
         }
     }
 

@@ -286,7 +286,7 @@ public sealed class PostgresOptions
             throw new ConfigurationException(
                 $"bootstrap.{key}",
                 "(a command)",
-                $"cannot be split into words: {e.Message}."
+                $"cannot be split into arguments: {e.Message}."
             );
         }
     }

@@ -190,7 +190,7 @@ internal sealed class LogicalSlotCopier(ServerContext context)
 
         if (freeSlots <= plannedCopies)
         {
-            return "max_replication_slots is used up";
+            return "all max_replication_slots are in use";
         }
 
         if (!Lsn.TryParse(restart, out var from) || !Lsn.TryParse(replay, out var replayed))
@@ -228,7 +228,7 @@ internal sealed class LogicalSlotCopier(ServerContext context)
     {
         if (!UpstreamAddress.TryParse(leader.ConnUrl, out var address))
         {
-            throw new FormatException($"the conn_url of {leader.Name} is '{leader.ConnUrl}'");
+            throw new FormatException($"the conn_url of {leader.Name} is invalid: '{leader.ConnUrl}'");
         }
 
         return SqlSession.OpenAsync(

@@ -184,7 +184,7 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
             throw new ConfigurationException(
                 "haagent.run_dir",
                 runDirectory,
-                $"the lease guard's deadline cannot be written there ({e.Message.TrimEnd('.')}). Free disk space, make the user that runs haagent the owner of its files, or choose another directory."
+                $"the lease guard's deadline cannot be written there ({e.Message.TrimEnd('.')}). Free up disk space, make sure that the user running haagent owns this directory and its files, or choose another directory."
             );
         }
     }

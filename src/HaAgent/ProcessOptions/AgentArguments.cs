@@ -51,28 +51,14 @@ internal sealed record AgentArguments(
                     parsed = parsed with { Command = AgentCommand.Help };
                     break;
                 case "--validate-config" or "--generate-config" or "--generate-sample-config":
-                    var command = argument switch
-                    {
-                        "--validate-config" => AgentCommand.Validate,
-                        "--generate-config" => AgentCommand.Generate,
-                        _ => AgentCommand.GenerateSample,
-                    };
-                    if (
-                        parsed.Command is AgentCommand.Validate or AgentCommand.Generate or AgentCommand.GenerateSample
-                        && parsed.Command != command
-                    )
+                    if (parsed.WithConfigCommand(argument) is not { } withCommand)
                     {
                         error =
                             $"argument {argument}: only one of --validate-config, --generate-config and --generate-sample-config can be given";
                         return null;
                     }
 
-                    parsed = parsed.Command is AgentCommand.Version or AgentCommand.Help
-                        ? parsed
-                        : parsed with
-                        {
-                            Command = command,
-                        };
+                    parsed = withCommand;
                     break;
                 case "--dsn" when i + 1 == arguments.Count:
                     error = "argument --dsn: expected one argument";
@@ -99,5 +85,23 @@ internal sealed record AgentArguments(
         }
 
         return parsed;
+    }
+
+    /// <summary>Selects the command of an option, unless <c>--version</c> or <c>--help</c> was given.</summary>
+    /// <returns>Null if a different command has already been selected.</returns>
+    private AgentArguments? WithConfigCommand(string option)
+    {
+        var command = option switch
+        {
+            "--validate-config" => AgentCommand.Validate,
+            "--generate-config" => AgentCommand.Generate,
+            _ => AgentCommand.GenerateSample,
+        };
+        if (Command is AgentCommand.Version or AgentCommand.Help)
+        {
+            return this;
+        }
+
+        return Command == AgentCommand.Run || Command == command ? this with { Command = command } : null;
     }
 }

@@ -78,65 +78,7 @@ internal sealed class RestApi : IAsyncDisposable
         _tls = new TlsAcceptor(dependencies.Clock, _logger);
         _writer = new ReplyWriter(dependencies.Clock, GetServerHeader(options), options.HttpExtraHeaders);
         _secureWriter = new ReplyWriter(dependencies.Clock, GetServerHeader(options), options.HttpsExtraHeaders);
-        var cancellationToken = _stop.Token; // Read the token now, because a queued query may outlive the token source.
-        var statusCache = new StatusResponseCache(
-            dependencies.PublishedStatus,
-            dependencies.Clock,
-            dependencies.LogQueueLength,
-            dependencies.LogRecordsLost
-        );
-        var dcsRead = new CoalescedQuery<ClusterState>(
-            ReadDcsAsync,
-            () => statusCache.RetryTimeout,
-            dependencies.Clock,
-            cancellationToken
-        );
-        var status = new StatusEndpoints(
-            new ScopedMemberName(dependencies.Scope, dependencies.Name),
-            statusCache,
-            dependencies.Dcs,
-            new FreshStatusProvider(statusCache, dependencies.Postgres, dependencies.Clock, cancellationToken),
-            dcsRead,
-            () =>
-                new ProcessStatistics(
-                    dependencies.LogQueueLength(),
-                    dependencies.LogRecordsLost(),
-                    dependencies.DcsRoundTrips(),
-                    _tls.Current?.NotAfter
-                )
-        );
-        var config = new ConfigEndpoints(
-            dependencies.Dcs,
-            dependencies.Clock,
-            status,
-            new ConfigValidator(dependencies.Catalog)
-        );
-        var dispatcher = new OperatorRequestDispatcher(dependencies.RequestQueue, dependencies.Clock);
-        var operators = new OperatorEndpoints(
-            dispatcher,
-            dependencies.Dcs,
-            statusCache,
-            status,
-            dependencies.Clock,
-            _logger
-        );
-        var failsafe = new FailsafeEndpoint(
-            dependencies.RequestQueue,
-            statusCache,
-            dependencies.Dcs,
-            dependencies.Clock
-        );
-        var restarts = new RestartEndpoints(dispatcher, statusCache, dependencies.Clock);
-        _router = new RestRouter(status, config, operators, restarts, failsafe, _logger);
-
-        async Task<ClusterState?> ReadDcsAsync()
-        {
-            var reading = await dependencies.Dcs.ReadFreshAsync(
-                statusCache.Now + statusCache.RetryTimeout,
-                cancellationToken
-            );
-            return (reading as DcsReading.Available)?.Cluster;
-        }
+        _router = CreateRouter(dependencies, _stop.Token);
     }
 
     /// <summary>The addresses on which the API listens.</summary>
@@ -254,6 +196,51 @@ internal sealed class RestApi : IAsyncDisposable
 
         _stop.Dispose();
     }
+
+    private RestRouter CreateRouter(RestDependencies dependencies, CancellationToken cancellationToken)
+    {
+        var (dcs, clock) = (dependencies.Dcs, dependencies.Clock);
+        var statusCache = new StatusResponseCache(
+            dependencies.PublishedStatus,
+            clock,
+            dependencies.LogQueueLength,
+            dependencies.LogRecordsLost
+        );
+        var dcsRead = new CoalescedQuery<ClusterState>(
+            ReadDcsAsync,
+            () => statusCache.RetryTimeout,
+            clock,
+            cancellationToken
+        );
+        var status = new StatusEndpoints(
+            new ScopedMemberName(dependencies.Scope, dependencies.Name),
+            statusCache,
+            dcs,
+            new FreshStatusProvider(statusCache, dependencies.Postgres, clock, cancellationToken),
+            dcsRead,
+            GetProcessStatistics
+        );
+        var config = new ConfigEndpoints(dcs, clock, status, new ConfigValidator(dependencies.Catalog));
+        var dispatcher = new OperatorRequestDispatcher(dependencies.RequestQueue, clock);
+        var operators = new OperatorEndpoints(dispatcher, dcs, statusCache, status, clock, _logger);
+        var failsafe = new FailsafeEndpoint(dependencies.RequestQueue, statusCache, dcs, clock);
+        var restarts = new RestartEndpoints(dispatcher, statusCache, clock);
+        return new RestRouter(status, config, operators, restarts, failsafe, _logger);
+
+        async Task<ClusterState?> ReadDcsAsync()
+        {
+            var reading = await dcs.ReadFreshAsync(statusCache.Now + statusCache.RetryTimeout, cancellationToken);
+            return (reading as DcsReading.Available)?.Cluster;
+        }
+    }
+
+    private ProcessStatistics GetProcessStatistics() =>
+        new(
+            _dependencies.LogQueueLength(),
+            _dependencies.LogRecordsLost(),
+            _dependencies.DcsRoundTrips(),
+            _tls.Current?.NotAfter
+        );
 
     private async Task<HttpListener> ListenAsync(RestApiOptions options, CancellationToken cancellationToken)
     {

@@ -7,7 +7,17 @@ namespace HaAgent.Architecture.Tests.Documents;
 public partial class VocabularyTests
 {
     private static readonly string ListPath = Path.Join(Repository.Root, "eng/retired-words.txt");
-    private static readonly string[] Directories = ["src", "tests", "eng", "docs", "packaging", ".github"];
+    private static readonly string[] Directories =
+    [
+        "src",
+        "tests",
+        "eng",
+        "docs",
+        "packaging",
+        "systemd",
+        ".github",
+        ".ci",
+    ];
     private static readonly string[] Entries =
     [
         .. File.ReadLines(ListPath).Where(line => line is not ("" or ['#', ..])),
@@ -29,7 +39,7 @@ public partial class VocabularyTests
         // This file and the list have to contain the words.
         var files = Directories
             .SelectMany(directory => Repository.Files(directory, "*"))
-            .Concat(Directory.EnumerateFiles(Repository.Root, "*.md"))
+            .Concat(Directory.EnumerateFiles(Repository.Root))
             .Where(file => file != ListPath && Path.GetFileNameWithoutExtension(file) != nameof(VocabularyTests));
 
         Findings.AssertNone(files.SelectMany(FindInFile), "eng/retired-words.txt lists the terms to use instead.");

@@ -36,7 +36,7 @@ internal sealed class SimServerStarter(SimAdapterContext context, SimServerMonit
 
         if (plan.Follow is { } follow && !follow.ConnUrl.StartsWith("postgres", StringComparison.Ordinal))
         {
-            return Failed($"cannot follow {follow.Name}: its conn_url is '{follow.ConnUrl}'");
+            return Failed($"cannot follow {follow.Name}: its conn_url is invalid: '{follow.ConnUrl}'");
         }
 
         // The real adapter reads the version of the executable here and, on a standby, pg_control.
