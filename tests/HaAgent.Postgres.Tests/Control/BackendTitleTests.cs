@@ -36,7 +36,7 @@ public class BackendTitleTests
 
     [Theory]
     [InlineData(
-        "1 client backend to end",
+        "1 client backend to exit",
         ControlState.InProduction,
         "postgres: demo: a a [local] SELECT",
         "postgres: demo: checkpointer"
@@ -54,10 +54,10 @@ public class BackendTitleTests
         "postgres: demo: walsender r 10.0.0.2(5) streaming 0/3000148"
     )]
     [InlineData("the shutdown checkpoint to begin", ControlState.InProduction, "postgres: demo: checkpointer ")]
-    [InlineData("its last processes to end", null)]
-    [InlineData("its last processes to end", ControlState.ShutDown, "postgres: demo: checkpointer ")]
+    [InlineData("its last processes to exit", null)]
+    [InlineData("its last processes to exit", ControlState.ShutDown, "postgres: demo: checkpointer ")]
     [InlineData(
-        "its last processes to end: archiver archiving 000000010000000000000003, walsender r x streaming 0/1",
+        "its last processes to exit: archiver archiving 000000010000000000000003, walsender r x streaming 0/1",
         ControlState.ShutDown,
         "postgres: demo: archiver archiving 000000010000000000000003",
         "postgres: demo: walsender r x streaming 0/1"
@@ -68,7 +68,7 @@ public class BackendTitleTests
     [Fact]
     public void ReportsUnarchivedSegmentsWithoutArchiverTitle() =>
         Assert.Equal(
-            "its last processes to end; WAL files still to be archived: 7",
+            "its last processes to exit; WAL files still to be archived: 7",
             ShutdownBlocker.Describe(["postgres: demo: archiver"], "demo", ControlState.ShutDown, unarchivedSegments: 7)
         );
 
