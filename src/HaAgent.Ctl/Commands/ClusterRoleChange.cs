@@ -61,7 +61,7 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, string 
             throw new CtlException($"Aborted cluster {Noun}");
         }
 
-        // Check after the prompt, because the operator may have taken a long time to answer.
+        // Check for missing commits only after the prompt, because the operator may take a long time to answer.
         if (!IsDemotion && !args.Has(PromoteClusterCommand.AcceptDataLoss))
         {
             await PromotionLossCheck.RequireNoLossAsync(context, dcs, leader, cancellationToken);
@@ -112,8 +112,8 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, string 
     }
 
     /// <summary>
-    /// Whether the member refused only because its REST API has no authentication. Other refusals, such as by an
-    /// allowlist, are deliberate and must not be bypassed through the DCS.
+    /// Whether the member refused only because its REST API is unprotected, in which case it rejects settings that can
+    /// run commands. Other refusals, such as by an allowlist, are deliberate and must not be bypassed through the DCS.
     /// </summary>
     private static bool IsFromUnprotectedApi(MemberApiResult.Responded response) =>
         response.StatusCode == 403

@@ -23,7 +23,9 @@ internal sealed class LeaderChange : IAsyncDisposable
         "NAME"
     );
 
-    /// <summary>The number of fractional digits in the timestamps that <c>patronictl</c> prints here.</summary>
+    /// <summary>
+    /// The number of fractional digits in the timestamps that <c>patronictl</c> prints for these commands.
+    /// </summary>
     private const int TimestampDigits = 5;
 
     private readonly IClusterDcs _dcs;
@@ -72,7 +74,10 @@ internal sealed class LeaderChange : IAsyncDisposable
         }
     }
 
-    /// <summary>Returns the candidate, prompting for it if necessary, or null if the operator named none.</summary>
+    /// <summary>
+    /// Returns the name of the candidate, and prompts for it if necessary. Returns null if the operator named no
+    /// candidate.
+    /// </summary>
     /// <exception cref="CtlException">No member is eligible.</exception>
     public async Task<string?> GetCandidateAsync(string? given, bool force, CancellationToken cancellationToken)
     {
@@ -106,7 +111,7 @@ internal sealed class LeaderChange : IAsyncDisposable
     }
 
     /// <summary>
-    /// Verifies that no permanent logical slot would be lost. An HaAgent leader checks this too, but a Patroni leader
+    /// Verifies that no permanent logical slot would be lost. The client must check, because a leader that runs Patroni
     /// does not.
     /// </summary>
     /// <param name="candidate">Null if the operator named no candidate.</param>
@@ -165,7 +170,8 @@ internal sealed class LeaderChange : IAsyncDisposable
                 Context.Terminal.WriteLine(DescribeRefusal(refused));
                 break;
             case MemberApiResult.TimedOut timedOut:
-                // The member may be executing the request. A second request through the DCS could undo its result.
+                // The member may still be executing the request. Do not fall back to the DCS, because a second request
+                // could undo the result of the first.
                 throw new CtlException(
                     $"{CapitalizedAction} result unknown, {member.Name} gave {timedOut.Reason}: see the list command."
                 );
@@ -181,8 +187,8 @@ internal sealed class LeaderChange : IAsyncDisposable
     private string CapitalizedAction => char.ToUpperInvariant(_action[0]) + _action[1..];
 
     /// <summary>
-    /// A member waits up to twice <c>loop_wait</c> (at least 20 s) for the result before it responds. The client waits
-    /// 30 s longer.
+    /// The timeout of the request. A member waits up to twice <c>loop_wait</c> (at least 20 s) for the result before it
+    /// responds, and the client waits 30 s longer.
     /// </summary>
     private TimeSpan RequestTimeout => TimeSpan.FromSeconds((2 * Math.Max(10, Config.LoopWaitSeconds)) + 30);
 

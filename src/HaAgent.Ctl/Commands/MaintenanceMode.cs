@@ -66,7 +66,7 @@ internal static class MaintenanceMode
     {
         foreach (var member in MemberSelection.LeaderFirst(cluster))
         {
-            // Patroni resumes by removing the key, not by storing false.
+            // Like patronictl, resume by removing the pause setting (null) instead of storing false.
             var body = new JsonObject { ["pause"] = pause ? JsonValue.Create(true) : null };
             var response = await context.Api.SendAsync(
                 HttpMethod.Patch,
@@ -105,7 +105,7 @@ internal static class MaintenanceMode
         );
         await context.Terminal.Out.FlushAsync(cancellationToken);
 
-        // Each agent publishes the flag within loop_wait. Allow one more second for the last write.
+        // Each agent publishes its pause flag within loop_wait. Allow one more second for the last write.
         var loopWait = ClusterConfig.From(before).LoopWaitSeconds;
         string[] remaining = [];
         for (var second = 0; second <= loopWait; second++)

@@ -7,7 +7,8 @@ using HaAgent.Ctl.Rest;
 namespace HaAgent.Ctl.Commands;
 
 /// <summary>
-/// Verifies before a promotion that the standby leader has received every commit of the source cluster.
+/// Verifies, before a standby cluster is promoted, that its standby leader has received every commit of the source
+/// cluster.
 /// </summary>
 internal static class PromotionLossCheck
 {
@@ -20,7 +21,8 @@ internal static class PromotionLossCheck
         CancellationToken cancellationToken
     )
     {
-        // This request can take long: the leader first fetches missing WAL, as long as it makes progress.
+        // This request can take a long time: the standby leader first fetches missing WAL, for as long as WAL keeps
+        // arriving.
         var response = await context.Api.SendAsync(
             HttpMethod.Post,
             leader,

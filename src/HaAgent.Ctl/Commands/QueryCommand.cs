@@ -176,8 +176,8 @@ internal sealed class QueryCommand : CtlCommand
     }
 
     /// <summary>
-    /// Returns the result that <c>pg_is_in_recovery()</c> must have for the role, or null if either is acceptable. The
-    /// server is checked because the member key may be out of date.
+    /// Returns the result that <c>pg_is_in_recovery()</c> must have for the role, or null if either result is
+    /// acceptable. The role is verified on the server because the member key may be out of date.
     /// </summary>
     private static bool? GetExpectedRecoveryState(string? role) =>
         role switch

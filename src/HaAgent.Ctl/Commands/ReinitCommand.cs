@@ -10,7 +10,9 @@ using HaAgent.Ctl.Rest;
 
 namespace HaAgent.Ctl.Commands;
 
-/// <summary><c>reinit</c>: makes replicas delete their data directory and take a new base backup.</summary>
+/// <summary>
+/// <c>reinit</c>: makes replicas delete their data directory and recreate it, for example from a new base backup.
+/// </summary>
 internal sealed class ReinitCommand : CtlCommand
 {
     private const string Action = "reinitialize";

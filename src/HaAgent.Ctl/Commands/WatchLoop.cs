@@ -91,7 +91,7 @@ internal static class WatchLoop
             tables.Add(render(await dcs.ReadAsync(cancellationToken), name));
         }
 
-        // Clear the screen only after all reads have finished, so that it is not blank while waiting for the DCS.
+        // Clear the screen only after all reads have finished, so that the screen is not blank while the DCS responds.
         if (clearScreen)
         {
             context.Terminal.Clear();

@@ -11,7 +11,7 @@ namespace HaAgent.Ctl.DcsAccess;
 /// <summary>Reads and writes a cluster's keys in etcd v3, without a lease or a watch.</summary>
 internal sealed class EtcdClusterDcs(EtcdOptions options, TimeProvider clock) : IClusterDcs
 {
-    /// <summary>The timeout of each request. It is long enough for an etcd leader election.</summary>
+    /// <summary>The timeout of each request. It is long enough to outlast an etcd leader election.</summary>
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
 
     private readonly EtcdClient _client = new(options, EtcdTiming.Default, clock, new Random(), NullLogger.Instance);

@@ -47,7 +47,7 @@ internal static class ChangeValidator
     private static CtlException CreateRejection(string lines) => new($"The configuration was not changed:\n{lines}");
 
     /// <summary>
-    /// Returns the changes that only a member can validate: PostgreSQL parameters, and commands that its local
+    /// Returns the changes that only a member can validate: PostgreSQL parameters, and commands that the member's local
     /// configuration may forbid.
     /// </summary>
     private static JsonObject GetSettingsToValidateOnMember(JsonObject changes)
@@ -70,8 +70,8 @@ internal static class ChangeValidator
     }
 
     /// <summary>
-    /// Asks a member to validate the settings against its server's catalog, because this host may not have PostgreSQL
-    /// installed.
+    /// Asks a member to validate the settings against the parameter catalog of its server. The client cannot do that
+    /// itself, because PostgreSQL may not be installed on this host.
     /// </summary>
     private static async Task ValidateOnMemberAsync(
         CtlContext context,

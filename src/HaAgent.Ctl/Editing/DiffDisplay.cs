@@ -49,7 +49,8 @@ internal static class DiffDisplay
 
     private static async Task PageAsync(string pager, string text, CancellationToken cancellationToken)
     {
-        // The options make less exit if the text fits on one screen, pass colors through and not clear the screen.
+        // Options of less: -F exits if the text fits on one screen, -R passes colors through, and -X leaves the screen
+        // uncleared.
         string[] options = Path.GetFileName(pager) == "less" ? ["-FRX"] : [];
         var start = new ProcessStartInfo(pager, options) { UseShellExecute = false, RedirectStandardInput = true };
         using var process = Process.Start(start)

@@ -17,7 +17,7 @@ internal sealed class InterruptHandler : IDisposable
         }
     }
 
-    /// <summary>Ignores Ctrl-C until the result is disposed.</summary>
+    /// <summary>Ignores Ctrl-C until the returned object is disposed.</summary>
     public IDisposable Suspend()
     {
         _isSuspended = true;

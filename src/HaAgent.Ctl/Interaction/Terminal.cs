@@ -18,8 +18,8 @@ internal sealed class Terminal(
 
     /// <summary>Reads a line, or returns null at the end of the input.</summary>
     /// <remarks>
-    /// The console's own <c>ReadLineAsync</c> blocks and ignores Ctrl-C, so the read runs on another thread.
-    /// Cancellation ends the wait but not that read.
+    /// The console's own <c>ReadLineAsync</c> blocks and ignores Ctrl-C, so the read runs on another thread. On
+    /// cancellation this method returns, but that thread stays blocked in the read.
     /// </remarks>
     public Task<string?> ReadLineAsync(CancellationToken cancellationToken) =>
         Task.Run(input.ReadLine, CancellationToken.None).WaitAsync(cancellationToken);

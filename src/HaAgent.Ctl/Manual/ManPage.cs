@@ -98,8 +98,8 @@ internal sealed class ManPage
     }
 
     /// <summary>
-    /// Escapes text for roff: hyphens stay ASCII so that they can be copied, and a leading dot or quote is not read as
-    /// a request.
+    /// Escapes text for roff. Hyphens stay ASCII, so that options can be copied from the page. A leading dot or quote
+    /// is protected, so that roff does not read the line as a directive.
     /// </summary>
     private static string Escape(string text)
     {

@@ -27,8 +27,8 @@ internal sealed class ClusterConfig
     public bool HasInvalidPause => IsInvalid("pause");
 
     /// <summary>
-    /// Whether maintenance mode is on. If the setting is invalid, the members' flags are used, because only the members
-    /// know its last valid value.
+    /// Whether maintenance mode is on. If the <c>pause</c> setting is invalid, the pause flags in the member keys are
+    /// used, because only the members know the last valid value.
     /// </summary>
     public bool IsPaused =>
         HasInvalidPause
@@ -66,8 +66,8 @@ internal sealed class ClusterConfig
     public static ClusterConfig From(ClusterState cluster) => new(cluster);
 
     /// <summary>
-    /// Returns one message for each invalid setting, including those that members found by checking their server's
-    /// catalog.
+    /// Returns one message for each invalid setting, including those that members have found with the parameter catalog
+    /// of their server.
     /// </summary>
     public IEnumerable<string> DescribeInvalidSettings() =>
         _validated

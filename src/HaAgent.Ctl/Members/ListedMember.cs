@@ -29,14 +29,16 @@ internal sealed record ListedMember
     public bool PendingRestart { get; init; }
 
     /// <summary>
-    /// Maps each parameter to its <c>old_value</c> and <c>new_value</c>. Empty if none was published.
+    /// Maps each parameter that awaits a restart to its <c>old_value</c> and <c>new_value</c>. Empty if the member
+    /// published none.
     /// </summary>
     public JsonObject PendingRestartReason { get; init; } = [];
     public JsonObject ScheduledRestart { get; init; } = [];
     public JsonObject Tags { get; init; } = [];
 
     /// <summary>
-    /// The bytes received by a running base backup. Null if none is running or the member runs Patroni.
+    /// The number of bytes that a running base backup has received. Null if no base backup is running or the member
+    /// runs Patroni.
     /// </summary>
     public long? CopiedBytes { get; init; }
 
@@ -95,8 +97,8 @@ internal sealed record ListedMember
     }
 
     /// <summary>
-    /// Returns the receive and replay LSNs. If a member publishes only <c>xlog_location</c>, that is the receive LSN
-    /// while the member is streaming and the replay LSN otherwise.
+    /// Returns the receive and replay LSNs. If a member publishes only <c>xlog_location</c>, that value is used as the
+    /// receive LSN while the member is streaming, and as the replay LSN otherwise.
     /// </summary>
     private static (Lsn Received, Lsn Replayed) GetLsns(Member member)
     {

@@ -8,7 +8,7 @@ namespace HaAgent.Ctl.Members;
 /// <summary>Selects the members that a command applies to, by the rules of <c>patronictl</c>.</summary>
 internal static class MemberSelection
 {
-    /// <summary>Returns the members that have a role.</summary>
+    /// <summary>Returns the members that have the given role.</summary>
     /// <param name="role">One of the values of <c>--role</c>.</param>
     public static Member[] WithRole(ClusterState cluster, string role) =>
         [.. cluster.Members.Where(member => HasRole(role, member, member.Name == cluster.LeaderName))];

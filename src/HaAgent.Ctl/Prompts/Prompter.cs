@@ -4,14 +4,14 @@ using HaAgent.Ctl.Interaction;
 namespace HaAgent.Ctl.Prompts;
 
 /// <summary>
-/// Prompts the operator for input. Like <c>patronictl</c>, it prompts on stdout even if that is not a terminal.
+/// Prompts the operator for input. As in <c>patronictl</c>, prompts go to stdout even if stdout is not a terminal.
 /// </summary>
 internal sealed class Prompter(Terminal terminal)
 {
     /// <summary>Prompts for a value.</summary>
     /// <param name="defaultValue">
-    /// The default, which the prompt shows even if it is empty. If it is null, the prompt is repeated until the input
-    /// is not empty.
+    /// The value for empty input. The prompt shows it even if it is an empty string. Null means that there is no
+    /// default, so the prompt is repeated until the operator enters a value.
     /// </param>
     public async Task<string> AskAsync(string text, string? defaultValue, CancellationToken cancellationToken)
     {
@@ -33,7 +33,7 @@ internal sealed class Prompter(Terminal terminal)
         }
     }
 
-    /// <summary>Prompts for a value without echoing it, until the input is not empty.</summary>
+    /// <summary>Prompts for a value without echoing it. Repeats the prompt until the operator enters a value.</summary>
     public async Task<string> AskSecretAsync(string text, CancellationToken cancellationToken)
     {
         while (true)

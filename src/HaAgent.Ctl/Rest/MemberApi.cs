@@ -29,8 +29,8 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Retries connection failures, which bridges a restart of the agent. This is safe because no request has been sent
-    /// yet.
+    /// Retries failed connection attempts, so that a command survives a restart of the agent. Retrying is safe because
+    /// no request has been sent yet.
     /// </summary>
     private readonly ResiliencePipeline _connectRetry = new ResiliencePipelineBuilder { TimeProvider = clock }
         .AddRetry(

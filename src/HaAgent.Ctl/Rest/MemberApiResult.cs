@@ -9,12 +9,12 @@ internal abstract record MemberApiResult
     public sealed record Responded(int StatusCode, string Body) : MemberApiResult;
 
     /// <summary>
-    /// The connection could not be established or was lost. In the second case the request may have arrived.
+    /// The connection could not be established or was lost. If it was lost, the request may have arrived.
     /// </summary>
     /// <param name="Reason">The error message for the operator.</param>
     public sealed record Unreachable(string Reason) : MemberApiResult;
 
-    /// <summary>The member did not respond before the timeout. It is probably still executing the request.</summary>
+    /// <summary>The member did not respond before the timeout, and may still be executing the request.</summary>
     public sealed record TimedOut(TimeSpan Timeout) : MemberApiResult
     {
         public string Reason => FormattableString.Invariant($"no answer within {Timeout.TotalSeconds:0} seconds");

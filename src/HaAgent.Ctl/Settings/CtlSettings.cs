@@ -6,9 +6,10 @@ using HaAgent.Core.Formats;
 
 namespace HaAgent.Ctl.Settings;
 
-/// <summary>The parts of the configuration that the client uses.</summary>
+/// <summary>The parts of the configuration that <c>haagentctl</c> uses.</summary>
 /// <remarks>
-/// A password file is read only when a request needs it, because the operator may be allowed to read only some of them.
+/// Each password file is read only when a request needs it, because the operator may lack permission to read the
+/// others.
 /// </remarks>
 internal sealed record CtlSettings
 {
@@ -42,13 +43,13 @@ internal sealed record CtlSettings
                 && ValueParsers.GetText(citus["database"]) is { Length: > 0 },
         };
 
-    /// <summary>The TLS settings for the members' REST APIs, without credentials.</summary>
+    /// <summary>Returns the TLS settings for the members' REST APIs, without credentials.</summary>
     /// <exception cref="HaAgent.Core.Settings.ConfigurationException">
     /// A setting is missing or a password file is unreadable.
     /// </exception>
     public CtlOptions ReadTls() => CtlOptions.ReadTls(WithSecret("ctl.keyfile_password"), Insecure);
 
-    /// <summary>The credentials for the members' REST APIs; null if there are none.</summary>
+    /// <summary>Returns the credentials for the members' REST APIs; null if there are none.</summary>
     /// <exception cref="HaAgent.Core.Settings.ConfigurationException">
     /// A setting is missing or a password file is unreadable.
     /// </exception>
@@ -60,7 +61,10 @@ internal sealed record CtlSettings
         return CtlOptions.ReadCredentials(WithSecret($"{section}.authentication.password"));
     }
 
-    /// <summary>A copy of the configuration in which this one secret has been read from its file.</summary>
+    /// <summary>
+    /// Returns a copy of the configuration in which the secret named by <paramref name="setting"/> has been read from
+    /// its file.
+    /// </summary>
     /// <exception cref="HaAgent.Core.Settings.ConfigurationException">The file cannot be read.</exception>
     public JsonObject WithSecret(string setting) => SecretFiles.Resolve(Configuration, [setting], Environment);
 }

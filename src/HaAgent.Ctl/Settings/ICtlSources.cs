@@ -3,7 +3,7 @@ using HaAgent.Ctl.Interaction;
 
 namespace HaAgent.Ctl.Settings;
 
-/// <summary>Provides the settings and the DCS connection. Tests replace it.</summary>
+/// <summary>Provides the settings and the DCS connection. Tests use their own implementation.</summary>
 internal interface ICtlSources
 {
     /// <summary>Loads the configuration and logs its warnings.</summary>

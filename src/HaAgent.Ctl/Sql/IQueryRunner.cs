@@ -3,7 +3,9 @@ using System.Text.Json.Nodes;
 namespace HaAgent.Ctl.Sql;
 
 /// <summary>Runs SQL on a member's PostgreSQL server for the <c>query</c> command.</summary>
-/// <remarks>The interface keeps Npgsql out of all other code, so that other commands do not load it.</remarks>
+/// <remarks>
+/// The interface keeps Npgsql out of all other code, so that other commands do not load the Npgsql assembly.
+/// </remarks>
 internal interface IQueryRunner
 {
     /// <summary>Opens a connection, runs the SQL and closes the connection.</summary>

@@ -30,7 +30,7 @@ internal sealed class NpgsqlQueryRunner(Func<string, string?> getVariable) : IQu
         }
         catch (Exception exception) when (IsExpected(exception))
         {
-            // Match libpq's message, whose final newline becomes a trailing space.
+            // Use libpq's wording. As in patronictl, the final newline of the message is printed as a trailing space.
             return CreateFailure(
                 $"connection to server at \"{target.Host}\", port {target.Port} failed: {GetMessage(exception)}\n"
             );

@@ -16,8 +16,8 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Dcs.Etcd;
 
 /// <summary>
-/// The agent's DCS on etcd v3: a cache of the cluster's keys that a watch keeps current, one lease, and the leader
-/// lock.
+/// Implements the agent's DCS on etcd v3. It manages one lease, the leader lock, and a cache of the cluster's keys. A
+/// watch keeps the cache current.
 /// </summary>
 /// <remarks>See docs/etcd.md and docs/adr/0016-etcd-over-grpc-net-client.md.</remarks>
 public sealed class EtcdDcs : IDcs, INameConflictDcs
@@ -225,8 +225,8 @@ public sealed class EtcdDcs : IDcs, INameConflictDcs
         var name = DcsKeys.GetMemberKeyName(_self);
         var lease = await EnsureLeaseAsync(deadline, cancellationToken);
 
-        // The member key may belong to another agent with the same name. Overwriting the key would erase that agent's
-        // addresses.
+        // While the name is unverified, the member key may belong to another agent with the same name. Overwriting the
+        // key would erase that agent's addresses.
         if (lease is null || IsNameUnverified)
         {
             return WriteOutcome.Unknown;
@@ -375,8 +375,8 @@ public sealed class EtcdDcs : IDcs, INameConflictDcs
             : null;
 
     /// <summary>
-    /// Returns the current lease. Renews or replaces it first if there is none, <c>ttl</c> has changed, or etcd was
-    /// restored. Returns null if that fails.
+    /// Returns the current lease. First renews or replaces the lease if there is none, <c>ttl</c> has changed, or etcd
+    /// was restored. Returns null if that request fails.
     /// </summary>
     private async Task<EtcdLeaseState?> EnsureLeaseAsync(Instant deadline, CancellationToken cancellationToken)
     {

@@ -31,8 +31,8 @@ internal static class GrpcFailure
             : GrpcStatus.TransportError(DescribeCause(e));
     }
 
-    // The innermost exception has the most specific message, such as "connection refused", except when this process
-    // closed the connection.
+    // The innermost exception has the most specific message, such as "connection refused". If this process closed the
+    // connection, that message is unhelpful, so a fixed text is used.
     private static string DescribeCause(Exception e) =>
         e switch
         {

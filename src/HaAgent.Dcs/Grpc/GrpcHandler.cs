@@ -3,8 +3,8 @@ using System.Net;
 namespace HaAgent.Dcs.Grpc;
 
 /// <summary>
-/// An HTTP handler below Grpc.Net.Client that sends the timeout of a call to the server and rejects responses that are
-/// not gRPC.
+/// An HTTP handler that Grpc.Net.Client sends its requests through. It passes the timeout of a call to the server, and
+/// rejects responses that are not gRPC.
 /// </summary>
 internal sealed class GrpcHandler(HttpMessageHandler inner) : DelegatingHandler(inner)
 {
@@ -12,8 +12,9 @@ internal sealed class GrpcHandler(HttpMessageHandler inner) : DelegatingHandler(
     /// The internal header that carries the timeout of a call. This handler renames it to <c>grpc-timeout</c>.
     /// </summary>
     /// <remarks>
-    /// Grpc.Net.Client sends <c>grpc-timeout</c> only if it also enforces the deadline, which it measures on the wall
-    /// clock.
+    /// Grpc.Net.Client sends <c>grpc-timeout</c> only for a call with a deadline, and then enforces that deadline on
+    /// the wall clock, which can jump. Calls therefore have no gRPC deadline: <see cref="GrpcNetChannel"/> enforces the
+    /// timeout on the monotonic clock, and uses this header to inform the server.
     /// </remarks>
     public const string TimeoutKey = "haagent-timeout";
 
@@ -24,7 +25,8 @@ internal sealed class GrpcHandler(HttpMessageHandler inner) : DelegatingHandler(
     {
         if (request.Headers.TryGetValues(TimeoutKey, out var timeout))
         {
-            // The server then gives up when the client does, so a call is less likely to take effect after its timeout.
+            // With this header, the server gives up when the client does, so a call is less likely to take effect after
+            // its timeout.
             request.Headers.TryAddWithoutValidation("grpc-timeout", timeout);
             request.Headers.Remove(TimeoutKey);
         }
@@ -42,7 +44,7 @@ internal sealed class GrpcHandler(HttpMessageHandler inner) : DelegatingHandler(
             return response;
         }
 
-        // Grpc.Net.Client would map this response to a gRPC status that appears to come from etcd.
+        // Throw, because Grpc.Net.Client would map this response to a gRPC status that appears to come from etcd.
         response.Dispose();
         throw new HttpRequestException(
             $"not a gRPC server: HTTP status {(int)response.StatusCode}, content type {contentType}"

@@ -8,7 +8,9 @@ namespace HaAgent.Dcs.Grpc;
 /// <summary>A Grpc.Net.Client channel to one server, without automatic retries or load balancing.</summary>
 internal sealed class GrpcNetChannel : IGrpcChannel
 {
-    /// <summary>Far more than the keys of a cluster, which total a few kilobytes.</summary>
+    /// <summary>
+    /// The size limit of a response. It is far above the size of a cluster's keys, which total a few kilobytes.
+    /// </summary>
     private const int MaxMessageBytes = 64 * 1024 * 1024;
 
     private readonly GrpcChannel _channel;
@@ -63,7 +65,8 @@ internal sealed class GrpcNetChannel : IGrpcChannel
         }
         catch (Exception e) when (GrpcFailure.IsExpected(e))
         {
-            // This may be running inside a cancellation callback. Yield before the token sources are disposed.
+            // This code may be running inside a cancellation callback, where disposing a token source can deadlock.
+            // Yield to leave the callback first.
             await Task.Yield();
             cancellationToken.ThrowIfCancellationRequested();
             return GrpcReply<TResponse>.Failed(
@@ -83,7 +86,7 @@ internal sealed class GrpcNetChannel : IGrpcChannel
         GrpcNetWatch? watch = null;
         try
         {
-            // The watch outlives this call, so neither token is passed to it.
+            // The watch outlives this call, so it must not be tied to the timeout or to the caller's token.
             watch = new GrpcNetWatch(
                 new Watch.WatchClient(_invoker).Watch(CreateHeaders(call), cancellationToken: CancellationToken.None)
             );

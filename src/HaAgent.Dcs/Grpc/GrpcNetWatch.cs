@@ -28,7 +28,8 @@ internal sealed class GrpcNetWatch(AsyncDuplexStreamingCall<WatchRequest, WatchR
         }
         catch (Exception e) when (GrpcFailure.IsExpected(e))
         {
-            // This may be running inside a cancellation callback. Yield before the caller disposes token sources.
+            // This code may be running inside a cancellation callback, where disposing a token source can deadlock.
+            // Yield to leave the callback before the caller disposes its token sources.
             await Task.Yield();
             cancellationToken.ThrowIfCancellationRequested();
             return GrpcReply<WatchResponse>.Failed(GrpcFailure.ToStatus(e, timedOutAfter: null));

@@ -52,8 +52,8 @@ internal interface IGrpcChannel : IDisposable
 internal interface IWatchStream : IDisposable
 {
     /// <summary>
-    /// Returns the next response, starting with the first, or an error status if the stream has ended. There is no
-    /// timeout.
+    /// Waits for the next response, without a timeout. The first call returns the response that confirmed the watch.
+    /// Returns an error status if the stream has ended.
     /// </summary>
     Task<GrpcReply<WatchResponse>> ReadAsync(CancellationToken cancellationToken);
 }

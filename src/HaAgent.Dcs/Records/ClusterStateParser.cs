@@ -19,8 +19,8 @@ public static class ClusterStateParser
 
     /// <summary>Parses the keys.</summary>
     /// <param name="previous">
-    /// The previous result, or null. It supplies the last valid value of an unreadable key, and the parsed members
-    /// whose keys have not changed.
+    /// The previous result, or null. It supplies the last valid value of an unreadable key, and saves parsing a member
+    /// key that has not changed.
     /// </param>
     internal static ClusterState Parse(
         IEnumerable<StoredKey> keys,

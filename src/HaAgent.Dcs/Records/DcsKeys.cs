@@ -19,7 +19,7 @@ public sealed class DcsKeys
     internal const string Status = "status";
     internal const string Failsafe = "failsafe";
 
-    /// <summary>Keys that only HaAgent uses are below <c>haagent/</c>. Patroni ignores unknown keys.</summary>
+    /// <summary>A key that only HaAgent uses. Such keys are below <c>haagent/</c>, and Patroni ignores them.</summary>
     internal const string Timelines = "haagent/timelines";
 
     internal const string RecreatedSlots = "haagent/recreated_slots";
@@ -88,7 +88,10 @@ public sealed class DcsKeys
         return true;
     }
 
-    /// <summary>Whether the version of the key is part of <see cref="DcsMark.Revision"/>.</summary>
+    /// <summary>
+    /// Whether the revision of this key counts toward <see cref="DcsMark.Revision"/>, which is used to detect that the
+    /// DCS has lost data.
+    /// </summary>
     internal static bool IsPartOfMark(string name) =>
         name is Initialize or Config or Status or Sync or History or Timelines;
 

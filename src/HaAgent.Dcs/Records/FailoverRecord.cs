@@ -20,8 +20,8 @@ internal static class FailoverRecord
 
     /// <summary>Parses the key. An unreadable value is treated as no request.</summary>
     /// <remarks>
-    /// Ignoring only the invalid field could turn a scheduled switchover into an immediate one, or a switchover into a
-    /// forced failover.
+    /// One invalid field discards the whole request. Ignoring only that field could turn a scheduled switchover into an
+    /// immediate one, or a switchover into a forced failover.
     /// </remarks>
     public static FailoverRequest Read(StoredKey key, RecordProblems problems)
     {

@@ -13,8 +13,8 @@ internal static class HistoryRecord
 {
     /// <summary>Parses the key.</summary>
     /// <returns>
-    /// The entries, or <paramref name="lastGood"/> if the value is unreadable. Null leaves the cluster's timeline
-    /// unknown, whereas an empty history would mean timeline 1.
+    /// The entries, or <paramref name="lastGood"/> if the value is unreadable. The result may therefore be null, which
+    /// means that the cluster's timeline is unknown. An empty history would wrongly imply timeline 1.
     /// </returns>
     public static ImmutableArray<HistoryLine>? Read(
         StoredKey key,

@@ -11,7 +11,7 @@ internal static class LeaderRecord
     /// Parses the key. If the value is not a valid name, the leader is <see cref="NodeName.Unreadable"/>.
     /// </summary>
     /// <returns>
-    /// Null for an empty value, as in Patroni. Even then, the lock cannot be acquired while the key exists.
+    /// Null for an empty value, as in Patroni. The lock still cannot be acquired until the empty key is deleted.
     /// </returns>
     public static LeaderKey? Read(StoredKey key, RecordProblems problems)
     {

@@ -6,8 +6,8 @@ using HaAgent.Core.Model;
 namespace HaAgent.Dcs.Records;
 
 /// <summary>
-/// Parses the <c>haagent/recreated_slots</c> key, which maps the name of each recreated replication slot to a member
-/// and a time.
+/// Parses the <c>haagent/recreated_slots</c> key. For each logical replication slot that was lost and created again,
+/// the key records which member recreated the slot, and when.
 /// </summary>
 internal static class RecreatedSlotsRecord
 {

@@ -11,8 +11,8 @@ internal static class StoredText
 
     /// <summary>Decodes UTF-8.</summary>
     /// <remarks>
-    /// Each invalid byte becomes an unpaired surrogate, which no record parser accepts. With the usual replacement
-    /// character, two different keys could get the same name.
+    /// Each invalid byte becomes an unpaired surrogate, which no record parser accepts. The usual replacement character
+    /// (U+FFFD) is not used, because two different keys could then get the same name.
     /// </remarks>
     public static string Decode(ReadOnlySpan<byte> bytes)
     {

@@ -18,8 +18,8 @@ internal static class SyncRecord
 
     /// <summary>Parses the key. An unreadable value is treated as synchronous mode with no eligible members.</summary>
     /// <remarks>
-    /// The last valid value cannot be used instead: the leader may have removed a standby in a version that this node
-    /// never saw.
+    /// The last valid value cannot be used instead: the leader may have removed a standby in a later version of the key
+    /// that this node never saw.
     /// </remarks>
     public static SyncState Read(StoredKey key, RecordProblems problems)
     {
@@ -49,7 +49,8 @@ internal static class SyncRecord
             return problem;
         }
 
-        // Patroni reads an invalid quorum as 0, which would claim that every listed standby has every commit.
+        // Reject an invalid quorum. Reading it as 0, as Patroni does, would claim that every listed standby has every
+        // commit.
         var quorum = FieldRule.Integer("quorum", Split(record.GetText("sync_standby")).Length);
         return record.GetText("leader") is null ? null : FieldRule.Check(record, quorum);
     }

@@ -5,18 +5,22 @@ using HaAgent.Guard.Processes;
 namespace HaAgent.Guarding;
 
 /// <summary>
-/// Starts a lease guard process. Uses the small <c>haagent-guard</c> executable if it is installed beside the agent,
-/// and otherwise <c>haagent guard</c>.
+/// Starts the lease guard, a separate process that stops PostgreSQL if the agent does not renew its lease in time. Uses
+/// the small <c>haagent-guard</c> executable if it is installed beside the agent, and otherwise <c>haagent guard</c>.
 /// </summary>
 /// <param name="agentPath">The path of the agent executable; null for the running process.</param>
 internal sealed class GuardLauncher(ILogger log, string? agentPath = null)
 {
     private const string GuardExecutableSuffix = "-guard";
 
-    /// <summary>Locates the .NET runtime for a framework-dependent build, so the guard must inherit it.</summary>
+    /// <summary>
+    /// The guard must inherit this variable, which locates the runtime of a framework-dependent build.
+    /// </summary>
     private const string DotnetRootVariable = "DOTNET_ROOT";
 
-    /// <summary>The guard must not inherit the systemd variables or the agent's .NET runtime settings.</summary>
+    /// <summary>
+    /// Environment variables that the guard must not inherit: those of systemd, and the .NET runtime settings.
+    /// </summary>
     private static readonly string[] AgentOnlyVariablePrefixes = ["NOTIFY_SOCKET", "WATCHDOG_", "DOTNET_"];
 
     private static readonly TimeSpan CommandLineTimeout = TimeSpan.FromSeconds(1);
@@ -24,12 +28,12 @@ internal sealed class GuardLauncher(ILogger log, string? agentPath = null)
     private bool _useAgentExecutable;
 
     /// <summary>
-    /// Makes the next start use the other of the two executables. Call it after a failed start: the file may belong to
-    /// another version or may not run on this host.
+    /// Switches between <c>haagent-guard</c> and <c>haagent guard</c> for the next start. Call this method after a
+    /// failed start, because the executable may belong to another version or may not run on this host.
     /// </summary>
     public void SwitchExecutable() => _useAgentExecutable = !_useAgentExecutable;
 
-    /// <summary>Starts a guard for the given deadline record.</summary>
+    /// <summary>Starts a guard that monitors the deadline record at <paramref name="recordPath"/>.</summary>
     /// <returns>Null if the guard could not be started. The reason is logged.</returns>
     public GuardProcess? Start(string recordPath)
     {
@@ -52,8 +56,8 @@ internal sealed class GuardLauncher(ILogger log, string? agentPath = null)
             startInfo.Environment.Remove(name);
         }
 
-        // The guard does not allocate while it monitors, and a small heap limit (hexadecimal, 16 MiB) leaves it little
-        // memory to lock.
+        // The guard locks its memory and does not allocate while it monitors, so keep its heap small. The value is
+        // hexadecimal: 16 MiB.
         startInfo.Environment["DOTNET_GCHeapHardLimit"] = "1000000";
         try
         {
@@ -87,7 +91,8 @@ internal sealed class GuardLauncher(ILogger log, string? agentPath = null)
         );
         if (guard is null)
         {
-            // If the process came up late, it would take over the deadline record from the next guard.
+            // Kill the process: if it finished starting later, it would take over the deadline record from its
+            // replacement.
             process.Kill();
         }
 

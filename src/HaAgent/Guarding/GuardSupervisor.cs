@@ -6,7 +6,8 @@ using HaAgent.Guard.Processes;
 namespace HaAgent.Guarding;
 
 /// <summary>
-/// Ensures that a lease guard process monitors the deadline record. Adopts a running guard, and replaces one that has
+/// Keeps a lease guard running. The guard is a separate process that stops PostgreSQL when the deadline in the deadline
+/// record, a file shared with the agent, has passed. The supervisor adopts a running guard, and replaces one that has
 /// exited or hangs.
 /// </summary>
 /// <remarks>
@@ -16,12 +17,16 @@ namespace HaAgent.Guarding;
 internal sealed class GuardSupervisor : IDisposable
 {
     /// <summary>
-    /// The guard is considered hung if it has not polled the record during this many consecutive on-time checks. Checks
-    /// are counted instead of elapsed time, because after both processes were frozen either one may resume first.
+    /// The guard is considered hung if this many consecutive checks find that it has not polled the record. The
+    /// supervisor counts checks instead of measuring time: after both processes were frozen, the supervisor may resume
+    /// first, and must not take the freeze for a hang.
     /// </summary>
     private const int MaxMissedPolls = 5;
 
-    /// <summary>A longer gap between two checks means that this thread was delayed. The count then restarts.</summary>
+    /// <summary>
+    /// A longer gap between two checks means that the supervisor thread was delayed. The count of missed polls then
+    /// restarts.
+    /// </summary>
     private static readonly TimeSpan LateCheckThreshold = TimeSpan.FromMilliseconds(1500);
 
     /// <summary>An existing guard is adopted only if it has polled the record within this time.</summary>
@@ -59,15 +64,15 @@ internal sealed class GuardSupervisor : IDisposable
     /// <summary>Raised on the supervisor thread when a guard starts monitoring or is lost.</summary>
     public event Action? Changed;
 
-    /// <summary>Since when there has been no working guard; null while there is one.</summary>
+    /// <summary>The time since which there has been no working guard; null while there is one.</summary>
     public Instant? MissingSince => Volatile.Read(ref _missingSince) is var ticks and not 0 ? new Instant(ticks) : null;
 
     private Instant Now => Instant.Now(_clock);
 
     /// <summary>
     /// Declares that the deadline record is up to date, because a lease was confirmed or no local server can accept
-    /// writes. Other guards of this data directory are then terminated. Until then, an older guard that monitors a
-    /// record in another run directory may know an earlier deadline.
+    /// writes. The supervisor then terminates any other guard of this data directory. Such a guard must survive until
+    /// this call, because it may enforce an earlier deadline from a record in another run directory.
     /// </summary>
     public void MarkRecordAuthoritative() => _isRecordAuthoritative = true;
 
@@ -135,8 +140,8 @@ internal sealed class GuardSupervisor : IDisposable
             return null;
         }
 
-        // A guard in an older mount namespace may see a different directory at this path, and would not find the
-        // server.
+        // A guard in an older mount namespace may see a different directory at the path of the data directory, and
+        // would then not find the server.
         var seesOurDirectory = DirectoryMatch.SeesSameDirectory(found.Pid, DataDirectory);
         if (
             seesOurDirectory
@@ -182,7 +187,9 @@ internal sealed class GuardSupervisor : IDisposable
         return null;
     }
 
-    /// <summary>Returns false if the guard has exited or hangs, and true if the agent is shutting down.</summary>
+    /// <summary>
+    /// Monitors the guard. Returns false when the guard exits or hangs, and true when the agent shuts down.
+    /// </summary>
     private bool MonitorUntilStopped(GuardProcess guard)
     {
         var (lastGuardPoll, lastCheck, missedPolls) = (_deadlineRecord.GuardLastCheckAt, Now, 0);

@@ -9,15 +9,16 @@ using HaAgent.ProcessOptions;
 namespace HaAgent.Guarding;
 
 /// <summary>
-/// The HA loop's interface to the lease guard. Writes the deadline record, and reports whether a guard process monitors
-/// it.
+/// The HA loop's interface to the lease guard, a separate process that stops PostgreSQL if the agent does not renew its
+/// lease in time. Writes the deadline to the deadline record, a file that both processes share, and reports whether a
+/// guard process is monitoring that record.
 /// </summary>
 internal sealed class LeaseGuard : ILeaseGuard, IDisposable
 {
     private const int NanosecondsPerTick = 100;
 
     /// <summary>
-    /// The minimum time that the guard gets to stop PostgreSQL. Applies when the lease expiry is unknown.
+    /// The lower bound of the margin, which is the time that the guard gets to stop PostgreSQL after the deadline.
     /// </summary>
     internal static readonly TimeSpan MinMargin = TimeSpan.FromMilliseconds(500);
 
@@ -65,11 +66,12 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
     public Instant? InheritedDeadline { get; }
 
     /// <summary>
-    /// The last lease ids that previous agents of this data directory used since the host booted; 0 means none.
+    /// The ids of the leader lease and the member lease that a previous agent of this data directory last recorded. An
+    /// id is 0 if none was recorded since the host booted.
     /// </summary>
     public IReadOnlyCollection<long> PredecessorLeases { get; }
 
-    /// <summary>The last line of defense if the guard process is also frozen or dead.</summary>
+    /// <summary>Resets the host if neither the agent nor the guard process can stop PostgreSQL in time.</summary>
     public Watchdog Watchdog { get; }
 
     public GuardReading Latest
@@ -117,7 +119,8 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
         var supervisor = new GuardSupervisor(deadlineRecord, new GuardLauncher(log), clock, log);
         var guard = new LeaseGuard(deadlineRecord, options.Postgres.DataDirectory, supervisor, watchdog);
 
-        // The previous agent has exited. If its server has stopped too, its deadline no longer needs to be enforced.
+        // The previous agent has exited. If its server has stopped too, the inherited deadline need not be enforced.
+        // Both calls check for server processes first.
         guard.Reset();
         guard.TryDisarm(onlyIfNothingRuns: true);
         supervisor.Start();
@@ -149,7 +152,9 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
             return false;
         }
 
-        Watchdog.Release(); // No local server can accept writes, so this is safe even if the guard has fired.
+        // Callers disarm only if no local server can accept writes, or if the cluster is paused. Under that
+        // precondition the watchdog may be released, even if the guard has fired.
+        Watchdog.Release();
         var isDisarmed = _deadlineRecord.State == DeadlineState.Disarmed || _deadlineRecord.TryDisarm();
         if (isDisarmed && !onlyIfNothingRuns)
         {

@@ -14,7 +14,7 @@ namespace HaAgent.Guarding;
 /// </remarks>
 internal sealed class Watchdog : IDisposable
 {
-    // Special values of the lease expiry, which is otherwise in ticks.
+    // Sentinel values of _leaseEnd. Any other value is the expiry of the lease, in ticks.
     private const long LeaseEndNotSet = -1;
     private const long Released = 0;
 
@@ -35,7 +35,7 @@ internal sealed class Watchdog : IDisposable
     private long _leaseEnd = LeaseEndNotSet;
     private bool _mayBeLeftRunning;
 
-    /// <param name="isLeftRunning">A previous agent was killed and may have left the device running.</param>
+    /// <param name="isLeftRunning">Whether a previous agent may have exited without stopping the device.</param>
     /// <param name="openDevice">Opens the device; null opens the device named in the options.</param>
     public Watchdog(
         WatchdogOptions options,
@@ -67,8 +67,8 @@ internal sealed class Watchdog : IDisposable
     public bool IsActive => _device is not null;
 
     /// <summary>
-    /// Why this node must not be the leader: <c>watchdog.mode</c> is <c>required</c> and the device is unusable.
-    /// Otherwise null.
+    /// The reason why this node must not be the leader, if <c>watchdog.mode</c> is <c>required</c> and the device is
+    /// unusable; otherwise null.
     /// </summary>
     public string? Problem =>
         _options is { Mode: WatchdogMode.Required } options && _device is null
@@ -78,13 +78,13 @@ internal sealed class Watchdog : IDisposable
     public void Start() => _thread.Start();
 
     /// <summary>
-    /// Ensures that the host is reset before <paramref name="leaseEnd"/>, unless this method is called with a later
-    /// time or <see cref="Release"/> is called.
+    /// Ensures that the host is reset before <paramref name="leaseEnd"/>, unless this method is called again with a
+    /// later time or <see cref="Release"/> is called.
     /// </summary>
     /// <returns>False if the watchdog is required but unusable.</returns>
     /// <remarks>
-    /// The first call, and a call that shortens the lease, update the device synchronously. Otherwise the keepalive
-    /// thread updates it.
+    /// If the device is not open yet, or the new time is earlier than the previous one, the device is updated
+    /// synchronously. Otherwise the keepalive thread updates the device.
     /// </remarks>
     public bool TryArm(Instant leaseEnd)
     {
@@ -99,7 +99,8 @@ internal sealed class Watchdog : IDisposable
     }
 
     /// <summary>
-    /// Cancels the reset. Call it when no local server can accept writes, or when the cluster is paused.
+    /// Cancels the pending reset of the host. Call this method when no local server can accept writes, or when the
+    /// cluster is paused.
     /// </summary>
     public void Release()
     {
@@ -126,7 +127,9 @@ internal sealed class Watchdog : IDisposable
         Changed?.Invoke();
     }
 
-    /// <summary>Sends a keepalive, or stops the device if it was released. Internal for tests.</summary>
+    /// <summary>
+    /// Sends a keepalive, or stops the device if <see cref="Release"/> was called. Internal for tests.
+    /// </summary>
     internal void Update()
     {
         lock (_lock)

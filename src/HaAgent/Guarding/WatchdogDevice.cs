@@ -4,13 +4,13 @@ using Microsoft.Win32.SafeHandles;
 namespace HaAgent.Guarding;
 
 /// <summary>
-/// An open Linux watchdog device. Once it is open, the kernel resets the host unless the device receives a keepalive
-/// within its timeout or is stopped.
+/// An open Linux watchdog device. Once the device is open, the kernel resets the host unless the device receives a
+/// keepalive within its timeout or is stopped.
 /// </summary>
 /// <remarks>
-/// Only one process can have the device open. If that process exits without stopping it, the kernel sends one last
-/// keepalive. See "The Linux Watchdog driver API" in the kernel documentation, and <c>watchdog_release</c> in the
-/// kernel source.
+/// Only one process can have the device open. If that process exits without stopping the device, the kernel sends one
+/// last keepalive, so the host is reset one full timeout after the exit. See "The Linux Watchdog driver API" in the
+/// kernel documentation, and <c>watchdog_release</c> in the kernel source.
 /// </remarks>
 internal partial class WatchdogDevice : IDisposable
 {
@@ -62,7 +62,7 @@ internal partial class WatchdogDevice : IDisposable
         );
     }
 
-    /// <summary>Checks the write permission without opening the device, which would start its timer.</summary>
+    /// <summary>Checks the write permission. Does not open the device, because opening starts its timer.</summary>
     /// <returns>The error message; null if the check passes.</returns>
     public static string? FindAccessError(string path) =>
         Access(path, WriteAccess) == 0 ? null : $"{path}: {Marshal.GetLastPInvokeErrorMessage()}";

@@ -149,7 +149,9 @@ internal sealed class RestApi : IAsyncDisposable
 
     public int ConnectionCount => _listener?.ConnectionCount ?? 0;
 
-    /// <summary>Whether the API could not yet move to a changed <c>restapi.listen</c>.</summary>
+    /// <summary>
+    /// Whether <c>restapi.listen</c> has changed and the listener has not moved to the new address yet.
+    /// </summary>
     public bool HasPendingMove => _pendingMove is not null;
 
     /// <summary>Starts listening.</summary>
@@ -180,16 +182,17 @@ internal sealed class RestApi : IAsyncDisposable
     }
 
     /// <summary>
-    /// Applies changed settings and certificate files. A changed <c>restapi.listen</c> moves the listener; if that
-    /// fails, the old listener stays.
+    /// Applies changed settings and certificate files. If <c>restapi.listen</c> has changed, moves the listener; if the
+    /// move fails, the old listener stays.
     /// </summary>
     /// <remarks>
     /// TLS settings and access rules are applied together or not at all. When an operator replaces the password with
-    /// client certificates, the API must never be left without either.
+    /// client certificates, the API must never be left with neither.
     /// </remarks>
     public async Task ApplyAsync(RestApiOptions options, CancellationToken cancellationToken)
     {
-        // Resolve names first, so that there is no gap between dropping client certificates and requiring a password.
+        // Load the access rules first, because they may need DNS lookups. Otherwise the API would be unprotected
+        // between dropping client certificates and requiring a password.
         var access = await AccessRules.LoadAsync(options, _dependencies.Clock, _logger, cancellationToken);
         var effectiveTls = ApplyTls(options.Tls);
         if (effectiveTls != options.Tls)

@@ -5,8 +5,8 @@ using HaAgent.Logging;
 namespace HaAgent.Rest;
 
 /// <summary>
-/// Manages the lifetime of the REST API. If PostgreSQL is already running, the API may start after the HA loop, and its
-/// settings may change before it starts.
+/// Manages the lifetime of the REST API. If PostgreSQL is already running, the API may start later than the HA loop, so
+/// a reload can change the API's settings before the API has started.
 /// </summary>
 /// <param name="publishApiUrl">Called with the URL for the other members whenever that URL may have changed.</param>
 internal sealed class RestService(RestDependencies dependencies, RestApiOptions options, Action<string> publishApiUrl)
@@ -42,7 +42,8 @@ internal sealed class RestService(RestDependencies dependencies, RestApiOptions 
     }
 
     /// <summary>
-    /// Retries until the API is listening. Used when PostgreSQL is already running, so the agent must not exit.
+    /// Retries until the API is listening. Used when PostgreSQL is already running, because the agent must then keep
+    /// running even if it cannot listen.
     /// </summary>
     public async Task StartWithRetryAsync(CancellationToken cancellationToken)
     {
@@ -62,7 +63,9 @@ internal sealed class RestService(RestDependencies dependencies, RestApiOptions 
         }
     }
 
-    /// <summary>Applies reloaded settings. If the API is not listening yet, it will start with them.</summary>
+    /// <summary>
+    /// Applies reloaded settings. If the API is not listening yet, it will use these settings when it starts.
+    /// </summary>
     public async Task ApplyAsync(RestApiOptions options, CancellationToken cancellationToken)
     {
         await _mutex.WaitAsync(cancellationToken);

@@ -4,14 +4,15 @@ namespace HaAgent.Runtime;
 
 /// <summary>A time provider whose timers fire on a dedicated thread.</summary>
 /// <remarks>
-/// .NET timers fire on the thread pool. If the pool is starved, the HA loop would sleep past the expiry of its lease
-/// while PostgreSQL still accepts writes (invariant S2 in docs/invariants.md). .NET timers also stop while the machine
-/// is suspended, and these do not. Callbacks run sequentially, so they must be short.
+/// .NET timers fire on the thread pool. If the pool were starved, the HA loop would sleep past the expiry of its lease
+/// while PostgreSQL still accepts writes (invariant S2 in docs/invariants.md). Also, .NET timers stop while the machine
+/// is suspended, whereas the timers of this class keep counting. Callbacks run sequentially, so they must be short.
 /// </remarks>
 internal sealed class AlarmThread : TimeProvider, IDisposable
 {
     /// <summary>
-    /// The scheduling delay of this thread that the safety proof allows for on an overloaded machine.
+    /// The longest scheduling delay of this thread, even on an overloaded machine, that is assumed when the timing
+    /// settings are checked for safety.
     /// </summary>
     internal static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(1);
 

@@ -6,8 +6,9 @@ namespace HaAgent.Runtime;
 /// The agent's clock. Timestamps come from CLOCK_BOOTTIME, which keeps running while the machine is suspended.
 /// </summary>
 /// <remarks>
-/// On Linux, .NET uses CLOCK_MONOTONIC, so after a suspend an expired lease would still appear valid. Timers are the
-/// standard .NET timers and may fire late after a suspend, so the code they wake must check this clock.
+/// On Linux, .NET uses CLOCK_MONOTONIC, which stops during a suspend, so an expired lease would still appear valid
+/// afterwards. The timers of this class are the standard .NET timers. They may fire late after a suspend, so code that
+/// a timer wakes must check this clock.
 /// </remarks>
 internal sealed class BoottimeTimeProvider : TimeProvider
 {

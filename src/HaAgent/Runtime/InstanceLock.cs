@@ -12,8 +12,8 @@ namespace HaAgent.Runtime;
 /// </summary>
 /// <remarks>
 /// The lock is flock(2) on a file that is closed on exec, so a PostgreSQL server that outlives its agent does not keep
-/// it. The file is opened with open(2), because .NET takes its own shared flock when it opens a file, and would fail
-/// before the holder's pid could be read.
+/// the lock. The file is opened with open(2), because .NET takes its own shared flock when it opens a file. That flock
+/// would fail while another agent holds the lock, and the holder's pid could not be read.
 /// </remarks>
 internal sealed partial class InstanceLock : IDisposable
 {

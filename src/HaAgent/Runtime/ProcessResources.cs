@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace HaAgent.Runtime;
 
-/// <summary>The file descriptors and the memory of this process.</summary>
+/// <summary>Queries the file descriptor limit of this process, and releases its unused memory.</summary>
 internal static partial class ProcessResources
 {
     private const int RlimitNofile = 7;
@@ -14,8 +14,10 @@ internal static partial class ProcessResources
         return GetLimit(RlimitNofile, out var limit) == 0 ? (int)Math.Min(limit.Soft, int.MaxValue) : usualLimit;
     }
 
-    /// <summary>Returns unused memory to the kernel. Pauses all threads for some milliseconds.</summary>
-    /// <remarks>An idle agent allocates too little for a full collection, and would keep its peak size.</remarks>
+    /// <summary>Returns unused memory to the kernel. Pauses all threads for a few milliseconds.</summary>
+    /// <remarks>
+    /// An idle agent allocates too little to trigger a full collection, so it would otherwise keep its peak size.
+    /// </remarks>
     public static void ReleaseMemory()
     {
         GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);

@@ -4,10 +4,10 @@ namespace HaAgent.Runtime;
 /// Raises the minimum size of the thread pool, so that blocking work does not delay network responses.
 /// </summary>
 /// <remarks>
-/// Above its minimum, the pool adds only one or two threads per second. Hundreds of blocked calls, such as file
-/// operations on a hung disk, would delay lease renewals for minutes. Up to the minimum, threads are created on demand
-/// without delay. If even more threads block, renewals stop. The HA loop, which does not need the pool, then fences
-/// PostgreSQL before the lease expires, and systemd restarts the agent.
+/// Up to its minimum, the pool creates threads on demand without delay. Above the minimum, it adds only one or two per
+/// second, so hundreds of blocked calls, such as file operations on a hung disk, would delay lease renewals for
+/// minutes. If more than <see cref="Workers"/> threads block, renewals still stop. The HA loop, which does not need the
+/// pool, then fences PostgreSQL before the lease expires, and systemd restarts the agent.
 /// </remarks>
 internal static class ThreadPoolMinimum
 {

@@ -8,9 +8,9 @@ namespace HaAgent.Scripts;
 /// <summary>Runs callback scripts sequentially, in the order of their events.</summary>
 /// <param name="kill">See <see cref="ScriptRunner"/>.</param>
 /// <remarks>
-/// <c>on_reload</c> has its own queue: it does not start while other callbacks are running or pending, and no other
-/// callback waits for it. If a script cannot be killed, the later callbacks wait until it exits, so they run late but
-/// are not lost.
+/// <c>on_reload</c> has its own queue. It does not start while other callbacks are running or pending, and it never
+/// delays another callback. If a script has timed out and cannot be killed, the later callbacks wait until that script
+/// exits, so they run late but are not lost.
 /// </remarks>
 internal sealed class CallbackQueue(TimeProvider clock, ILogger logger, Action<Process>? kill = null)
 {
@@ -41,7 +41,8 @@ internal sealed class CallbackQueue(TimeProvider clock, ILogger logger, Action<P
                 Drop(pending => pending.Callback.ReportsRunningPrimary);
             }
 
-            // The pending on_reload would run after this callback and report a role that the server no longer has.
+            // Drop a pending on_reload that disagrees with the new callback about whether the server is a primary. It
+            // would run after the new callback, and report a role that the server no longer has.
             if (
                 _pendingReload is { Callback: var reload }
                 && (reload.Role == PostgresRole.Primary) != callback.ReportsRunningPrimary
@@ -104,7 +105,7 @@ internal sealed class CallbackQueue(TimeProvider clock, ILogger logger, Action<P
     /// <summary>Runs callbacks until the queue is empty.</summary>
     private async Task RunPendingAsync()
     {
-        // Leave the caller's lock and the event loop thread.
+        // Continue on the thread pool, outside of the lock that the caller holds.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         while (true)
         {
@@ -130,7 +131,7 @@ internal sealed class CallbackQueue(TimeProvider clock, ILogger logger, Action<P
 
     private async Task RunPendingReloadAsync()
     {
-        // Leave the caller's lock and the event loop thread.
+        // Continue on the thread pool, outside of the lock that the caller holds.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         while (true)
         {

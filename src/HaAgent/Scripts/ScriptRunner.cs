@@ -10,17 +10,17 @@ namespace HaAgent.Scripts;
 /// Runs one operator script at a time, with a timeout. When the script is killed, its child processes are killed too.
 /// </summary>
 /// <param name="kill">
-/// Kills a process tree; null uses SIGKILL. Tests use it to simulate a process that cannot be killed.
+/// Kills a process tree; null uses SIGKILL. Tests use this parameter to simulate a process that cannot be killed.
 /// </param>
 /// <remarks>
-/// The script inherits the agent's standard output and error. The agent has no pipe to read, so a daemon that the
-/// script leaves behind cannot block it.
+/// The script inherits the agent's standard output and error. The agent therefore has no pipe to read, and cannot be
+/// blocked by a daemon that the script starts.
 /// </remarks>
 internal sealed class ScriptRunner(TimeProvider clock, ILogger logger, Action<Process>? kill = null)
 {
     /// <summary>
-    /// A shell locates and executes the script. That can hang on an unresponsive mount, and inside the agent it would
-    /// block signal handling and the start of every other process.
+    /// The script is started through a shell, because locating and executing a file can hang on an unresponsive mount.
+    /// Inside the agent, such a hang would block signal handling and the start of every other process.
     /// </summary>
     private static readonly string[] ShellArguments = ["-c", "exec \"$@\"", "sh"];
 
@@ -30,18 +30,19 @@ internal sealed class ScriptRunner(TimeProvider clock, ILogger logger, Action<Pr
     /// <summary>A killed process that still exists after this time is considered stuck.</summary>
     private static readonly TimeSpan KillTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Completes when the last run has exited, which may be long after it was killed.</summary>
+    /// <summary>Completes when the process of the last run has exited, which may be long after it was killed.</summary>
     public Task Completion { get; private set; } = Task.CompletedTask;
 
     /// <summary>Runs the script and logs the result.</summary>
     /// <param name="name">The name of the script in the log.</param>
     /// <param name="command">The executable and its arguments.</param>
     /// <param name="timeout">
-    /// Measured from the start of the script. Before the start, the method waits a few seconds for a previous run to
-    /// exit, and fails if it does not.
+    /// Measured from the start of the script. If a previous run has not exited, the method first waits a few seconds
+    /// for that run, and then fails.
     /// </param>
     /// <returns>
-    /// Success if the script exited with code 0 within <paramref name="timeout"/>. After that time it is killed.
+    /// Success if the script exited with code 0 within <paramref name="timeout"/>. A script that takes longer is
+    /// killed.
     /// </returns>
     /// <exception cref="OperationCanceledException">
     /// <paramref name="cancellationToken"/> was canceled. The script was killed or never started.
@@ -103,7 +104,8 @@ internal sealed class ScriptRunner(TimeProvider clock, ILogger logger, Action<Pr
         }
         catch (OperationCanceledException)
         {
-            // Do not kill on the thread that canceled. It may be the event loop thread, which is about to fence.
+            // Switch threads before killing. The cancellation may have come from the event loop thread, which must not
+            // be delayed because it may be about to fence PostgreSQL.
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
             Kill(name, running);
             Completion = WaitForKilledProcessAsync(name, pid, exit);

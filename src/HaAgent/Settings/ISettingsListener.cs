@@ -13,7 +13,7 @@ internal interface ISettingsListener
     void OnReloadStarted();
 
     /// <summary>
-    /// Passes new settings to PostgreSQL. Called while the settings are locked, so it must not block.
+    /// Passes new settings to PostgreSQL. Called while the settings are locked, so the method must not block.
     /// </summary>
     void ConfigurePostgres(PostgresOptions local, JsonObject dynamicConfig);
 

@@ -19,8 +19,12 @@ namespace HaAgent.Settings;
 /// overrides the defaults.
 /// </summary>
 /// <remarks>
-/// The HA loop calls this class on the event loop thread, where disk access is not allowed. The cache file is written
-/// and the local files are read on the thread pool.
+/// An invalid dynamic setting keeps its last good value. A cache file in the data directory preserves these values
+/// across restarts.
+/// <para>
+/// The HA loop calls this class on the event loop thread, where disk access is not allowed, so files are read and
+/// written on the thread pool.
+/// </para>
 /// </remarks>
 internal sealed class SettingsSource : ISettingsSource
 {
@@ -39,7 +43,9 @@ internal sealed class SettingsSource : ISettingsSource
     private AgentOptions _options;
     private CheckedConfig _dynamic;
 
-    /// <summary>The DCS document from which <see cref="_dynamic"/> was derived; null until one was read.</summary>
+    /// <summary>
+    /// The DCS document from which <see cref="_dynamic"/> was derived; null until a document has been read.
+    /// </summary>
     private JsonObject? _stored;
     private IParameterCatalog? _catalog;
 
@@ -74,7 +80,7 @@ internal sealed class SettingsSource : ISettingsSource
             throw error;
         }
 
-        // A cached copy means that the cluster exists, so an old error in bootstrap.dcs must not prevent the start.
+        // A cache file means that the cluster is already bootstrapped, so an error in bootstrap.dcs is only logged.
         foreach (var notice in options.Bootstrap.Errors.Select(e => e.Message).Concat(options.Bootstrap.Warnings))
         {
             HostLog.Notice(logger, notice);
@@ -98,7 +104,10 @@ internal sealed class SettingsSource : ISettingsSource
     /// </summary>
     public Func<IParameterCatalog?> Catalog { get; set; } = static () => null;
 
-    /// <summary>Raised on any thread when <see cref="Current"/> was replaced by a reload of the local files.</summary>
+    /// <summary>
+    /// Raised on any thread when <see cref="Current"/> was replaced outside of <see cref="Accept"/>, for example by a
+    /// reload of the local files.
+    /// </summary>
     public event Action? Changed;
 
     public HaSettings Current => _current;
@@ -181,8 +190,8 @@ internal sealed class SettingsSource : ISettingsSource
     }
 
     /// <summary>
-    /// Runs <paramref name="work"/> on the thread pool after <paramref name="previous"/>. The task never fails, because
-    /// the last task of the chain is not awaited.
+    /// Runs <paramref name="work"/> on the thread pool after <paramref name="previous"/>. Exceptions are logged instead
+    /// of thrown, because the last task of the chain is never awaited.
     /// </summary>
     private async Task RunAfterAsync(Task previous, Func<Task> work)
     {
@@ -346,7 +355,8 @@ internal sealed class SettingsSource : ISettingsSource
     /// </summary>
     private void RecheckAndSave(bool isCatalogNew)
     {
-        // A base backup includes the cache file of its source, which has the last good values that a new member lacks.
+        // A base backup includes the cache file of its source. That file has the last good values, which a new member
+        // lacks.
         var inherited = ReadCache();
         JsonObject? toSave;
         bool hasChanged;

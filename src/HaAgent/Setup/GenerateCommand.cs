@@ -128,7 +128,10 @@ internal static class GenerateCommand
             + server.Settings["port"];
     }
 
-    /// <summary>Writes the file. It contains passwords, so its mode is 0600 before the first byte is written.</summary>
+    /// <summary>
+    /// Writes the configuration file. The file contains passwords, so its mode is set to 0600 before the first byte is
+    /// written.
+    /// </summary>
     private static void Write(string path, string text)
     {
         try

@@ -20,7 +20,7 @@ internal sealed record DryRunResult(ImmutableArray<string> Problems, ImmutableAr
 
 /// <summary>
 /// The second stage of <c>--validate-config</c>. Finds errors that would prevent a start even though every value is
-/// well formed. It calls the same code as a real start, so the two always agree.
+/// well formed. The dry run calls the same code as a real start, so the two always agree.
 /// </summary>
 internal static class StartupDryRun
 {
@@ -98,8 +98,8 @@ internal static class StartupDryRun
     }
 
     /// <summary>
-    /// Calls <paramref name="read"/> repeatedly to collect all errors. A reader throws at its first error, so that
-    /// setting is removed before the next attempt.
+    /// Calls <paramref name="read"/> repeatedly to collect all errors. A reader throws at the first invalid setting, so
+    /// each invalid setting is removed before the next call.
     /// </summary>
     /// <returns>The result without the invalid settings; the default value if one of them is required.</returns>
     private static T? ReadCollectingErrors<T>(
@@ -118,7 +118,7 @@ internal static class StartupDryRun
             }
             catch (ConfigurationException error)
             {
-                // The setting is missing only because it was removed here, so do not report it.
+                // Do not report a setting that is missing only because this method removed it.
                 if (
                     error.Setting is { } missing
                     && removed.Exists(setting =>

@@ -2,16 +2,17 @@ namespace HaAgent.Systemd;
 
 /// <summary>Delays the exit of an agent that failed to start.</summary>
 /// <remarks>
-/// systemd restarts the agent immediately, which a running server requires. But an error that prevented one start will
-/// probably prevent the next, and without a delay the restarts would waste CPU and fill the log.
+/// The unit makes systemd restart the agent immediately, because a running PostgreSQL server must not be left
+/// unmanaged. But an error that prevented one start will probably prevent the next, and without a delay the restarts
+/// would waste CPU and fill the log.
 /// </remarks>
 internal static class RestartDelay
 {
     private static readonly TimeSpan Delay = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// Call before the process exits with an error. Does nothing outside systemd, where an operator is waiting for the
-    /// result.
+    /// Waits before the process exits with an error. Does not wait outside systemd, where an operator is waiting for
+    /// the result.
     /// </summary>
     public static Task WaitAsync() =>
         Environment.GetEnvironmentVariable("NOTIFY_SOCKET") is { Length: > 0 } ? Task.Delay(Delay) : Task.CompletedTask;

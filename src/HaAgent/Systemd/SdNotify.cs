@@ -11,8 +11,9 @@ namespace HaAgent.Systemd;
 /// set.
 /// </summary>
 /// <remarks>
-/// See sd_notify(3). Unlike the notifier of .NET, this class never blocks and never throws, even if systemd is not
-/// listening. It stores the socket path, so the variable can be removed from the environment that PostgreSQL inherits.
+/// See sd_notify(3). Unlike .NET's <c>SystemdNotifier</c>, this class never blocks and never throws, even if systemd is
+/// not listening. The class stores the socket path, so the variable can be removed from the environment that PostgreSQL
+/// inherits.
 /// </remarks>
 internal sealed class SdNotify : IDisposable
 {
@@ -76,7 +77,7 @@ internal sealed class SdNotify : IDisposable
         }
     }
 
-    /// <summary>Sends <c>READY=1</c>. If that fails, it is repeated with the next message.</summary>
+    /// <summary>Sends <c>READY=1</c>. If sending fails, <c>READY=1</c> is added to the next message.</summary>
     /// <returns>False if systemd is absent or did not accept the message.</returns>
     public bool SendReady() => SendWithStatus(ServiceState.Ready.ToString());
 

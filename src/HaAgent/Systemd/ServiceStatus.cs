@@ -62,7 +62,7 @@ internal sealed class ServiceStatus(SdNotify systemd, TimeProvider clock, ILogge
             WarnIfWatchdogTooShort(cycleInterval);
             if (_firstCycle.TrySetResult())
             {
-                systemd.SendReady(); // If this fails, it is repeated with the next message.
+                systemd.SendReady(); // If sending fails, READY=1 is added to the next message.
             }
         }
     }

@@ -6,8 +6,8 @@ namespace HaAgent.Systemd;
 /// </summary>
 /// <param name="queueToThreadPool">Queues an action to the thread pool.</param>
 /// <remarks>
-/// The HA loop fences in time even without the thread pool. But an agent whose pool stays starved cannot reach the DCS,
-/// so systemd must restart it.
+/// The HA loop fences PostgreSQL in time even without the thread pool. But an agent whose pool stays starved cannot
+/// reach the DCS, so the keepalives stop and systemd restarts the agent.
 /// </remarks>
 internal sealed class SystemdKeepalive(SdNotify systemd, TimeProvider clock, Action<Action> queueToThreadPool)
 {

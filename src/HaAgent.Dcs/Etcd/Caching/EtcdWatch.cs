@@ -10,8 +10,8 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Dcs.Etcd.Caching;
 
 /// <summary>
-/// Keeps the <see cref="KeyCache"/> current by running an <see cref="EtcdWatchSession"/> and starting a new one
-/// whenever it ends.
+/// Keeps the <see cref="KeyCache"/> current. Runs an <see cref="EtcdWatchSession"/>, and starts a new session whenever
+/// the current one ends.
 /// </summary>
 internal sealed class EtcdWatch : IAsyncDisposable
 {
@@ -49,10 +49,12 @@ internal sealed class EtcdWatch : IAsyncDisposable
     /// <summary>Raised when the cache becomes usable or too old to use.</summary>
     public event Action<DcsChange>? Changed;
 
-    /// <summary>Completes when the cache is next confirmed, or when the timing settings change.</summary>
+    /// <summary>
+    /// Completes when a read next confirms that the cache is current, or when the timing settings change.
+    /// </summary>
     public Task NextRefresh => _refresher.NextSignal;
 
-    /// <summary>The cached cluster state if it was confirmed recently enough; otherwise the last failure.</summary>
+    /// <summary>The cached cluster state if a read has recently confirmed it; otherwise the last failure.</summary>
     /// <exception cref="InvalidOperationException">The watch has failed because of an internal error.</exception>
     public DcsReading Latest
     {

@@ -11,12 +11,12 @@ using Mvccpb;
 namespace HaAgent.Dcs.Etcd.Caching;
 
 /// <summary>
-/// Reads all keys from one endpoint, and then watches them from that revision until the watch fails or can no longer be
-/// trusted.
+/// Reads all keys from one endpoint, and then watches them from the revision of that read until the watch fails or can
+/// no longer be trusted.
 /// </summary>
 /// <remarks>
-/// A watch without events can mean an idle cluster, a dead connection, or a member without a quorum. The session
-/// therefore repeats the linearizable read whenever there has been none for
+/// A watch without events can mean an idle cluster, a dead connection, or an etcd member without a quorum. The session
+/// therefore repeats the linearizable read whenever no read has happened for
 /// <see cref="HaAgent.Dcs.Etcd.Options.EtcdTiming.RefreshInterval"/>. The session ends if that read fails, or if the
 /// watch does not deliver a change that a read has found.
 /// <para>
@@ -120,8 +120,8 @@ internal sealed class EtcdWatchSession(
                 return rejection;
             }
 
-            // etcd accepts a watch that starts at a future revision, and delivers nothing until it reaches that
-            // revision.
+            // A restored etcd can be behind the revision that was read. It still accepts the watch, and then delivers
+            // nothing until it reaches that revision.
             var isBehindRead = response.Header is { Revision: > 0 } header && header.Revision < readRevision;
             if (isBehindRead || connection.TermTracker.Epoch != epoch)
             {
@@ -211,7 +211,8 @@ internal sealed class EtcdWatchSession(
     private Instant NextReadAt => (refresher.ConfirmedAt ?? Instant.Zero) + connection.Timing.RefreshInterval;
 
     /// <summary>
-    /// Returns whether the watch has delivered nothing since a read found a change at the given instant.
+    /// Returns whether a read found a change at <paramref name="missedChangeAt"/> and the watch has delivered nothing
+    /// since.
     /// </summary>
     private bool IsUndelivered(Instant? missedChangeAt) =>
         missedChangeAt is { } at && at.Ticks > Interlocked.Read(ref _deliveredAt);

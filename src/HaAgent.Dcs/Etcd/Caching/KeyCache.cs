@@ -9,9 +9,9 @@ namespace HaAgent.Dcs.Etcd.Caching;
 /// Thread-safe.
 /// </summary>
 /// <remarks>
-/// A cached key never goes back to an older revision. The result of a write is applied immediately and may be ahead of
-/// the watch. Its revision is tracked until the watch catches up, so that an older event or range read cannot undo the
-/// write.
+/// A cached key never goes back to an older revision, unless etcd was replaced or restored. The result of a write is
+/// applied immediately and may be ahead of the watch. The revision of such a key is tracked until the watch catches up,
+/// so that an older event or range read cannot undo the write.
 /// </remarks>
 internal sealed class KeyCache(NodeName self)
 {
@@ -26,7 +26,9 @@ internal sealed class KeyCache(NodeName self)
     /// <summary>The values of this process's writes that are in flight. A null value is a deletion.</summary>
     private readonly Dictionary<string, string?> _pendingWrites = new(StringComparer.Ordinal);
 
-    /// <summary>Every lease on which this member's key was seen, whichever process wrote it.</summary>
+    /// <summary>
+    /// Every lease to which this member's key has been seen attached, whichever process wrote the key.
+    /// </summary>
     private readonly HashSet<long> _memberLeases = [];
 
     private long _epoch = NoEpoch;
@@ -68,7 +70,8 @@ internal sealed class KeyCache(NodeName self)
     }
 
     /// <summary>
-    /// Returns whether this member's key was ever attached to the lease, even if it has been overwritten since.
+    /// Returns whether this member's key was ever seen attached to the lease, even if the key has since been
+    /// overwritten.
     /// </summary>
     public bool WasMemberKeyAttachedTo(long lease)
     {
@@ -163,8 +166,8 @@ internal sealed class KeyCache(NodeName self)
     }
 
     /// <summary>
-    /// Registers a write by this process until the result is disposed, so that the resulting watch event does not wake
-    /// the HA loop.
+    /// Registers a write by this process, so that the watch event for the write does not wake the HA loop. Dispose the
+    /// returned object when the write has finished.
     /// </summary>
     public IDisposable BeginOwnWrite(string name, string? value)
     {
@@ -226,10 +229,10 @@ internal sealed class KeyCache(NodeName self)
         var isOwnMemberKey = name == DcsKeys.GetMemberKeyName(self) && after is { Lease: not 0 };
         return name switch
         {
-            // A recreated key or another lease means a new leader, even if the name is the same.
+            // A recreated key or a different lease means a new leader, even if the name is the same.
             DcsKeys.Leader => hasNewValue || (!isOwnWrite && hasNewIdentity),
 
-            // This process writes these keys from the REST API, so the HA loop must be notified of own writes too.
+            // The REST API of this process writes these keys, so the HA loop must also be notified of local writes.
             DcsKeys.Failover or DcsKeys.Config => hasNewValue,
             _ => hasNewValue && !isOwnWrite && !isOwnMemberKey,
         };

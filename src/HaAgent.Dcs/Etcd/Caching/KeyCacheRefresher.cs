@@ -24,7 +24,8 @@ internal sealed record PrefixReadResult(ImmutableArray<StoredKey> Keys, Response
 /// </summary>
 /// <remarks>
 /// The watch uses such a read to verify the cache, and a lease renewal uses one to confirm the leader key. On the
-/// leader, the renewals therefore make further reads unnecessary. The keys total only a few kilobytes.
+/// leader, the renewals therefore make separate reads for the watch unnecessary. Reading all keys is cheap, because
+/// they total only a few kilobytes.
 /// </remarks>
 internal sealed class KeyCacheRefresher(EtcdConnection connection, KeyCache cache, DcsKeys keys)
 {
@@ -97,8 +98,8 @@ internal sealed class KeyCacheRefresher(EtcdConnection connection, KeyCache cach
         var read = new PrefixReadResult(stored, range.Header);
         if (cached.IsNewerThan(read))
         {
-            // A linearizable read cannot be older than what was cached when it was sent. etcd must have been wiped or
-            // restored from a backup, although its cluster ID and Raft term do not show it.
+            // A linearizable read cannot be older than what was cached when the read was sent. etcd must have been
+            // wiped or restored from a backup, even if its cluster ID and Raft term look unchanged.
             connection.TermTracker.EndEpoch(cached.Epoch, range.Header);
         }
 

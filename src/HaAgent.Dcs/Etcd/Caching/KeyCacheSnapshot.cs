@@ -11,8 +11,9 @@ internal sealed record KeyCacheSnapshot(long Epoch, long Revision, ImmutableArra
     /// Returns whether the cache is newer than the result of the read, which proves that etcd has lost data.
     /// </summary>
     /// <remarks>
-    /// Comparing the global revision is not enough, because <c>--bump-revision</c> and other clients of a restored etcd
-    /// raise it. A missing key proves nothing, because the key may have been deleted.
+    /// Comparing the global revision is not enough, because the revision of a restored etcd can be raised by
+    /// <c>--bump-revision</c> or by writes of other clients. A missing key proves nothing, because the key may have
+    /// been deleted.
     /// </remarks>
     public bool IsNewerThan(PrefixReadResult read) =>
         read.Header.Revision < Revision

@@ -2,9 +2,9 @@ namespace HaAgent.Dcs.Etcd.Client;
 
 /// <summary>Divides the time budget of an operation into attempts on the available endpoints.</summary>
 /// <remarks>
-/// With a budget of 10 s, one endpoint gets 3 attempts of 3.33 s, two endpoints get 2 attempts of 2.5 s each, three get
-/// one attempt of 3.33 s each, and five get one attempt of 2 s each. An attempt is shorter than one second only if the
-/// whole budget is.
+/// For example, a budget of 10 s gives a single endpoint 3 attempts of 3.33 s. Two endpoints get 2 attempts of 2.5 s
+/// each, three get one attempt of 3.33 s each, and five get one attempt of 2 s each. An attempt lasts at least one
+/// second, unless the whole budget is shorter.
 /// </remarks>
 internal readonly record struct AttemptPlan(int Attempts, TimeSpan AttemptTimeout)
 {

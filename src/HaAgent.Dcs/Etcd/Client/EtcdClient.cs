@@ -12,8 +12,8 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Dcs.Etcd.Client;
 
 /// <summary>
-/// Reads and writes the keys of one cluster in etcd. <c>haagentctl</c> uses this class directly; the agent's DCS adds a
-/// lease and a watch to it.
+/// Reads and writes the keys of one cluster in etcd. <c>haagentctl</c> uses this class directly. The agent uses it
+/// through <see cref="EtcdDcs"/>, which adds a lease and a watch.
 /// </summary>
 /// <remarks>
 /// The client does no background work, and all reads are linearizable. Every call returns by its deadline. Network and
@@ -111,7 +111,8 @@ public sealed class EtcdClient : IDisposable
         WriteAsync(
             record,
             EtcdRequests.Create(_keys.GetPath(record), value, lease: 0),
-            // Reading back an empty value proves nothing, because another node may have written it.
+            // Reading back an empty value does not prove that this write succeeded: another node may have written the
+            // same empty value.
             key => value.Length > 0 && key?.Value == value,
             deadline,
             cancellationToken
@@ -150,7 +151,8 @@ public sealed class EtcdClient : IDisposable
         var claim = keys.GetValueOrDefault(DcsKeys.Initialize);
         var ownMemberKey = keys.GetValueOrDefault(DcsKeys.GetMemberKeyName(self));
 
-        // The claim transaction also rewrites this node's member key, so both keys have the same revision.
+        // The claim transaction also rewrites this node's member key, so the claim is this node's if both keys have the
+        // same revision.
         return claim is { Value: "" } && claim.ModRevision == ownMemberKey?.ModRevision
             ? new EtcdWriteResult(WriteOutcome.Written, range.Header.Revision, claim)
             : write;
@@ -329,8 +331,8 @@ public sealed class EtcdClient : IDisposable
         CancellationToken cancellationToken
     )
     {
-        // Bootstrap and synchronous replication depend on these two keys, so their writes are retried. The other keys
-        // are written again later anyway.
+        // Bootstrap and synchronous replication depend on the initialize and sync keys, so those writes are retried.
+        // The other keys are written again later anyway.
         var retryMode = record is DcsRecord.Initialize or DcsRecord.Sync
             ? EtcdRetryMode.UntilDeadline
             : EtcdRetryMode.Once;

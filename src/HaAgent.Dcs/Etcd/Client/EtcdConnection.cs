@@ -11,7 +11,7 @@ namespace HaAgent.Dcs.Etcd.Client;
 
 /// <summary>
 /// Sends requests to an etcd cluster. Handles endpoint selection, timeouts, retries and authentication, and rejects
-/// responses from members with a stale Raft term.
+/// responses from etcd members with a stale Raft term.
 /// </summary>
 internal sealed class EtcdConnection : IDisposable
 {
@@ -86,8 +86,8 @@ internal sealed class EtcdConnection : IDisposable
     public TimeSpan AttemptTimeout => AttemptPlan.Create(_timing.RetryTimeout, Endpoints.Count).AttemptTimeout;
 
     /// <summary>
-    /// Runs an operation, and retries it as the retry mode allows until it has a definite result or the deadline
-    /// passes.
+    /// Runs an operation. If the retry mode allows, retries the operation until it has a definite result or the
+    /// deadline passes.
     /// </summary>
     /// <returns>The definite result, or else the failure of the last attempt.</returns>
     /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
@@ -173,8 +173,8 @@ internal sealed class EtcdConnection : IDisposable
                 Login.RecordLoginStatus(reply.Status);
             }
 
-            // There is no password to log in with. With a client certificate this is not reported as a configuration
-            // error, because etcd returns the same status code right after a change to its users.
+            // There is no password to log in with. With a client certificate, the status is not recorded as a
+            // configuration error, because etcd also returns that status briefly after a change to its users.
             return reply;
         }
 
@@ -252,8 +252,8 @@ internal sealed class EtcdConnection : IDisposable
 
         RoundTrips.Add(allowedTime - (attempt.Deadline - Now));
 
-        // Skip the term check for a login. A token from a lagging member is harmless, and the read that detects a
-        // restore of etcd needs a token.
+        // Skip the term check for a login. A token from a lagging member is harmless. After a restore of etcd, the
+        // check would reject every login, and the read that detects the restore could never get a token.
         if (request is AuthenticateRequest)
         {
             return reply;
@@ -296,8 +296,8 @@ internal sealed class EtcdConnection : IDisposable
             return;
         }
 
-        // A token contains a Raft index. A restored etcd does not reject such a token, but blocks the request until its
-        // log reaches that index.
+        // Discard the auth token, because it may be the cause of the failure. A token contains a Raft index, and a
+        // restored etcd blocks any request with that token until its own log reaches the index.
         Login.ForgetToken();
         if (Endpoints.TrySwitchFrom(endpoint))
         {

@@ -19,8 +19,8 @@ internal readonly record struct LoginCalls(
 
 /// <summary>Holds the etcd credentials and the current auth token. Thread-safe.</summary>
 /// <remarks>
-/// A token becomes invalid when the user's password changes, after some minutes without use, and when the member that
-/// issued it restarts. The call that detects this logs in again within its own deadline.
+/// A token becomes invalid when the user's password changes, after a few minutes without use, and when the etcd member
+/// that issued it restarts. A call whose token is rejected logs in again within its own deadline.
 /// </remarks>
 internal sealed class EtcdLogin(EtcdUser? user, string sectionName, EtcdNotices notices, ILogger log)
 {
@@ -99,9 +99,13 @@ internal sealed class EtcdLogin(EtcdUser? user, string sectionName, EtcdNotices 
         return reply.Status;
     }
 
-    /// <summary>Logs in with the pending credentials, or with the current ones if etcd rejects those.</summary>
+    /// <summary>
+    /// Logs in with the pending credentials. Falls back to the current credentials if none are pending or etcd rejects
+    /// them.
+    /// </summary>
     /// <remarks>
-    /// The old token is kept until a new one arrives, because a concurrent call may have just obtained it.
+    /// The stored token is kept until a new one arrives, because a concurrent call may have just obtained the stored
+    /// token.
     /// </remarks>
     public async Task<GrpcStatus> AuthenticateAsync(LoginCalls calls)
     {
@@ -118,8 +122,8 @@ internal sealed class EtcdLogin(EtcdUser? user, string sectionName, EtcdNotices 
         _token = reply.Message?.Token ?? _token;
         if (reply.Status is { Origin: GrpcOrigin.Server, Code: StatusCode.FailedPrecondition })
         {
-            // Authentication is not enabled, for example after etcd was wiped. etcd may then reject any request that
-            // has a token.
+            // Authentication is not enabled, for example after etcd was wiped. Discard the token, because etcd may then
+            // reject any request that has one.
             ForgetToken();
         }
 

@@ -15,8 +15,8 @@ internal sealed class EtcdMemberRefresher(EtcdConnection connection, ILogger log
     private bool _isVersionChecked;
 
     /// <summary>
-    /// Refreshes the member list at startup, five minutes later, then every ten TTLs, and after an endpoint failure. If
-    /// a refresh fails, the next call retries it.
+    /// Refreshes the member list at startup, five minutes later, and then at intervals of ten times <c>ttl</c>. An
+    /// endpoint failure also triggers a refresh. If a refresh fails, the next call retries it.
     /// </summary>
     public async Task RefreshIfDueAsync(EtcdAttempt attempt, CancellationToken cancellationToken)
     {

@@ -6,13 +6,13 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Dcs.Etcd.Discovery;
 
 /// <summary>
-/// The channel of the placeholder endpoint <c>srv://domain</c>. Every call on this channel starts an SRV lookup and
-/// then fails, so that the caller retries on the discovered endpoints.
+/// The channel of the placeholder endpoint <c>srv://domain</c>. A call on this channel starts an SRV lookup unless one
+/// is running, and then fails, so that the caller retries on the discovered endpoints.
 /// </summary>
 /// <remarks>
-/// The placeholder is used at startup and after all other endpoints have failed. Because the call may be a lease
-/// renewal, the lookup runs in the background. A call waits for the lookup only if no other endpoint is known, and for
-/// at most one second.
+/// The placeholder is used at startup and after all other endpoints have failed. The lookup runs in the background,
+/// because the call may be a lease renewal that must not be delayed. A call waits for the lookup only if no other
+/// endpoint is known, and for at most one second.
 /// </remarks>
 internal sealed class SrvChannel(SrvDiscovery discovery, EtcdEndpoints endpoints, TimeProvider clock, ILogger log)
     : IGrpcChannel

@@ -67,8 +67,8 @@ internal sealed class SrvDiscovery(EtcdOptions options, SrvResolver dns, TimePro
     private static bool UsesTls(string service) => service.EndsWith(TlsSuffix, StringComparison.Ordinal);
 
     /// <summary>
-    /// Asks the peers for the client URLs of all members. This is needed for the <c>etcd-server</c> records, which
-    /// contain peer ports, not client ports.
+    /// Fetches the client URLs of all members from the etcd peer API. The <c>etcd-server</c> records need this step,
+    /// because they contain peer ports, not client ports.
     /// </summary>
     private async Task<ImmutableArray<Uri>> FetchClientUrlsAsync(
         ImmutableArray<Uri> peers,

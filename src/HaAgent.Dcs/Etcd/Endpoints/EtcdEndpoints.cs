@@ -26,7 +26,7 @@ internal sealed class EtcdEndpoints : IDisposable
         _current = GetOrAddEndpoint(configured[0]);
     }
 
-    /// <summary>The endpoint that all calls use until one of them fails on it.</summary>
+    /// <summary>The endpoint that all calls use. It changes when a call to it fails.</summary>
     public EtcdEndpoint Current
     {
         get
@@ -62,7 +62,9 @@ internal sealed class EtcdEndpoints : IDisposable
         }
     }
 
-    /// <summary>Returns the current endpoint, and a token that is canceled on the switch to another endpoint.</summary>
+    /// <summary>
+    /// Returns the current endpoint, and a token that is canceled when another endpoint becomes current.
+    /// </summary>
     public (EtcdEndpoint Endpoint, CancellationToken Switched) GetCurrentWithToken()
     {
         lock (_lock)

@@ -19,8 +19,13 @@ namespace HaAgent.Dcs.Etcd.Locking;
 /// Implements the leader lock as an etcd key attached to this process's lease. Calls must not overlap.
 /// </summary>
 /// <remarks>
-/// Every attempt checks the key in etcd and does not rely on earlier attempts. If a reply is lost, the next attempt
-/// therefore finds the result: this node's name on this process's lease, which no other process can have written.
+/// Every attempt checks the key in etcd and does not rely on earlier attempts, so a lost reply is harmless. If the
+/// write was applied, the next attempt finds this node's name on this process's lease, which no other process can have
+/// written.
+/// <para>
+/// The "name check" runs at startup, and verifies that no other agent uses this node's name; see
+/// <see cref="INameConflictDcs"/>.
+/// </para>
 /// </remarks>
 internal sealed class EtcdLeaderLock(
     EtcdClient client,
@@ -47,7 +52,8 @@ internal sealed class EtcdLeaderLock(
     private readonly HashSet<long> _ownLeases = [];
 
     /// <summary>
-    /// Whether this process has ever held the lock. If so, no key of an earlier agent process remains to be taken over.
+    /// Whether this process has ever held the lock. If so, a leader key on an unknown lease cannot be left over from an
+    /// earlier agent process, unless etcd was restored.
     /// </summary>
     private bool _hasHeld;
 
@@ -62,7 +68,8 @@ internal sealed class EtcdLeaderLock(
     private volatile LeaderTenure? _tenure;
 
     /// <summary>
-    /// Identifies the leader key as last confirmed; null if this process is not known to hold the lock.
+    /// The lease and create revision of the leader key when it was last confirmed; null if this process is not known to
+    /// hold the lock.
     /// </summary>
     public LeaderTenure? Tenure => _tenure;
 
@@ -208,8 +215,8 @@ internal sealed class EtcdLeaderLock(
     private bool MayBeRestored => _connection.TermTracker.Epoch != _heldInEpoch;
 
     /// <summary>
-    /// Returns whether another process has written this node's member key with this lease since the name check. Two
-    /// agents that start at the same time both pass that check, because neither has written a key yet.
+    /// Returns whether another process has attached this node's member key to the lease after the name check. That can
+    /// happen when two agents start at the same time: both pass the check, because neither has written a key yet.
     /// </summary>
     private bool IsLeaseOfLaterAgent(long leaseId) =>
         _inheritedLeases is { } inherited && !inherited.Contains(leaseId) && _cache.WasMemberKeyAttachedTo(leaseId);
@@ -254,8 +261,8 @@ internal sealed class EtcdLeaderLock(
             return GrpcReply<LeaseResult>.Failed(renewed.Status);
         }
 
-        // This linearizable read starts after the keepalive response. If both have the same Raft term, the member that
-        // renewed the lease was not a deposed etcd leader.
+        // This linearizable read starts after the keepalive response. If the read and the keepalive have the same Raft
+        // term, the etcd member that renewed the lease was not a deposed etcd leader.
         var reply = await refresher.RefreshAsync(EtcdChannelKind.Lease, attempt, cancellationToken);
         if (reply.Message is not { } read)
         {
@@ -307,7 +314,9 @@ internal sealed class EtcdLeaderLock(
         );
     }
 
-    /// <summary>Writes the leader key without regard to any earlier tenure of this process.</summary>
+    /// <summary>
+    /// Forgets any earlier ownership of the lock, and writes the leader key with the given transaction.
+    /// </summary>
     private Task<LeaseResult> StartTenureAsync(
         Func<long, TxnRequest> buildTransaction,
         Instant deadline,
@@ -370,7 +379,9 @@ internal sealed class EtcdLeaderLock(
         return GrpcReply<LeaseResult>.Failed(GrpcStatus.Unconfirmed($"lease {current.Id:x} no longer exists"));
     }
 
-    /// <summary>Determines whether this process holds the lock, from a key that was read after a renewal.</summary>
+    /// <summary>
+    /// Determines whether this process holds the lock. The key must have been read after the lease was renewed.
+    /// </summary>
     private GrpcReply<LeaseResult> Evaluate(StoredKey? key, EtcdLeaseState current, ResponseHeader header)
     {
         if (header.ClusterId != current.ClusterId)

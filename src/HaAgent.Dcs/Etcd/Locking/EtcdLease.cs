@@ -39,7 +39,7 @@ internal sealed record EtcdLeaseState(
 /// </summary>
 /// <remarks>
 /// Each keepalive uses its own gRPC stream with one request and one response, so a response cannot be matched to the
-/// wrong request. The stream is reset at the deadline, which discards a late response.
+/// wrong request. The stream is reset at the deadline, so a late response is discarded.
 /// </remarks>
 internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
 {
@@ -49,7 +49,7 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
     public EtcdLeaseState? Current => _current;
 
     /// <summary>
-    /// Renews the lease, or gets a new one if there is none, it has expired, or <c>ttl</c> has changed.
+    /// Renews the lease. Gets a new lease instead if there is none, the lease has expired, or <c>ttl</c> has changed.
     /// </summary>
     public Task<GrpcReply<EtcdLeaseState>> RenewOrGrantAsync(
         EtcdAttempt attempt,
@@ -170,7 +170,7 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
 
         if (found?.RequestedTtl == connection.Timing.Ttl)
         {
-            // Another caller was faster. The lease granted here expires unused.
+            // A concurrent call has already stored a suitable lease. The lease granted here expires unused.
             return GrpcReply<EtcdLeaseState>.Success(found);
         }
 
@@ -211,8 +211,8 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
 
         if (response.Header.ClusterId != lease.ClusterId)
         {
-            // Another etcd cluster responded. Treat the lease as expired, even if that cluster has restored it from a
-            // snapshot.
+            // Another etcd cluster responded. Treat the lease as expired, even if that cluster has restored the lease
+            // from a snapshot.
             return GrpcReply<EtcdLeaseState>.Success(lease with { GuaranteedTtl = TimeSpan.Zero });
         }
 

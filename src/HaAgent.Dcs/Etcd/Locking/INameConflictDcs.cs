@@ -7,7 +7,9 @@ namespace HaAgent.Dcs.Etcd.Locking;
 /// <param name="RaftTerm">The Raft term in the response. A new etcd leader restarts the TTL of every lease.</param>
 public sealed record LeaseTimeToLive(TimeSpan Remaining, ulong RaftTerm);
 
-/// <summary>The DCS operations with which a starting agent checks whether another agent uses its member name.</summary>
+/// <summary>
+/// The DCS operations that a starting agent uses to check whether another agent has the same member name.
+/// </summary>
 public interface INameConflictDcs
 {
     /// <summary>

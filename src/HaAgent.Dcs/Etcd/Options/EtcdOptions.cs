@@ -47,7 +47,7 @@ public sealed class EtcdOptions
     internal bool RequiresTls { get; init; }
 
     /// <summary>
-    /// Returns whether an advertised client URL may be used. If TLS is required, only HTTPS URLs may.
+    /// Returns whether an advertised client URL may be used. If TLS is required, only HTTPS URLs are allowed.
     /// </summary>
     internal bool IsUrlAllowed(Uri url) => !RequiresTls || url.Scheme == Uri.UriSchemeHttps;
 

@@ -86,7 +86,8 @@ internal sealed class EtcdOptionsReader(JsonObject section, string sectionName)
     private string? FindTlsFileSetting() => Array.Find(TlsFileSettings, name => GetText(name) is not null);
 
     /// <summary>
-    /// Rejects TLS settings that the endpoint would ignore, so that they never result in a plaintext connection.
+    /// Rejects TLS settings if the endpoint is plain HTTP. Otherwise an operator who configured TLS would get a
+    /// plaintext connection without noticing.
     /// </summary>
     private void RejectUnusedTlsSettings(Uri endpoint)
     {

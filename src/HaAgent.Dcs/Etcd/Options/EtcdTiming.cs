@@ -13,11 +13,12 @@ public sealed record EtcdTiming(TimeSpan Ttl, TimeSpan LoopWait, TimeSpan RetryT
 
     private static readonly TimeSpan MaxLoopWait = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long after the last read the keys are read again.</summary>
+    /// <summary>The time from one read of the keys to the next.</summary>
     /// <remarks>
-    /// The interval is one second longer than the leader's renewal interval, so the leader needs no reads besides its
-    /// renewals. With the default settings it is also short enough that the other nodes detect a failed etcd member
-    /// before the leader's lease expires, which matters when both ran on the same host.
+    /// The interval is one second longer than the leader's renewal interval. Each renewal also reads the keys, so the
+    /// leader needs no other reads. With the default settings, the interval is also short enough that the other nodes
+    /// detect a failed etcd member before the leader's lease expires. That matters when the etcd member and the leader
+    /// ran on the same failed host.
     /// </remarks>
     public TimeSpan RefreshInterval => (LoopWait < MaxLoopWait ? LoopWait : MaxLoopWait) + TimeSpan.FromSeconds(1);
 

@@ -26,8 +26,8 @@ internal enum EtcdStatusKind
     NeedsLogin,
 
     /// <summary>
-    /// The server rejected the request permanently, for example because it is out of space. This proves nothing about
-    /// the stored keys.
+    /// The server rejected the request permanently, for example because it is out of space. The rejection proves
+    /// nothing about the stored keys.
     /// </summary>
     Refused,
 }

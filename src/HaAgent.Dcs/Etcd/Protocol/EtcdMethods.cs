@@ -9,8 +9,8 @@ namespace HaAgent.Dcs.Etcd.Protocol;
 internal static class EtcdMethods
 {
     /// <summary>
-    /// etcd defines LeaseKeepAlive as a bidirectional stream. A stream with one request and one response is identical
-    /// on the wire to a unary call.
+    /// LeaseKeepAlive, declared as a unary method. etcd defines it as a bidirectional stream, but a stream with one
+    /// request and one response is identical on the wire to a unary call.
     /// </summary>
     private static readonly Method<LeaseKeepAliveRequest, LeaseKeepAliveResponse> UnaryKeepAlive = new(
         MethodType.Unary,

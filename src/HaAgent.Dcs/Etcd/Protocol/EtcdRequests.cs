@@ -45,8 +45,8 @@ internal static class EtcdRequests
     /// The keys that a leader writes, each with its revision at the time of the decision (0 if it was absent).
     /// </param>
     /// <remarks>
-    /// The request may reach etcd long after the decision. A leader in between would have changed the <c>status</c> key
-    /// or, in failsafe mode, the <c>failsafe</c> key.
+    /// The request may reach etcd long after the decision. Any leader in the meantime would have changed the
+    /// <c>status</c> key or, in failsafe mode, the <c>failsafe</c> key, which makes the transaction fail.
     /// </remarks>
     public static TxnRequest Acquire(
         string path,
@@ -62,8 +62,8 @@ internal static class EtcdRequests
 
     /// <summary>Creates an empty <c>initialize</c> key, and rewrites this node's member key unchanged.</summary>
     /// <remarks>
-    /// An empty value does not identify its writer. Writing both keys in one revision does, because each node writes
-    /// only its own member key.
+    /// An empty value does not identify its writer. The rewritten member key does: it gets the same revision as the
+    /// <c>initialize</c> key, and each node writes only its own member key.
     /// </remarks>
     public static TxnRequest ClaimBootstrap(string path, string memberPath, StoredKey member) =>
         Transaction(
@@ -81,13 +81,14 @@ internal static class EtcdRequests
         Transaction([HasVersion(path, modRevision)], [PutOp(path, value, lease), ReadOp(path)], [ReadOp(path)]);
 
     /// <summary>
-    /// Writes or deletes a key, provided that it has this revision and the leader key still belongs to
+    /// Writes or deletes a key, provided that the key has the expected revision and the leader key still belongs to
     /// <paramref name="tenure"/>.
     /// </summary>
     /// <param name="value">The new value, or null to delete the key.</param>
     /// <param name="modRevision">The expected revision; 0 means that the key is absent.</param>
     /// <remarks>
-    /// The request may reach etcd long after the decision, when another leader has already relied on the old value.
+    /// The request may reach etcd late, when another leader has already relied on the old value. The conditions on the
+    /// leader key make such a request fail.
     /// </remarks>
     public static TxnRequest SetAsLeader(
         string path,

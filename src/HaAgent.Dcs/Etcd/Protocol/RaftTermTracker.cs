@@ -4,18 +4,20 @@ using HaAgent.Dcs.Grpc;
 namespace HaAgent.Dcs.Etcd.Protocol;
 
 /// <summary>The epoch and the Raft term that the client knew at one moment.</summary>
+/// <param name="Epoch">See <see cref="RaftTermTracker.Epoch"/>.</param>
 /// <param name="Term">The highest Raft term seen in this epoch.</param>
 internal readonly record struct KnownTerm(long Epoch, ulong Term);
 
 /// <summary>
 /// Tracks the Raft term and the cluster ID in etcd's responses, to distinguish a lagging member from an etcd cluster
-/// that was restored or replaced. Both respond with a lower Raft term.
+/// that was restored or replaced. Both can respond with a lower Raft term. Each detected restore or replacement starts
+/// a new epoch.
 /// </summary>
 /// <remarks>
-/// A linearizable read needs a quorum, so its term is at least as high as any term that was known when it was sent. If
-/// it is lower, the cluster was restored or wiped. Any other response with a lower term is rejected, because it may
-/// come from a member that missed the last election. The HA loop acts on a new epoch, so only definite proof may start
-/// one.
+/// A linearizable read needs a quorum, so its term is at least as high as any term that was known when the read was
+/// sent. If the term is lower, the cluster was restored or wiped. Any other response with a lower term is rejected,
+/// because it may come from a member that missed the last election. The HA loop treats a new epoch as data loss in the
+/// DCS, so only definite proof may start one.
 /// </remarks>
 internal sealed class RaftTermTracker
 {
@@ -24,8 +26,8 @@ internal sealed class RaftTermTracker
     private KnownTerm _known;
 
     /// <summary>
-    /// The current epoch and term. Read this before sending a request, and pass it to <see cref="CheckHeader"/> with
-    /// the response.
+    /// The current epoch and term. Read this value before sending a request, and pass it to <see cref="CheckHeader"/>
+    /// with the response.
     /// </summary>
     public KnownTerm Known
     {

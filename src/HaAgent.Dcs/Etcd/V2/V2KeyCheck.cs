@@ -42,7 +42,10 @@ internal static class V2KeyCheck
     private const int KeyNotFound = 100; // The errorCode in the body of etcd's 404 response.
     private const int MaxResponseBytes = 1 << 24; // The keys of a cluster total a few kilobytes.
 
-    /// <summary>The result from one member. If the member has several addresses, the lowest value applies.</summary>
+    /// <summary>
+    /// The result from one member, from most to least conclusive. If the member has several addresses, the most
+    /// conclusive result applies.
+    /// </summary>
     internal enum Answer
     {
         HasKeys,
@@ -57,8 +60,8 @@ internal static class V2KeyCheck
     /// advertise it.
     /// </param>
     /// <param name="isProxy">
-    /// Whether that URL is a proxy. Any member may be behind a proxy, so the URL is then returned as an additional
-    /// entry.
+    /// Whether <paramref name="responder"/> is a proxy. A proxy may forward to any member, so its URL is returned as a
+    /// separate entry.
     /// </param>
     internal static ImmutableArray<ImmutableArray<Uri>> GetMemberAddresses(
         MemberListResponse list,
@@ -221,7 +224,8 @@ internal static class V2KeyCheck
     }
 
     /// <summary>
-    /// Returns whether a node is a key or a directory with a key below it. Empty directories do not count.
+    /// Returns whether a node of the v2 key tree is a key, or a directory with a key below it. Empty directories do not
+    /// count.
     /// </summary>
     private static bool ContainsKey(JsonElement node) =>
         node.TryGetProperty("dir", out var directory) && directory.ValueKind == JsonValueKind.True

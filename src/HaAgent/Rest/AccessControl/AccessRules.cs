@@ -49,6 +49,7 @@ internal sealed class AccessRules
         return new AccessRules(options, allowlist, members);
     }
 
+    /// <summary>Checks whether a state-changing request is allowed.</summary>
     /// <param name="includeMembers">
     /// Whether <c>restapi.allowlist_include_members</c> applies. False for requests that must work while the member
     /// list may be stale.
@@ -92,8 +93,8 @@ internal sealed class AccessRules
     {
         if (cluster is null)
         {
-            // The agent was restarted during the outage. Rejecting the request would demote the real leader, and this
-            // node cannot take part in an election anyway.
+            // The agent has not read the DCS since it started, so the name cannot be checked. Rejecting the request
+            // would demote the real leader, and this node cannot take part in an election anyway.
             return null;
         }
 
@@ -104,8 +105,9 @@ internal sealed class AccessRules
             return holdsLock ? null : HttpReply.Text(403, "Access is denied: no member has this name");
         }
 
-        // Credentials or an allowlist already identify the leader, even behind NAT. An unprotected API lets any client
-        // block a failover by pausing the cluster, so an address check there would only lock out a leader behind NAT.
+        // Credentials or an allowlist already identify the leader, even behind NAT. On an unprotected API, any client
+        // can block a failover anyway by pausing the cluster, so an address check would only lock out a leader behind
+        // NAT. That leaves one case to check: an API protected only by allowlist_include_members.
         var skipsAddressCheck = !IsProtected || RequiresCredentials || _allowlist.IsConfigured;
         var isAdmitted =
             skipsAddressCheck
@@ -124,8 +126,8 @@ internal sealed class AccessRules
     }
 
     /// <summary>
-    /// Requests with forwarding headers do not count, because a local reverse proxy connects from loopback on behalf of
-    /// other hosts.
+    /// Whether the request comes from a loopback address. Requests with forwarding headers do not count, because a
+    /// local reverse proxy connects from loopback on behalf of other hosts.
     /// </summary>
     private static bool IsFromLoopback(RestRequest request) =>
         request.RemoteAddress is { } address

@@ -9,7 +9,7 @@ namespace HaAgent.Rest.AccessControl;
 /// <param name="unresolved">Names without an address at load time. They are looked up again on demand.</param>
 internal sealed class Allowlist(List<IPNetwork> networks, List<string> unresolved, MemberAddressCache resolver)
 {
-    /// <summary>Also true if no entry resolves, in which case every address is denied.</summary>
+    /// <summary>Whether the allowlist has entries. If none of them resolves, every address is denied.</summary>
     public bool IsConfigured => networks.Count > 0 || unresolved.Count > 0;
 
     public bool AllowsAllAddresses => networks.Exists(network => network.PrefixLength == 0);

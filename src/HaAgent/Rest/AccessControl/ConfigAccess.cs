@@ -23,8 +23,8 @@ internal sealed record ConfigAccess(bool CanSeeSecrets, bool CanChangeCommands, 
     }
 
     /// <summary>
-    /// Whether <see cref="AuthorizeChange"/> reads the stored document. If so, the write must fail if that document has
-    /// changed in the meantime.
+    /// Whether the result of <see cref="AuthorizeChange"/> depends on the stored document. If so, the caller must write
+    /// with compare-and-set, so that a concurrent change cannot invalidate the check.
     /// </summary>
     public bool DependsOnStored(JsonObject proposed) => !CanChangeCommands || SecretMask.ContainsMask(proposed);
 
@@ -65,9 +65,10 @@ internal sealed record ConfigAccess(bool CanSeeSecrets, bool CanChangeCommands, 
         return null;
     }
 
-    /// <returns>
-    /// An error message that names the new settings that this member would ignore; null if there are none.
-    /// </returns>
+    /// <summary>
+    /// Finds settings that the proposed document adds or changes, and that the command policy of this member forbids.
+    /// </summary>
+    /// <returns>An error message that names those settings; null if there are none.</returns>
     public string? DescribeForbiddenSettings(JsonObject? stored, JsonObject proposed)
     {
         var forbidden = CommandSetting.FormatPaths(

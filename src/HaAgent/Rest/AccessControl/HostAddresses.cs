@@ -54,7 +54,10 @@ internal sealed class MemberAddressCache(TimeProvider clock, ILogger logger)
 {
     private static readonly TimeSpan CacheDuration = TimeSpan.FromSeconds(30);
 
-    /// <summary>Short, so that one lost DNS response does not lock a leader out of failsafe mode.</summary>
+    /// <summary>
+    /// Failed lookups are cached only briefly, so that one lost DNS response does not lock a leader out of failsafe
+    /// mode.
+    /// </summary>
     private static readonly TimeSpan FailureCacheDuration = TimeSpan.FromSeconds(1);
 
     private readonly ConcurrentDictionary<string, (Instant Until, ImmutableArray<IPAddress> Addresses)> _cache = new();
@@ -79,7 +82,9 @@ internal sealed class MemberAddressCache(TimeProvider clock, ILogger logger)
         return false;
     }
 
-    /// <summary>Whether a connection from this address can come from the host of one of the URLs.</summary>
+    /// <summary>
+    /// Whether a connection from <paramref name="source"/> can come from the host of one of the URLs.
+    /// </summary>
     public async ValueTask<bool> IsSourceOfAsync(
         IPAddress? source,
         IEnumerable<string> urls,
@@ -101,7 +106,10 @@ internal sealed class MemberAddressCache(TimeProvider clock, ILogger logger)
         return false;
     }
 
-    /// <summary>A member that publishes 127.0.1.1 or 0.0.0.0 is on this host, and connects from 127.0.0.1.</summary>
+    /// <summary>
+    /// Whether the addresses match. A member that publishes a local address such as 127.0.1.1 or 0.0.0.0 runs on this
+    /// host and connects from 127.0.0.1, so that combination also matches.
+    /// </summary>
     private static bool CanConnectFrom(IPAddress host, IPAddress source)
     {
         var isLocal = IPAddress.IsLoopback(host) || host.Equals(IPAddress.Any) || host.Equals(IPAddress.IPv6Any);

@@ -39,8 +39,9 @@ internal sealed class OriginCheck(RestApiOptions options)
     }
 
     /// <summary>
-    /// An attacker can point their own domain at this host, which makes their page same-origin. A password or TLS
-    /// prevents that attack: the browser has no password for that domain, and rejects this agent's certificate for it.
+    /// Whether the page may belong to a DNS rebinding attack, in which attackers point their own domain at this host to
+    /// make their page same-origin. A password or TLS prevents that attack: the browser has no password for that
+    /// domain, and rejects this agent's certificate for that domain.
     /// </summary>
     private bool MayBeDnsRebinding(Uri page) =>
         options is { Authentication: null, Tls: null }

@@ -10,7 +10,7 @@ using HaAgent.Rest.Http;
 namespace HaAgent.Rest.Endpoints;
 
 /// <summary>
-/// Handles <c>PATCH /config</c> and <c>PUT /config</c>. They write directly to the DCS, and the HA loop sees the change
+/// Handles <c>PATCH /config</c> and <c>PUT /config</c>. Both write directly to the DCS, and the HA loop sees the change
 /// through its watch.
 /// </summary>
 internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoints status, ConfigValidator validator)
@@ -81,7 +81,9 @@ internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoi
         return access.CreateResponse(merged);
     }
 
-    /// <summary>Replaces the document. It uses compare-and-set only if the access check read the old one.</summary>
+    /// <summary>
+    /// Replaces the stored document. Uses compare-and-set only if the access check depends on the stored document.
+    /// </summary>
     public async ValueTask<HttpReply> PutAsync(
         JsonElement body,
         ConfigAccess access,

@@ -48,7 +48,7 @@ internal sealed class ConfigValidator(Func<IParameterCatalog?> getCatalog)
         return ValueTask.FromResult(CreateRejection(422, invalid) ?? HttpReply.Text(200, "The configuration is valid"));
     }
 
-    // Plain text, because the lines quote the request.
+    // The response is plain text, because the messages quote the request and must not be interpreted as HTML.
     private static HttpReply? CreateRejection(int code, IReadOnlyList<InvalidSetting> invalid) =>
         invalid.Count == 0
             ? null

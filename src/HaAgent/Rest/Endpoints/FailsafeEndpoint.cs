@@ -13,8 +13,8 @@ using HaAgent.Rest.Status;
 namespace HaAgent.Rest.Endpoints;
 
 /// <summary>
-/// Handles <c>POST /failsafe</c>, with which a leader that cannot reach the DCS asks this member for a failsafe
-/// acknowledgement.
+/// Handles <c>POST /failsafe</c>. A leader that cannot reach the DCS sends this request to every member. By
+/// acknowledging it, this member promises not to take the leader lock for <c>ttl</c>.
 /// </summary>
 internal sealed class FailsafeEndpoint(
     RequestQueue requestQueue,
@@ -24,7 +24,8 @@ internal sealed class FailsafeEndpoint(
 )
 {
     /// <summary>
-    /// The leader waits 2 s for the response. A later promise would block this node without helping the leader.
+    /// How long to wait for the HA loop. The leader waits only 2 s for the response, so a later promise would keep this
+    /// node out of elections without helping the leader.
     /// </summary>
     private static readonly TimeSpan LoopTimeout = TimeSpan.FromSeconds(1.5);
 
@@ -70,7 +71,9 @@ internal sealed class FailsafeEndpoint(
         return name.GetString() is { Length: > 0 } text && PrintableText.IsName(text) ? text : null;
     }
 
-    /// <summary>Ignores the age of the state, because a DCS outage can last longer than <c>ttl</c>.</summary>
+    /// <summary>
+    /// Returns the last known cluster state, however old, because a DCS outage can last longer than <c>ttl</c>.
+    /// </summary>
     private ClusterState? GetLastKnownCluster() =>
         (dcs.Latest as DcsReading.Available)?.Cluster ?? statusCache.Status?.Cluster ?? statusCache.Status?.LastCluster;
 

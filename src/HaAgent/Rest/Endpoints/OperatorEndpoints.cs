@@ -72,7 +72,7 @@ internal sealed class OperatorEndpoints(
             return HttpReply.Text(404, "no switchover is scheduled");
         }
 
-        // Like Patroni, write an empty value instead of deleting the key, because its watchers wait for a changed
+        // Like Patroni, write an empty object instead of deleting the key, because Patroni members watch for a changed
         // value.
         var outcome = await dcs.WriteAsync(
             DcsRecord.Failover,

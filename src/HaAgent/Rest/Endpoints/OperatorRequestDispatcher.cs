@@ -29,8 +29,8 @@ internal sealed class OperatorRequestDispatcher(RequestQueue requestQueue, TimeP
             return QueueFullResponse();
         }
 
-        // Withdraw a request that timed out. Otherwise it could run after the client's retry, and a repeated
-        // reinitialize would delete the new base backup.
+        // Withdraw a request that the HA loop has not evaluated in time. Otherwise the request could run in addition to
+        // the client's retry, and a second reinitialize would delete the new base backup.
         if (await WaitOrNullAsync(pending.Evaluated, AcceptTimeout, cancellationToken) is null && pending.Withdraw())
         {
             return HttpReply.Text(

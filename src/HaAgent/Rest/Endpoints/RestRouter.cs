@@ -5,8 +5,8 @@ using HaAgent.Rest.Parsing;
 namespace HaAgent.Rest.Endpoints;
 
 /// <summary>
-/// Routes a request by its method and first path segment. A GET for an unknown path is a health check, and an unknown
-/// action returns 501.
+/// Routes a request by its method and first path segment. A GET for an unknown path is treated as a health check. An
+/// unknown action (any method other than GET, HEAD or OPTIONS) returns 501.
 /// </summary>
 internal sealed class RestRouter(
     StatusEndpoints status,

@@ -16,7 +16,8 @@ internal sealed class RestartEndpoints(
 )
 {
     /// <summary>
-    /// <c>POST /restart</c>. An immediate restart responds when it has finished, however long that takes.
+    /// <c>POST /restart</c>. For an immediate restart, responds only when the restart has finished, however long that
+    /// takes.
     /// </summary>
     public async ValueTask<HttpReply> RestartAsync(RestRequest request)
     {

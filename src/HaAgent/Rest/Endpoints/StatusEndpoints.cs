@@ -41,7 +41,8 @@ internal sealed class StatusEndpoints(
         HttpReply.Json(GetHealthCode(target), statusCache.GetDocument() ?? _initialDocument);
 
     /// <summary>
-    /// An agent whose HA loop has not started yet counts as alive, because it may be waiting for the DCS.
+    /// <c>GET /liveness</c>. An agent whose HA loop has not started yet counts as alive, because the agent may be
+    /// waiting for the DCS.
     /// </summary>
     public HttpReply GetLiveness() =>
         HttpReply.StatusOnly(

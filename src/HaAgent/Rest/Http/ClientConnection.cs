@@ -15,23 +15,28 @@ namespace HaAgent.Rest.Http;
 /// </remarks>
 internal sealed class ClientConnection : ConnectionContext
 {
-    /// <summary>The estimated bytes for Kestrel's objects, the socket and one read buffer.</summary>
+    /// <summary>
+    /// The estimated memory per connection, in bytes, for Kestrel's objects, the socket and one read buffer.
+    /// </summary>
     public const int BaseCost = 16 << 10;
 
-    /// <summary>Bytes that a TLS session or handshake adds, mostly in OpenSSL.</summary>
+    /// <summary>
+    /// The additional memory, in bytes, for a TLS session or handshake. Most of it is allocated by OpenSSL.
+    /// </summary>
     public const int TlsCost = 48 << 10;
 
     /// <summary>Most responses fit into this buffer, and then need only one system call.</summary>
     public const int WriteBufferSize = 16 << 10;
 
-    /// <summary>A received byte is held in a buffer, and again as a UTF-16 string or in the copy of a body.</summary>
+    /// <summary>Each received byte is held twice: in a buffer, and in a UTF-16 string or a copy of the body.</summary>
     private const int CostPerReceivedByte = 3;
 
     /// <summary>The size of a TLS handshake, which <see cref="TlsCost"/> already includes.</summary>
     private const int HandshakeBytes = 4 << 10;
 
     /// <summary>
-    /// The number of urgent time slices of a new connection: enough for a TLS handshake and a short request.
+    /// How many times a new connection may be scheduled ahead of other clients. The number is enough for a TLS
+    /// handshake and a short request, such as a health check.
     /// </summary>
     private const int HealthCheckTimeSlices = 10;
 
@@ -50,7 +55,7 @@ internal sealed class ClientConnection : ConnectionContext
     private int _urgentTimeSlices;
     private long _lastActive;
 
-    /// <summary>Registers the connection, which may evict another one.</summary>
+    /// <summary>Registers the connection in the table, which may then evict another connection.</summary>
     public ClientConnection(Socket socket, ConnectionTable table, RestScheduler scheduler, ListenerContext context)
     {
         (_socket, _table, _scheduler, _context) = (socket, table, scheduler, context);
@@ -123,9 +128,10 @@ internal sealed class ClientConnection : ConnectionContext
         UpdateMemoryCharge();
     }
 
-    /// <summary>Completes the memory accounting of one request.</summary>
+    /// <summary>Marks the start of the response, and completes the memory accounting of the request.</summary>
     /// <param name="replyBytes">
-    /// The length of the response body, which is charged while the client is not reading.
+    /// The length of the response body. These bytes count toward the memory of the connection while a write is blocked
+    /// by a slow client.
     /// </param>
     public void BeginReply(int replyBytes)
     {
@@ -207,7 +213,8 @@ internal sealed class ClientConnection : ConnectionContext
 
     private async ValueTask<int> ReceiveAsync(Memory<byte> buffer, CancellationToken cancellationToken)
     {
-        // A zero-byte read only waits for data. The read that follows it yields to the scheduler.
+        // A zero-byte read only waits for data. It need not yield to the scheduler, because the real read that follows
+        // does.
         var mustYield = !buffer.IsEmpty;
         try
         {

@@ -22,8 +22,8 @@ internal sealed class ConnectionTable : IDisposable
     public const int MaxActions = 64;
 
     /// <summary>
-    /// Extra capacity for the first small action of each address, because a refused <c>POST /failsafe</c> demotes the
-    /// leader.
+    /// Extra capacity that is reserved for addresses with a single small action. It keeps room for <c>POST
+    /// /failsafe</c>, because refusing that request would demote the leader.
     /// </summary>
     private const int ReservedActions = 64;
 
@@ -62,7 +62,7 @@ internal sealed class ConnectionTable : IDisposable
         _releaseTimer = new Timer(_ => ReleaseMemoryIfIdle());
     }
 
-    /// <summary>Includes connections that are closed but not yet disposed.</summary>
+    /// <summary>The number of connections, including those that are closed but not yet disposed.</summary>
     public int Count
     {
         get
@@ -75,8 +75,9 @@ internal sealed class ConnectionTable : IDisposable
     }
 
     /// <summary>
-    /// Whether to leave new connections in the kernel's backlog for a moment. Resets the count of displaced addresses
-    /// when that count causes the pause.
+    /// Returns whether to leave new connections in the kernel's backlog for a moment. That is the case if too many
+    /// closed connections await disposal, or if too many addresses were displaced (lost their only connection to
+    /// eviction) since the last such pause.
     /// </summary>
     /// <remarks>
     /// Evicted connections hold memory until they are disposed. Also, when more addresses compete than the table can
@@ -96,7 +97,7 @@ internal sealed class ConnectionTable : IDisposable
         }
     }
 
-    /// <summary>Whether to close a new connection of this address at once.</summary>
+    /// <summary>Whether to close a new connection from this address immediately.</summary>
     public bool ShouldRefuse(IPAddress address)
     {
         lock (_lock)
@@ -105,7 +106,7 @@ internal sealed class ConnectionTable : IDisposable
         }
     }
 
-    /// <summary>Registers a connection. <see cref="Charge"/> then enforces the limits.</summary>
+    /// <summary>Registers a connection. The limits are enforced later, by <see cref="Charge"/>.</summary>
     public Entry Add(ClientConnection connection)
     {
         lock (_lock)
@@ -183,7 +184,7 @@ internal sealed class ConnectionTable : IDisposable
         }
     }
 
-    /// <summary>Does nothing if the connection has no action in progress.</summary>
+    /// <summary>Ends the action of the connection, if one is in progress.</summary>
     public void EndAction(Entry entry)
     {
         lock (_lock)
@@ -311,8 +312,8 @@ internal sealed class ConnectionTable : IDisposable
         public Instant LastActive { get; set; }
 
         /// <summary>
-        /// The memory in units of idle connections. It is rounded so that one short request does not make an address
-        /// the largest consumer.
+        /// The memory of this address, in multiples of the cost of an idle connection. The value is rounded so that one
+        /// short request does not make an address the largest consumer.
         /// </summary>
         public long Weight => (Bytes + (ClientConnection.BaseCost / 2)) / ClientConnection.BaseCost;
     }

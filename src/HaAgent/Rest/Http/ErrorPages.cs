@@ -80,7 +80,7 @@ internal static class ErrorPages
         };
     }
 
-    // Quotes are not escaped, because the CLI searches for a message that contains them.
+    // Quotes need no escaping, because the text is never placed in an attribute.
     private static string EscapeHtml(string text) =>
         text.Replace("&", "&amp;", StringComparison.Ordinal)
             .Replace("<", "&lt;", StringComparison.Ordinal)

@@ -5,13 +5,16 @@ namespace HaAgent.Rest.Http;
 
 /// <summary>Inspects the first request of a connection before Kestrel parses it.</summary>
 /// <remarks>
-/// Kestrel rejects some requests that health checks send with 400 (see <see cref="NonstandardRequest"/>), and has no
-/// setting to allow them. Such a request is rewritten, and the connection is closed after the response. The next one is
-/// then again the first on its connection, so only Kestrel ever decides where a request ends.
+/// Some health checks send requests that Kestrel rejects with 400 (see <see cref="NonstandardRequest"/>), and Kestrel
+/// has no setting to allow them. Such a request is rewritten, and the connection is closed after the response. The
+/// client's next request is therefore the first on a new connection, so this class never has to find where a request
+/// ends.
 /// </remarks>
 internal static class FirstRequestInspector
 {
-    /// <summary>Kestrel rejects a longer request line and headers anyway.</summary>
+    /// <summary>
+    /// Inspection stops at this length, because Kestrel rejects a request whose request line and headers are longer.
+    /// </summary>
     private const int MaxLength = HttpListener.MaxRequestLine + HttpListener.MaxHeaderBytes;
 
     /// <summary>Reads until the headers of the first request are complete.</summary>
@@ -60,7 +63,10 @@ internal static class FirstRequestInspector
         return reader.Position;
     }
 
-    /// <summary>Whether the bytes that were not examined yet complete an empty line.</summary>
+    /// <summary>
+    /// Whether an empty line, which ends the headers, is completed by the bytes after the first
+    /// <paramref name="examined"/> bytes.
+    /// </summary>
     private static bool HasEndOfHeaders(in ReadOnlySequence<byte> buffer, long examined)
     {
         var reader = new SequenceReader<byte>(buffer.Slice(Math.Max(0, examined - 3)));

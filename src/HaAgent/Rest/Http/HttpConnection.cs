@@ -62,7 +62,9 @@ internal sealed class HttpConnection(ClientConnection client, ListenerContext co
     /// <summary>The client address, as IPv4 for an IPv4 client of a dual-stack socket.</summary>
     public IPAddress? RemoteAddress => client.Address;
 
-    /// <summary>Whether actions require a client certificate and this client has not presented a trusted one.</summary>
+    /// <summary>
+    /// Whether state-changing requests require a client certificate and this client has not presented a trusted one.
+    /// </summary>
     /// <remarks>Uses the current TLS settings, even if the connection was opened before a reload.</remarks>
     public bool LacksCertificate =>
         context.Tls.Current is { VerifiesClients: true } current
@@ -100,7 +102,8 @@ internal sealed class HttpConnection(ClientConnection client, ListenerContext co
     /// </summary>
     public async Task HandleRequestAsync(IFeatureCollection features)
     {
-        // Pipelined requests are already buffered, so no socket read has yielded for them.
+        // Give other clients a chance to run. A pipelined request is already buffered, so no socket read has yielded to
+        // the scheduler for it.
         await client.YieldToScheduler();
         var requestFeature = features.GetRequiredFeature<IHttpRequestFeature>();
         if (client.IsAborted || await DispatchAsync(requestFeature) is not { } reply)
@@ -128,7 +131,7 @@ internal sealed class HttpConnection(ClientConnection client, ListenerContext co
     public async ValueTask<byte[]> ReadBodyAsync(Stream body)
     {
         // A slow sender must not occupy one of the limited action slots, or reserve memory for data that it has not
-        // sent.
+        // sent. Release the slot while reading, and acquire it again for the actual size.
         client.EndAction();
         using var copy = new MemoryStream();
         await CopyBodyAsync(body, copy);
@@ -220,8 +223,8 @@ internal sealed class HttpConnection(ClientConnection client, ListenerContext co
 
     private async ValueTask<HttpReply> HandleActionAsync(RestRequest request, IHeaderDictionary headers)
     {
-        // GET, HEAD and OPTIONS skip this check: Patroni accepts any bytes, and a rejected health check takes the node
-        // out of service.
+        // GET, HEAD and OPTIONS skip the encoding check: Patroni accepts any bytes, and a rejected health check would
+        // take the node out of service.
         if (!RequestEncoding.IsValid(request.Target.Raw, headers))
         {
             return HttpReply.ErrorPage(400);
@@ -293,7 +296,9 @@ internal sealed class HttpConnection(ClientConnection client, ListenerContext co
         await client.LingerAsync(stoppingToken);
     }
 
-    /// <summary>Caches the parsed target, because health checks repeat the same one.</summary>
+    /// <summary>
+    /// Returns the parsed target. The last one is cached, because health checks repeat the same target.
+    /// </summary>
     private RequestTarget GetTarget(IHttpRequestFeature requestFeature)
     {
         if (_lastTarget is null || !ReferenceEquals(_lastTarget.Raw, requestFeature.RawTarget))

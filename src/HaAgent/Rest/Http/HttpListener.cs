@@ -64,7 +64,9 @@ internal sealed class HttpListener : IAsyncDisposable
 
     public int ConnectionCount => _transport.ConnectionCount;
 
-    /// <summary>The bound addresses. If port 0 was configured, they have the port that the kernel assigned.</summary>
+    /// <summary>
+    /// The bound addresses. If port 0 was configured, the addresses contain the port that the kernel assigned.
+    /// </summary>
     public IReadOnlyList<Uri> Addresses =>
         [.. (_kestrel.Features.Get<IServerAddressesFeature>()?.Addresses ?? []).Select(ToConnectableUri)];
 

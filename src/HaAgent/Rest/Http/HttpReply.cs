@@ -44,7 +44,7 @@ internal sealed record HttpReply(int Code, ReplyShape Shape, string ContentType,
     public static HttpReply Json(int code, ReadOnlyMemory<byte> body) =>
         new(code, ReplyShape.Full, "application/json", body);
 
-    /// <summary>Returns a plain message, which is how the action endpoints respond.</summary>
+    /// <summary>Returns a response with a short text message, as used by the state-changing endpoints.</summary>
     /// <remarks>
     /// Patroni sends such messages as <c>text/html</c>. A message may echo client input, so that type is used only if
     /// the text has no character that a browser could interpret as markup.
@@ -59,6 +59,8 @@ internal sealed record HttpReply(int Code, ReplyShape Shape, string ContentType,
 
     public static HttpReply ErrorPage(int code) => ErrorPages.Create(code);
 
-    /// <summary>Returns 501 with the message that the CLI searches for.</summary>
+    /// <summary>
+    /// Returns 501. <c>haagentctl</c> recognizes the page by the text "Server does not support this operation".
+    /// </summary>
     public static HttpReply Unsupported(string method) => ErrorPages.Unsupported(method);
 }

@@ -5,15 +5,17 @@ using System.Text;
 namespace HaAgent.Rest.Http;
 
 /// <summary>
-/// A request that Kestrel would reject but that health checks and scripts send, rewritten so that Kestrel accepts it.
+/// A request that was rewritten so that Kestrel accepts it. Some health checks and scripts send requests that Kestrel
+/// would otherwise reject.
 /// </summary>
 /// <param name="Target">The original target. Kestrel receives <c>/</c> instead.</param>
 /// <param name="IsHttp11">Whether the client uses HTTP/1.1. Kestrel always receives HTTP/1.1.</param>
 /// <param name="RewrittenHead">The request line and headers that Kestrel receives.</param>
 /// <param name="OriginalLength">The number of received bytes that <see cref="RewrittenHead"/> replaces.</param>
 /// <remarks>
-/// The cases are a missing or invalid <c>Host</c> header, a target that is not an ASCII path, and an HTTP/1.0 POST or
-/// PUT without a content length. Anything that is not HTTP/1.x is left for Kestrel to reject.
+/// A request is rewritten if it has a missing or invalid <c>Host</c> header or a target that is not an ASCII path, or
+/// if it is an HTTP/1.0 POST or PUT without a content length. Anything that is not HTTP/1.x is left for Kestrel to
+/// reject.
 /// </remarks>
 internal sealed record NonstandardRequest(RequestTarget Target, bool IsHttp11, byte[] RewrittenHead, int OriginalLength)
 {
@@ -119,7 +121,10 @@ internal sealed record NonstandardRequest(RequestTarget Target, bool IsHttp11, b
         return line.EndsWith("\r"u8) ? line[..^1] : line;
     }
 
-    /// <summary>Returns the head in the first read. Kestrel consumes all of it, because it is complete.</summary>
+    /// <summary>
+    /// Returns the rewritten head from the first read, and then delegates. Kestrel consumes the whole head at once,
+    /// because the head is complete.
+    /// </summary>
     private sealed class PrefixedReader(byte[] head, PipeReader rest) : PipeReader
     {
         private bool _isHeadPending = true;

@@ -3,17 +3,21 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Rest.Http;
 
-/// <summary>Stops evicted clients from reconnecting in a tight loop. Not thread-safe.</summary>
+/// <summary>
+/// Stops REST clients from reconnecting in a tight loop after their connections were evicted under load. Not
+/// thread-safe.
+/// </summary>
 /// <remarks>
-/// Admitting and evicting a connection costs far more than opening one. Without this limit, a reconnect storm keeps the
-/// kernel's backlog full, and health checks wait in it.
+/// Admitting and evicting a connection costs the agent far more than opening it costs the client. Without this limit, a
+/// reconnect storm keeps the kernel's backlog full, and health checks wait in that backlog.
 /// </remarks>
 internal sealed class ReconnectLimiter
 {
     private const int MaxAddresses = 4096;
 
-    // A token bucket measured in time: each eviction adds its cost to a debt that drains in real time. It allows a
-    // burst of 2,000 evictions of idle connections and then 200 per second, or a tenth as many for busy ones.
+    // A token bucket measured in time: each eviction adds its cost to a debt that drains in real time. The bucket
+    // allows a burst of 2,000 evictions of idle connections and then 200 per second, or a tenth as many for busy
+    // connections.
     private static readonly TimeSpan MaxDebt = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan IdleCost = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan BusyCost = TimeSpan.FromMilliseconds(50);

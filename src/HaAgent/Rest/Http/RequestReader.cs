@@ -3,14 +3,14 @@ using System.IO.Pipelines;
 namespace HaAgent.Rest.Http;
 
 /// <summary>
-/// The reader from which Kestrel gets its input. Reports the end of the input before Kestrel sees it.
+/// Supplies Kestrel with the input of a connection, and invokes a callback before Kestrel sees the end of the input.
 /// </summary>
 /// <param name="onEndOfInput">
-/// Kestrel closes the connection without a response if a body is truncated. This callback can send one.
+/// Can send an error response for a truncated body. Kestrel itself would close the connection without a response.
 /// </param>
 /// <remarks>
 /// Data is read on demand, so the input ends only when Kestrel needs more than the client has sent. An invalid TLS
-/// record also ends the input, because Kestrel would log the OpenSSL exception with a stack trace.
+/// record also ends the input, because Kestrel would otherwise log the OpenSSL exception with a stack trace.
 /// </remarks>
 internal sealed class RequestReader(PipeReader input, ClientConnection client, Func<ValueTask> onEndOfInput)
     : PipeReader
@@ -21,7 +21,7 @@ internal sealed class RequestReader(PipeReader input, ClientConnection client, F
     {
         try
         {
-            // Otherwise Kestrel would process the pipelined requests of an aborted connection.
+            // End the input of an aborted connection, or Kestrel would process its remaining pipelined requests.
             var read = client.IsAborted ? EndOfInput : await input.ReadAsync(cancellationToken);
             if (read.IsCompleted)
             {

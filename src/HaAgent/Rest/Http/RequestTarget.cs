@@ -4,7 +4,8 @@ using System.Net;
 namespace HaAgent.Rest.Http;
 
 /// <summary>
-/// The parsed target of a request. Parsing follows Patroni, because load balancer configurations rely on its behavior.
+/// The parsed target of a request. Parsing follows Patroni, because load balancer configurations rely on Patroni's
+/// behavior.
 /// </summary>
 /// <remarks>
 /// The path excludes the scheme and host of an absolute URL, <c>?query</c>, <c>#fragment</c>, and the <c>;params</c> of
@@ -13,7 +14,8 @@ namespace HaAgent.Rest.Http;
 internal sealed class RequestTarget
 {
     /// <summary>
-    /// Further query parameters are ignored, because each one takes many times the memory of its text.
+    /// Query parameters beyond this number are ignored, because a parsed parameter takes many times the memory of its
+    /// text.
     /// </summary>
     private const int MaxParameters = 100;
 

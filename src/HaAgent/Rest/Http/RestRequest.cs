@@ -14,7 +14,9 @@ internal sealed class RestRequest(IHttpRequestFeature feature, RequestTarget tar
 
     public RequestTarget Target => target;
 
-    /// <summary>Null if the header is absent, in which case the body cannot be read.</summary>
+    /// <summary>
+    /// The <c>Content-Length</c> header; null if it is absent, in which case the body cannot be read.
+    /// </summary>
     public long? ContentLength => feature.Headers.ContentLength;
 
     /// <summary>The first Authorization header; null if there is none.</summary>

@@ -2,14 +2,17 @@ using System.Runtime.CompilerServices;
 
 namespace HaAgent.Rest.Http;
 
-/// <summary>Runs the work of the REST API on one dedicated thread, round-robin between client addresses.</summary>
+/// <summary>
+/// Runs the work of the REST API on one dedicated thread. Each client address has its own queue (a lane), and the lanes
+/// are served round-robin.
+/// </summary>
 /// <remarks>
-/// The DCS client needs the thread pool to renew the lease, so REST load must not queue there. The thread has normal
-/// priority, because it runs garbage collections and takes locks that the HA loop waits for. See
-/// docs/adr/0035-rest-load-is-bounded.md.
+/// The DCS client needs the thread pool to renew the lease, so REST work must not queue in the pool. The REST thread
+/// has normal rather than low priority, because it can run a garbage collection or hold a lock that the HA loop waits
+/// for. See docs/adr/0035-rest-load-is-bounded.md.
 /// <para>
-/// This class is neither a task scheduler nor a synchronization context. Code runs on its thread only from an await of
-/// <see cref="Yield"/> until the next await that does not complete synchronously.
+/// This class is neither a task scheduler nor a synchronization context. Code runs on the REST thread only from an
+/// await of <see cref="Yield"/> until the next await that does not complete synchronously.
 /// </para>
 /// </remarks>
 internal sealed class RestScheduler : IDisposable
@@ -47,7 +50,7 @@ internal sealed class RestScheduler : IDisposable
         }
     }
 
-    /// <summary>The thread finishes the queued work and exits. Later work runs on the thread pool.</summary>
+    /// <summary>Lets the thread finish the queued work and exit. Later work runs on the thread pool.</summary>
     public void Dispose()
     {
         lock (_lock)
@@ -105,7 +108,7 @@ internal sealed class RestScheduler : IDisposable
         {
             while (true)
             {
-                // Urgent work alternates with normal work, so that it cannot starve the lanes.
+                // Urgent work alternates with normal work, so that urgent work cannot starve the lanes.
                 _wasUrgent = _urgent.Count > 0 && (!_wasUrgent || _readyLanes.Count == 0);
                 if (_wasUrgent)
                 {

@@ -15,7 +15,8 @@ internal sealed class SocketTransport(int backlog, ListenerContext context) : IC
     private const int MinBacklog = 4096;
 
     /// <summary>
-    /// Bytes in each direction. The kernel doubles this value. Without it, auto-tuning grows the buffers to megabytes.
+    /// The socket buffer size in each direction, in bytes. The kernel doubles this value. Without an explicit size,
+    /// auto-tuning grows the buffers to megabytes.
     /// </summary>
     private const int SocketBufferSize = 32 << 10;
 
@@ -24,7 +25,8 @@ internal sealed class SocketTransport(int backlog, ListenerContext context) : IC
 
     private readonly RestScheduler _scheduler = new();
 
-    // The other half of the file descriptors is for the DCS, PostgreSQL, files and child processes.
+    // Clients may use half of the file descriptors. The other half is for the DCS, PostgreSQL, files and child
+    // processes.
     private readonly ConnectionTable _table = new(context.OpenFileLimit / 2, context);
     private readonly ListenerContext _context = context;
 
@@ -45,7 +47,8 @@ internal sealed class SocketTransport(int backlog, ListenerContext context) : IC
             socket?.Dispose();
             if (e.SocketErrorCode == SocketError.AddressAlreadyInUse)
             {
-                // After any other exception, Kestrel falls back from all interfaces to IPv4 only.
+                // Kestrel must see this exception type. After any other, it falls back from all interfaces to IPv4
+                // only.
                 throw new AddressInUseException(e.Message, e);
             }
 
@@ -90,7 +93,10 @@ internal sealed class SocketTransport(int backlog, ListenerContext context) : IC
         return new ClientConnection(accepted, _table, _scheduler, _context);
     }
 
-    /// <summary>Accepts on one pool thread at a time, so that the backlog does not wait for the REST thread.</summary>
+    /// <summary>
+    /// Accepts connections on the thread pool, one at a time, so that connections in the backlog do not wait for the
+    /// REST thread.
+    /// </summary>
     private sealed class Listener(Socket socket, SocketTransport transport) : IConnectionListener
     {
         private volatile bool _isUnbound;

@@ -19,7 +19,8 @@ internal sealed class MetricsWriter(string scope, string name)
         WriteMetric(metric, "gauge", help, value, comment);
 
     /// <summary>
-    /// Writes a gauge without its value, which is inserted per request. Only one placeholder is supported.
+    /// Writes a gauge without a value. The caller inserts the value later; see <see cref="SplitAtPlaceholder"/>. Only
+    /// one placeholder is supported.
     /// </summary>
     public void WriteGaugePlaceholder(string metric, string help)
     {

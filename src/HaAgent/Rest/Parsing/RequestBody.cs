@@ -8,7 +8,8 @@ namespace HaAgent.Rest.Parsing;
 internal static class RequestBody
 {
     /// <summary>
-    /// Limits memory use. A parsed value takes hundreds of bytes, and the HA loop also parses the stored configuration.
+    /// The maximum number of JSON values in a body. Limits memory use: a parsed value takes hundreds of bytes, and a
+    /// body that is stored as the configuration is parsed again by the HA loop.
     /// </summary>
     private const int MaxValues = 10_000;
 
@@ -56,7 +57,8 @@ internal static class RequestBody
     }
 
     /// <summary>
-    /// Estimates the number of values without parsing: every nested value follows one of these characters.
+    /// Estimates the number of values without parsing. Every nested value follows a comma or an opening bracket or
+    /// brace.
     /// </summary>
     private static int EstimateValues(ReadOnlySpan<byte> json) =>
         json.Count((byte)',') + json.Count((byte)'[') + json.Count((byte)'{');

@@ -8,7 +8,10 @@ using HaAgent.Core.Requests;
 namespace HaAgent.Rest.Parsing;
 
 /// <summary>Parses the body of <c>POST /restart</c>, and performs the checks that do not need the server.</summary>
-/// <remarks>As in Patroni, the fields are checked in the order given, and the first error is reported.</remarks>
+/// <remarks>
+/// As in Patroni, the fields are checked in the order in which they appear in the body, and the first error is
+/// reported.
+/// </remarks>
 internal static class RestartRequestParser
 {
     private const int MaxTimeoutSeconds = 7 * 24 * 60 * 60;
@@ -82,7 +85,8 @@ internal static class RestartRequestParser
             var value = JsonNode.Parse(field.Value.GetRawText());
             var text = ValueParsers.GetText(value) ?? "";
 
-            // The body becomes part of the member record, which must stay small and readable.
+            // The body of a scheduled restart is published in the member record, which must stay small and readable.
+            // Replace any value that is not short, printable text with true.
             _published[field.Name] = value is null or JsonValue && PrintableText.IsName(text) ? value : true;
             return field.Name switch
             {
@@ -162,7 +166,9 @@ internal static class RestartRequestParser
             return null;
         }
 
-        /// <summary>As in Patroni, the presence of the field enables the filter, whatever its value.</summary>
+        /// <summary>
+        /// Enables the pending-restart filter. As in Patroni, only the presence of the field matters, not its value.
+        /// </summary>
         private ParsedRequest? SetPending()
         {
             _filter = _filter with { RequiresPendingRestart = true };

@@ -135,8 +135,8 @@ internal static class SwitchoverRequestParser
     }
 
     /// <summary>
-    /// Rejects a non-empty array or object, because ignoring one in <c>scheduled_at</c> would start the switchover
-    /// immediately.
+    /// Whether the field is absent, empty, or short printable text. A non-empty array or object is rejected, because
+    /// ignoring one in <c>scheduled_at</c> would start the switchover immediately.
     /// </summary>
     private static bool IsShortText(JsonElement body, string name) =>
         !body.TryGetProperty(name, out var value)
@@ -148,7 +148,8 @@ internal static class SwitchoverRequestParser
         };
 
     /// <summary>
-    /// Returns an empty string for the values that Patroni treats as absent: missing, null, false, zero and empty.
+    /// Returns the field as text. Returns an empty string for the values that Patroni treats as absent: missing, null,
+    /// false, zero and empty.
     /// </summary>
     private static string ReadText(JsonElement body, string name) =>
         !body.TryGetProperty(name, out var value)

@@ -9,7 +9,7 @@ namespace HaAgent.Rest.PeerClient;
 /// <summary>Parses another member's response to <c>POST /failsafe</c>.</summary>
 internal static class FailsafeResponseParser
 {
-    /// <summary>Never throws. A malformed response counts as a refusal.</summary>
+    /// <summary>Parses the response, and never throws. A malformed response counts as a refusal.</summary>
     public static FailsafeResponse Parse(NodeName member, HttpResponseMessage response, string body)
     {
         if (response.StatusCode != HttpStatusCode.OK || body != "Accepted")

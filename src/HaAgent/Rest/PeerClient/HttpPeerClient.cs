@@ -13,11 +13,11 @@ namespace HaAgent.Rest.PeerClient;
 
 /// <summary>Queries the REST APIs of the other members in parallel.</summary>
 /// <remarks>
-/// A missing response proves nothing (invariant S6 in docs/invariants.md). Only a refused connection proves that no
-/// agent is listening, and a TLS failure proves that the member is alive.
+/// A missing response proves nothing about a member (invariant S6 in docs/invariants.md). Only a refused connection
+/// proves that no agent is listening. A TLS failure proves that the member is alive.
 /// <para>
-/// The HA loop calls this class on the event loop thread. <c>ConfigureAwait(false)</c> here, in
-/// <see cref="MemberClient"/> and in <see cref="MemberTlsStream"/> keeps the I/O and parsing off that thread.
+/// The HA loop calls this class on the event loop thread. To keep I/O and parsing off that thread, this class,
+/// <see cref="MemberClient"/> and <see cref="MemberTlsStream"/> use <c>ConfigureAwait(false)</c>.
 /// </para>
 /// </remarks>
 internal sealed class HttpPeerClient : IPeers, IDisposable
@@ -25,8 +25,8 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
     private static readonly TimeSpan WarmUpTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// A certificate can expire at any time. The interval exceeds the connection lifetime, so that every check performs
-    /// a new handshake.
+    /// How often TLS connections are rechecked, because a certificate can expire at any time. The interval exceeds the
+    /// connection lifetime, so that every check performs a new handshake.
     /// </summary>
     private static readonly TimeSpan TlsCheckInterval = MemberClient.ConnectionLifetime + TimeSpan.FromSeconds(5);
 
@@ -66,8 +66,8 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
     }
 
     /// <summary>
-    /// Checks the TLS connections to the other members in advance, because during an election it is too late to replace
-    /// a certificate. The check runs after a start or a reload, when a member's address changes, and every few minutes.
+    /// Tests the TLS connections to the other members in advance, because during an election it is too late to replace
+    /// a certificate. The test runs after a start or a reload, when a member's address changes, and every few minutes.
     /// </summary>
     /// <remarks>Called on the event loop thread after each cycle. Does not block.</remarks>
     public void CheckPeersIfDue(ClusterState cluster, NodeName self)
@@ -239,8 +239,8 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
         }
         catch (Exception e) when (IsRequestFailure(e))
         {
-            // A timeout, a reset, a missing route or a failed DNS lookup says nothing about the member. An unwrapped
-            // SocketException occurs if the connection is reset before HttpClient reads the remote address.
+            // A timeout, a reset, a missing route or a failed DNS lookup does not show whether the member is alive. An
+            // unwrapped SocketException occurs if the connection is reset before HttpClient reads the remote address.
             PeersLog.NoResponse(_logger, peer.Name.Value, e.Message);
             return new PeerResponse.Unreachable(PeerFailure.TimedOut);
         }
@@ -277,8 +277,8 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
     }
 
     /// <summary>
-    /// Logs a failed request. A TLS failure is logged once as an error, because it does not resolve itself and can lose
-    /// commits if it is discovered only during an election.
+    /// Logs a failed request. A TLS failure is logged once as an error: it needs an operator, and an election that
+    /// cannot query the member may promote a replica that lacks commits.
     /// </summary>
     private void RecordFailure(PeerAddress peer, Exception e)
     {

@@ -46,8 +46,8 @@ internal sealed class MemberClient : IDisposable
     /// in use.
     /// </summary>
     /// <remarks>
-    /// The replaced HTTP client is not disposed, because that could abort a request during an election. Its idle
-    /// connections close by themselves.
+    /// The replaced HTTP client is not disposed, because disposal could abort a request during an election. The idle
+    /// connections of that client close by themselves.
     /// </remarks>
     public void ApplyOptions(CtlOptions settings)
     {
@@ -151,8 +151,8 @@ internal sealed class MemberClient : IDisposable
     }
 
     /// <summary>
-    /// Performs the TLS handshake here, because the exceptions of <see cref="HttpClient"/> do not distinguish a member
-    /// that rejects the client certificate from one that is down.
+    /// Opens a connection, including the TLS handshake. The handshake is not left to <see cref="HttpClient"/>, whose
+    /// exceptions do not distinguish a member that rejects the client certificate from one that is down.
     /// </summary>
     private static async ValueTask<Stream> ConnectAsync(
         SocketsHttpConnectionContext context,

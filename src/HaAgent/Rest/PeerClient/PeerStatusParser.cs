@@ -8,13 +8,15 @@ using HaAgent.Rest.Status;
 namespace HaAgent.Rest.PeerClient;
 
 /// <summary>
-/// Parses another member's response to <c>GET /patroni</c>, which reports its WAL position during an election.
+/// Parses another member's response to <c>GET /patroni</c>. Elections use this response to learn the member's WAL
+/// position.
 /// </summary>
 internal static class PeerStatusParser
 {
+    /// <summary>Parses the response body.</summary>
     /// <remarks>
-    /// A body that is not a JSON object is treated like a timeout. Returning <see cref="PeerFailure.NoPosition"/> would
-    /// count as evidence that the member's PostgreSQL is down.
+    /// A body that is not a JSON object is treated like a timeout. Returning <see cref="PeerFailure.NoPosition"/>
+    /// instead would count as evidence that the member's PostgreSQL is down.
     /// </remarks>
     public static PeerResponse Parse(ReadOnlyMemory<byte> body)
     {

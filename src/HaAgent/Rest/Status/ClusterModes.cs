@@ -22,8 +22,10 @@ internal sealed record ClusterModes(
         IsPaused: false
     );
 
+    /// <summary>Reads the modes from the dynamic configuration.</summary>
     /// <param name="effectiveSettings">
-    /// This agent's effective settings, which are used instead while the document in the DCS has invalid values.
+    /// This agent's effective settings. They are used instead of <paramref name="config"/> while the document in the
+    /// DCS has invalid values.
     /// </param>
     public static ClusterModes FromConfig(ConfigDocument? config, HaSettings? effectiveSettings)
     {

@@ -3,11 +3,11 @@ namespace HaAgent.Rest.Status;
 /// <summary>Runs a slow query once on behalf of all callers that are waiting for its result.</summary>
 /// <param name="query">Runs the query. Returns null if there is no result.</param>
 /// <param name="queryTimeout">
-/// Returns the time after which a query counts as failed and no longer delays the next one.
+/// Returns the time after which a query counts as failed and no longer delays the next query.
 /// </param>
 /// <remarks>
-/// A caller that arrives during a query waits for the next one, because the current result may predate the call. At
-/// most one query is awaited at a time, however many callers there are.
+/// A caller that arrives during a query waits for the next query, because the result of the current one may predate the
+/// call. At most one query is awaited at a time, however many callers there are.
 /// </remarks>
 internal sealed class CoalescedQuery<T>(
     Func<Task<T?>> query,
@@ -18,8 +18,8 @@ internal sealed class CoalescedQuery<T>(
     where T : class
 {
     /// <summary>
-    /// Limits the callers that keep waiting after their connection has closed. Open connections alone never reach this
-    /// limit.
+    /// The maximum number of waiting callers. A caller keeps waiting after its connection has closed, so clients that
+    /// reconnect could otherwise pile up callers. Open connections alone never reach this limit.
     /// </summary>
     public const int MaxWaiting = 4096;
 
@@ -63,11 +63,12 @@ internal sealed class CoalescedQuery<T>(
 
     private async Task<T?> RunNextAsync(Task previous)
     {
-        await Task.Yield(); // Leave the caller's lock.
+        await Task.Yield(); // Continue outside of the lock that the caller holds.
         await previous.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         lock (_lock)
         {
-            (_current, _next) = (_next!, null); // The next query is this task.
+            // _next is the task of this method, which now becomes the current query.
+            (_current, _next) = (_next!, null);
         }
 
         return await query().WaitAsync(queryTimeout(), clock);

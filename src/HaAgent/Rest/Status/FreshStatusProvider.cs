@@ -8,7 +8,10 @@ namespace HaAgent.Rest.Status;
 /// </summary>
 internal sealed class FreshStatusProvider
 {
-    /// <summary>The other members wait two seconds for the whole response.</summary>
+    /// <summary>
+    /// The timeout for querying PostgreSQL. It must be well below the two seconds that other members wait for the whole
+    /// response.
+    /// </summary>
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);
 
     private readonly StatusResponseCache _statusCache;

@@ -6,7 +6,8 @@ using HaAgent.Rest.Http;
 namespace HaAgent.Rest.Status;
 
 /// <summary>
-/// Pure functions that decide the result of the health checks, <c>/liveness</c> and <c>/readiness</c>.
+/// Pure functions that decide the results of <c>/liveness</c>, <c>/readiness</c>, and health checks such as
+/// <c>/primary</c> and <c>/replica</c>.
 /// </summary>
 /// <remarks>
 /// Load balancers route writes by these results, so two nodes must never return 200 for <c>/primary</c> at the same
@@ -55,8 +56,8 @@ internal static class HealthRules
     }
 
     /// <summary>
-    /// <c>GET /liveness</c>: whether the HA loop is on time, or late by less than <c>ttl</c> (twice <c>ttl</c> without
-    /// a running primary).
+    /// <c>GET /liveness</c>: whether the next iteration of the HA loop is overdue by less than <c>ttl</c>, or by less
+    /// than twice <c>ttl</c> if no primary runs on this node. A paused node always counts as alive.
     /// </summary>
     public static bool IsAlive(ReportedNodeState node, Instant now)
     {
@@ -108,8 +109,8 @@ internal static class HealthRules
             : isLeader && node.IsStandbyCluster && (node.Role is "replica" or "standby_leader");
 
     /// <summary>
-    /// While the cluster is paused and the DCS is unreachable, the operator is in control and only the role of the
-    /// local server counts. An old cluster state does not show which node is the leader now.
+    /// Whether the cluster is paused and the DCS is unreachable. The operator is then in control, and only the role of
+    /// the local server counts, because an old cluster state does not show which node is the leader now.
     /// </summary>
     private static bool IsPausedWithoutDcs(ReportedNodeState node) =>
         node.Status.Cluster is null && node.Status.IsPaused;

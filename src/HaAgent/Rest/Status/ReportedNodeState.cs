@@ -18,7 +18,7 @@ internal sealed class ReportedNodeState
     /// <param name="cluster">The cluster state if it is recent enough for health checks; otherwise null.</param>
     /// <param name="freshReading">A reading taken for this request; null uses the published reading.</param>
     /// <param name="isStale">
-    /// The HA loop has not published a status for too long, so this one is no longer valid.
+    /// Whether <paramref name="status"/> is too old to be valid, because the HA loop has stopped publishing.
     /// </param>
     public ReportedNodeState(
         NodeStatus status,
@@ -33,7 +33,7 @@ internal sealed class ReportedNodeState
         Reading = freshReading ?? status.Postgres;
         Modes = ClusterModes.FromConfig(cluster?.Config, status.Settings);
 
-        // Patroni queries PostgreSQL only in these states. Otherwise it reports only the state.
+        // Patroni queries PostgreSQL only in these states. In any other state, it reports no query results.
         var canBeQueried = status.State is PostgresState.Running or PostgresState.Restarting or PostgresState.Starting;
         Sql = canBeQueried && !isStale ? Reading.Sql as SqlReading.Answered : null;
         State =
@@ -70,7 +70,8 @@ internal sealed class ReportedNodeState
     public string State { get; }
 
     /// <summary>
-    /// Derived from the recovery state of the server if that is known; otherwise the role that the agent assigned.
+    /// The role, derived from the recovery state of the server if that state is known; otherwise the role that the
+    /// agent assigned.
     /// </summary>
     public string Role { get; }
 
@@ -79,8 +80,8 @@ internal sealed class ReportedNodeState
     public string? ReplicationState => Sql is { InRecovery: true } ? Sql.ReplicationState : null;
 
     /// <summary>
-    /// Falls back to the last known state while the server is unresponsive. For display only: health checks must not
-    /// route clients based on old data.
+    /// The replication state, or the last known one while the server is unresponsive. For display only: health checks
+    /// must not route clients based on old data.
     /// </summary>
     public string? DisplayedReplicationState =>
         ReplicationState
@@ -94,7 +95,10 @@ internal sealed class ReportedNodeState
     /// <summary>The LSN that the WAL receiver has reached, or the replay LSN if no receiver has run yet.</summary>
     public Lsn ReceivedLsn => Sql is { InRecovery: true, Received.IsKnown: true } ? Sql.Received : ReplayedLsn;
 
-    /// <summary>Also checks the role, because the dynamic configuration may be unknown.</summary>
+    /// <summary>
+    /// Whether this is a standby cluster. The role is checked as well as the dynamic configuration, which may be
+    /// unknown.
+    /// </summary>
     public bool IsStandbyCluster => Modes.IsStandbyCluster || Status.Role == PostgresRole.StandbyLeader;
 
     public bool IsUnlocked => Cluster is null or { IsUnlocked: true };

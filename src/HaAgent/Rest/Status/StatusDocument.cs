@@ -17,19 +17,19 @@ namespace HaAgent.Rest.Status;
 internal static class StatusDocument
 {
     /// <summary>
-    /// A random value that identifies this process. An agent that finds it in a response has reached itself. Names and
-    /// addresses cannot prove that, because a copied configuration has the same ones.
+    /// A random value that identifies this process. An agent that finds its own token in a response has reached itself.
+    /// Names and addresses cannot prove that, because an agent with a copied configuration has the same ones.
     /// </summary>
     public static readonly string ProcessToken = RandomNumberGenerator.GetHexString(32, lowercase: true);
 
     /// <summary>
     /// The key in <c>xlog</c> that marks a standby that is still replaying its local WAL after a start. Patroni does
-    /// not use it.
+    /// not have this key.
     /// </summary>
     public const string ReplaysOwnWalKey = "replays_own_wal";
 
     /// <summary>
-    /// The key in <c>haagent</c> for the timeline of the last known leader; its value is 0 if that is unknown.
+    /// The key in <c>haagent</c> for the timeline of the last known leader. The value is 0 if the timeline is unknown.
     /// </summary>
     public const string ClusterTimelineKey = "cluster_timeline";
 
@@ -141,7 +141,8 @@ internal static class StatusDocument
     }
 
     /// <summary>
-    /// Renders the document before the HA loop has published a status, when only the names are known.
+    /// Renders the document that is served until the HA loop has published a status. Only the scope and the member name
+    /// are known then.
     /// </summary>
     public static byte[] RenderInitial(string scope, string name)
     {
@@ -197,8 +198,8 @@ internal static class StatusDocument
     }
 
     /// <summary>
-    /// Omits an unknown position, so that other members treat this node as unreachable instead of as being at LSN 0
-    /// (invariant S6 in docs/invariants.md).
+    /// Adds the WAL position. An unknown or withheld position is omitted, so that other members do not take this node
+    /// to be at LSN 0 (invariant S6 in docs/invariants.md).
     /// </summary>
     private static void AddPosition(JsonObject document, ReportedNodeState node, SqlReading.Answered sql)
     {

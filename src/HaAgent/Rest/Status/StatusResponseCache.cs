@@ -6,8 +6,8 @@ using HaAgent.Core.Status;
 namespace HaAgent.Rest.Status;
 
 /// <summary>
-/// Caches the node state and the status document that are derived from the latest published status. They are computed
-/// once per publication and shared by all requests.
+/// Caches the node state and the status document, both derived from the latest status that the HA loop published. They
+/// are computed once per published status and shared by all requests.
 /// </summary>
 internal sealed class StatusResponseCache(
     StatusCache publishedStatus,
@@ -47,7 +47,8 @@ internal sealed class StatusResponseCache(
     /// <summary>Renders the status document for another member, with WAL positions from a fresh reading.</summary>
     /// <param name="freshReading">Null if PostgreSQL did not respond in time. The positions are then omitted.</param>
     /// <remarks>
-    /// A stale status reports no position either, because a node that cannot act must not influence an election.
+    /// The positions are also omitted if the published status is stale, because a node whose HA loop has stopped must
+    /// not influence an election.
     /// </remarks>
     public byte[]? RenderForPeer(PostgresReading? freshReading)
     {
@@ -77,7 +78,9 @@ internal sealed class StatusResponseCache(
         return status is null ? null : latest;
     }
 
-    /// <summary>One published status, with a cache entry for each stage of its aging.</summary>
+    /// <summary>
+    /// One published status. It has a cache entry for each case: with a recent cluster state, without one, and stale.
+    /// </summary>
     private sealed class Publication(NodeStatus status)
     {
         private CacheEntry? _withCluster;

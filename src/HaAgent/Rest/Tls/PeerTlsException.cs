@@ -6,7 +6,8 @@ namespace HaAgent.Rest.Tls;
 internal sealed class PeerTlsException(string message, Exception inner) : IOException(message, inner)
 {
     /// <summary>
-    /// Searches an exception and its inner exceptions. Returns null if the failure had another cause.
+    /// Returns the first <see cref="PeerTlsException"/> among an exception and its inner exceptions; null if there is
+    /// none.
     /// </summary>
     public static PeerTlsException? Find(Exception? failure)
     {

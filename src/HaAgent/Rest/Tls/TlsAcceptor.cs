@@ -12,7 +12,10 @@ namespace HaAgent.Rest.Tls;
 /// </summary>
 internal sealed class TlsAcceptor(TimeProvider clock, ILogger logger)
 {
-    /// <summary>Limits the warnings, because a load balancer that checks with plain HTTP fails every second.</summary>
+    /// <summary>
+    /// The minimum time between handshake warnings. A load balancer that checks with plain HTTP would otherwise cause
+    /// one every second.
+    /// </summary>
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
 
     private volatile TlsServerContext? _current;

@@ -8,7 +8,8 @@ internal sealed class ClientCertificateException(string message, Exception inner
     : AuthenticationException(message, inner);
 
 /// <summary>
-/// Stores why the client certificate was rejected, because the .NET exception does not include the reason.
+/// An <see cref="SslStream"/> that records why the client certificate was rejected, because the .NET exception does not
+/// include the reason.
 /// </summary>
 internal sealed class ServerSideSslStream(Stream plain) : SslStream(plain, leaveInnerStreamOpen: false)
 {
@@ -58,8 +59,8 @@ internal sealed class TlsConnection : IAsyncDisposable
     }
 
     /// <summary>
-    /// Sends close_notify first. Without it, a client that reads until the end of the stream treats the response as
-    /// truncated.
+    /// Sends close_notify and closes the stream. Without close_notify, a client that reads until the end of the stream
+    /// treats the response as truncated.
     /// </summary>
     public async ValueTask DisposeAsync()
     {

@@ -57,7 +57,8 @@ internal sealed class TlsServerContext
     public DateTimeOffset NotAfter { get; }
 
     /// <summary>
-    /// Null uses the default ciphers, either because none are configured or because the list is not supported.
+    /// The allowed ciphers. Null means the default ciphers, either because none are configured or because the
+    /// configured list is not supported.
     /// </summary>
     public CipherSuitesPolicy? Ciphers { get; }
 
@@ -67,7 +68,7 @@ internal sealed class TlsServerContext
         && _certificateThumbprints == other._certificateThumbprints
         && HasSameAuthorities(other);
 
-    /// <summary>Whether both accept the same client certificates.</summary>
+    /// <summary>Whether both contexts trust the same CAs for client certificates.</summary>
     public bool HasSameAuthorities(TlsServerContext other) => _authorityThumbprints == other._authorityThumbprints;
 
     /// <summary>Reads the certificate files.</summary>
@@ -96,7 +97,7 @@ internal sealed class TlsServerContext
         };
         trust.CustomTrustStore.AddRange(authorities);
         trust.ExtraStore.AddRange(authorities);
-        // This only requests a certificate. The callback decides whether it is mandatory.
+        // Despite its name, this property only requests a certificate. The callback decides whether one is mandatory.
         handshake.ClientCertificateRequired = true;
         handshake.AllowTlsResume = false; // A resumed session would reuse the result of an earlier validation.
         handshake.CertificateChainPolicy = trust;
