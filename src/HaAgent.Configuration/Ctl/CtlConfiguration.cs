@@ -27,7 +27,8 @@ public sealed class CtlConfiguration
     }
 
     /// <summary>
-    /// The whole configuration, which may be empty. Password files are not resolved; see <see cref="SecretFiles"/>.
+    /// The whole configuration, which may be empty. Password files have not been read yet; see
+    /// <see cref="SecretFiles"/>.
     /// </summary>
     public JsonObject Root { get; }
 
@@ -51,7 +52,7 @@ public sealed class CtlConfiguration
     /// <param name="insecure">Whether the <c>-k</c> option was given.</param>
     public CtlOptions ReadOptions(bool insecure) => CtlOptions.Read(Root, insecure);
 
-    /// <summary>Loads the configuration file and applies the environment variables and the DCS URL to it.</summary>
+    /// <summary>Loads the configuration file, and then applies the environment variables and the DCS URL.</summary>
     /// <param name="optionPath">The value of the <c>-c</c> option, or null.</param>
     /// <param name="environment">The environment variables of the process.</param>
     /// <param name="dcsUrl">The value of the <c>-d</c> option or of <c>DCS_URL</c>, or null.</param>

@@ -34,7 +34,7 @@ public sealed record DcsUrl(string Scheme, string Host, int Port, string? Namesp
     ];
 
     /// <summary>
-    /// Parses a DCS URL. Without a scheme, the port determines the DCS, and the default is <c>etcd</c>.
+    /// Parses a DCS URL. If there is no scheme, it is inferred from the port and defaults to <c>etcd</c>.
     /// </summary>
     /// <exception cref="ConfigurationException">The text is not a valid DCS URL.</exception>
     public static DcsUrl Parse(string text)
@@ -74,7 +74,7 @@ public sealed record DcsUrl(string Scheme, string Host, int Port, string? Namesp
             }
         }
 
-        // The password and the certificates are preserved, so the connection must not fall back to plaintext.
+        // If the replaced section used TLS, keep TLS. Otherwise the preserved password would be sent in plaintext.
         if (UsesTls(root[Scheme] as JsonObject))
         {
             section["protocol"] ??= Uri.UriSchemeHttps;

@@ -5,8 +5,8 @@ using HaAgent.Configuration.Yaml;
 namespace HaAgent.Configuration.Generating;
 
 /// <summary>
-/// Formats a generated configuration as YAML, with the sections in their conventional order and a blank line before
-/// each.
+/// Formats a generated configuration as YAML. The sections appear in their conventional order, separated by blank
+/// lines.
 /// </summary>
 public static class ConfigurationRenderer
 {

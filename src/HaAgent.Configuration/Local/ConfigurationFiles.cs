@@ -12,7 +12,9 @@ namespace HaAgent.Configuration.Local;
 /// </summary>
 internal static class ConfigurationFiles
 {
-    /// <summary>Prevents a wrong path to a huge file from exhausting memory.</summary>
+    /// <summary>
+    /// The maximum file size. It keeps the agent from exhausting memory if the path mistakenly names a huge file.
+    /// </summary>
     private const long MaxFileBytes = 16 * 1024 * 1024;
 
     private static readonly UTF8Encoding StrictUtf8 = new(

@@ -31,7 +31,7 @@ public static class DcsSections
 
     /// <summary>Returns the first supported section that is configured.</summary>
     /// <exception cref="ConfigurationException">
-    /// There is none. The message contains advice for <c>haagentctl</c> users.
+    /// No supported section is configured. The message contains advice for <c>haagentctl</c> users.
     /// </exception>
     public static (string Name, JsonObject Section) Choose(JsonObject root) =>
         Find(root)
@@ -60,13 +60,13 @@ public static class DcsSections
             : $"The configuration has no DCS section: {HowToConfigure}";
     }
 
-    /// <summary>Like <see cref="Choose"/>, but returns null if there is no such section.</summary>
+    /// <summary>Returns the first supported section that is configured, or null if there is none.</summary>
     public static (string Name, JsonObject Section)? Find(JsonObject root)
     {
         var name = Supported.FirstOrDefault(name => IsConfigured(root, name));
         return name is not null && root[name] is JsonObject section ? (name, section) : null;
     }
 
-    /// <summary>An empty section counts as absent.</summary>
+    /// <summary>Returns whether the section exists and is not empty.</summary>
     public static bool IsConfigured(JsonObject root, string name) => root[name] is JsonObject { Count: > 0 };
 }

@@ -38,7 +38,9 @@ internal static class EnvironmentNames
         ["RETRIABLE_HTTP_CODES"] = "KUBERNETES_RETRIABLE_HTTP_CODES",
     }.ToFrozenDictionary();
 
-    /// <summary>The suffixes that are accepted in <c>PATRONI_SECTION_SUFFIX</c> for any section.</summary>
+    /// <summary>
+    /// The suffixes that are accepted after any section name, as in <c>PATRONI_ETCD3_HOSTS</c>, with their types.
+    /// </summary>
     public static readonly FrozenDictionary<string, VariableType> Generic = new (VariableType Type, string Suffixes)[]
     {
         (

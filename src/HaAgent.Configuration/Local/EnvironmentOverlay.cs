@@ -75,8 +75,8 @@ internal sealed record EnvironmentOverlay(
     }
 
     /// <summary>
-    /// Returns the errors that matter. There are none if inline YAML is used instead of a file, because all other
-    /// variables are then ignored.
+    /// Returns the errors in the variables that take effect. If inline YAML is used instead of a file, the other
+    /// variables are ignored, so the result is empty.
     /// </summary>
     public ImmutableArray<VariableError> GetEffectiveErrors(bool hasFile) => hasFile || Inline is null ? Errors : [];
 
@@ -141,7 +141,8 @@ internal sealed record EnvironmentOverlay(
             return false;
         }
 
-        // For a service named patroni-etcd, Kubernetes sets PATRONI_ETCD_PORT=tcp://ADDRESS:PORT in every pod.
+        // Ignore a URL where a number is expected. For a service named patroni-etcd, Kubernetes sets
+        // PATRONI_ETCD_PORT=tcp://ADDRESS:PORT in every pod.
         if (type == VariableType.Integer && variable.Value.Contains("://", StringComparison.Ordinal))
         {
             return true;
@@ -184,7 +185,7 @@ internal sealed record EnvironmentOverlay(
     {
         try
         {
-            // The runtime has replaced invalid UTF-8 with U+FFFD.
+            // The runtime replaces invalid UTF-8 with U+FFFD, so that character indicates a wrong encoding.
             if (variable.Value.Contains('\ufffd', StringComparison.Ordinal))
             {
                 throw new ConfigurationException(

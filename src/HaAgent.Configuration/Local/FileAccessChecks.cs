@@ -31,8 +31,8 @@ internal static partial class FileAccessChecks
     public static uint EffectiveUser => GetEffectiveUserId();
 
     /// <summary>
-    /// Returns whether the path is a regular file, not a pipe, socket or device, where a read could block forever.
-    /// Follows symbolic links.
+    /// Returns whether the path is a regular file. Follows symbolic links. Reading a pipe, a socket or a device instead
+    /// could block forever.
     /// </summary>
     public static bool IsRegularFile(string path) => Stat(path, followLinks: true) is { Kind: Kind.Regular };
 

@@ -6,7 +6,9 @@ namespace HaAgent.Configuration.Local;
 /// <summary>Rewrites the configuration formats of old Patroni versions into the current format.</summary>
 internal static class LegacySettings
 {
-    /// <summary>The top-level keys that are not sections. Any other empty value becomes an empty section.</summary>
+    /// <summary>
+    /// The top-level keys that are not sections. An empty value under any other top-level key becomes an empty section.
+    /// </summary>
     private static readonly string[] ScalarKeys =
     [
         "name",
@@ -76,7 +78,7 @@ internal static class LegacySettings
     }
 
     /// <summary>
-    /// Moves the old user sections below <c>authentication</c>. A <c>pg_rewind</c> user becomes the superuser.
+    /// Moves the old user sections into <c>authentication</c>. A <c>pg_rewind</c> user becomes the superuser.
     /// </summary>
     private static void UpgradeUserSections(JsonObject postgresql)
     {
@@ -94,7 +96,7 @@ internal static class LegacySettings
             return;
         }
 
-        // Only in this old format does a pg_rewind section also enable pg_rewind.
+        // In this old format, the presence of a pg_rewind section also enables pg_rewind.
         if (postgresql.ContainsKey("pg_rewind"))
         {
             postgresql["use_pg_rewind"] = true;

@@ -144,7 +144,8 @@ public sealed class LocalConfiguration
     /// </exception>
     public LocalConfiguration? Reload()
     {
-        // The environment alone could be a valid configuration, but it would lack the file's security settings.
+        // Fail if the file has disappeared. The environment alone could be a valid configuration, but it would lack the
+        // file's security settings.
         if (HasFile && !ConfigurationFiles.Exists(_path!))
         {
             throw new ConfigurationException($"'{_path}' no longer exists, or this user cannot access it. Restore it.");
@@ -155,8 +156,8 @@ public sealed class LocalConfiguration
     }
 
     /// <summary>
-    /// Returns the files with the environment variables applied. Without a file, returns the inline YAML if there is
-    /// any, and otherwise the environment variables.
+    /// Returns the content of the configuration files, overridden by the environment variables. Without a file, returns
+    /// the inline YAML if there is any, and otherwise the settings from the environment variables.
     /// </summary>
     internal static JsonObject MergeSources(string? existingPath, EnvironmentOverlay overlay)
     {
@@ -178,8 +179,8 @@ public sealed class LocalConfiguration
     }
 
     /// <summary>
-    /// Rejects TLS variables that the inline YAML lacks. Inline YAML replaces all other variables, which must not
-    /// silently disable TLS or certificate verification.
+    /// Throws if an environment variable sets a TLS setting that the inline YAML lacks. Inline YAML makes the agent
+    /// ignore all other variables, and that must not silently disable TLS or certificate verification.
     /// </summary>
     private static void RejectIgnoredTlsVariables(EnvironmentOverlay overlay, JsonObject inline)
     {

@@ -17,7 +17,8 @@ public static class Placeholder
     public static ImmutableArray<string> FindPaths(JsonObject root) => [.. Search(root, "")];
 
     /// <summary>
-    /// Returns an error for each remaining placeholder. Otherwise it could be used as a publicly known password.
+    /// Returns an error for each remaining placeholder. A placeholder that was accepted as a password would be publicly
+    /// known.
     /// </summary>
     public static IEnumerable<ConfigurationException> GetErrors(JsonObject root) =>
         FindPaths(root)

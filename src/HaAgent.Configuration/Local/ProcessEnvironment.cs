@@ -18,8 +18,8 @@ public static class ProcessEnvironment
             .ToFrozenDictionary(entry => (string)entry.Key, entry => entry.Value as string ?? "");
 
     /// <summary>
-    /// Whether a variable is withheld from the operator's scripts: a setting of the agent, which may be a password, or
-    /// a variable that the service manager has set for the agent's own process.
+    /// Returns whether a variable must be withheld from the operator's scripts. That applies to the agent's settings,
+    /// which may be passwords, and to the variables that the service manager sets for the agent's own process.
     /// </summary>
     public static bool IsAgentOnly(string name) =>
         name.StartsWith("PATRONI_", StringComparison.Ordinal)

@@ -54,8 +54,8 @@ public static class RunDirectoryLocator
     }
 
     /// <summary>
-    /// Creates a directory in <c>/tmp</c>, or verifies that the existing one is private to this user. Any user could
-    /// have created it.
+    /// Creates a directory in <c>/tmp</c>, or verifies that an existing one is private to this user. The check is
+    /// needed because any user can create that path.
     /// </summary>
     internal static string EnsurePrivateDirectory(string path)
     {

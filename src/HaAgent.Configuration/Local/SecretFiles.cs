@@ -33,7 +33,10 @@ public static class SecretFiles
     /// </summary>
     internal static string[] GetKeyVariants(string key) => [key, key + FileSuffix, key + CredentialSuffix];
 
-    /// <summary>Returns a copy of the configuration in which the given secrets are ordinary settings.</summary>
+    /// <summary>
+    /// Returns a copy of the configuration in which the given secrets have been read from their files and stored under
+    /// their ordinary keys.
+    /// </summary>
     /// <param name="settings">Paths such as <c>etcd3.password</c>. The files of other secrets are not opened.</param>
     /// <param name="warnings">Receives a line for each file that all users can read.</param>
     /// <exception cref="ConfigurationException">
@@ -59,7 +62,7 @@ public static class SecretFiles
         return resolved;
     }
 
-    /// <summary>The paths of all secrets that the agent uses.</summary>
+    /// <summary>Returns the dotted paths of all secrets that the agent uses.</summary>
     internal static IEnumerable<string> GetAgentSecretPaths()
     {
         foreach (var user in PostgresAuthenticationKeys.Users)

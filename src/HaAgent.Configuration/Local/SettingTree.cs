@@ -10,7 +10,10 @@ namespace HaAgent.Configuration.Local;
 /// <summary>Operations on the tree of a configuration, whose settings are named by dotted paths.</summary>
 internal static class SettingTree
 {
-    /// <summary>A scalar in place of one of these sections is likely to be a URL or <c>user:password</c>.</summary>
+    /// <summary>
+    /// The sections whose values are hidden in messages. A scalar that is mistakenly given in place of such a section
+    /// is likely to be a URL or <c>user:password</c>.
+    /// </summary>
     private static readonly string[] SectionsWithSecrets =
     [
         "restapi",

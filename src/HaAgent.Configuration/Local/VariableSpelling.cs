@@ -3,7 +3,10 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Local;
 
-/// <summary>Applies <see cref="KeySpelling"/> to the names of environment variables.</summary>
+/// <summary>
+/// Detects environment variables whose names are probably misspelled security settings, using
+/// <see cref="KeySpelling"/>.
+/// </summary>
 internal static class VariableSpelling
 {
     private static readonly string[] EtcdSuffixes =
@@ -21,7 +24,7 @@ internal static class VariableSpelling
 
     private static readonly string[] EtcdGroups = ["ETCD_", "ETCD3_"];
 
-    /// <summary>The known variables, without their prefix, of the sections that have security settings.</summary>
+    /// <summary>The known variable names, without their prefix, in the sections that have security settings.</summary>
     private static readonly string[] Known =
     [
         .. EnvironmentNames.Fixed.Keys.Where(name => FindGroup(name) is not null).Order(StringComparer.Ordinal),

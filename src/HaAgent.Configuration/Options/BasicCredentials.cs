@@ -8,7 +8,8 @@ namespace HaAgent.Configuration.Options;
 public sealed record BasicCredentials(string Username, string Password)
 {
     /// <summary>
-    /// Reads <c>authentication</c> if it has both keys, and otherwise <c>auth</c>. Returns null if neither is complete.
+    /// Reads <c>authentication</c> if it has both a user name and a password, and otherwise the legacy <c>auth</c>
+    /// setting. Returns null if neither is complete.
     /// </summary>
     public static BasicCredentials? Read(JsonObject? section) =>
         section?["authentication"] is JsonObject authentication

@@ -10,8 +10,9 @@ namespace HaAgent.Configuration.Options;
 public sealed record CommandPolicy
 {
     /// <summary>
-    /// The name of the setting for <see cref="AllowsUnauthenticated"/>. <c>haagentctl</c> recognizes the REST API's
-    /// rejection by this name, so no other error response may contain it.
+    /// The name of the setting for <see cref="AllowsUnauthenticated"/>. <c>haagentctl</c> looks for this name in an
+    /// error response to recognize that the REST API rejected a command setting, so no other error response may contain
+    /// the name.
     /// </summary>
     public const string AllowUnauthenticatedKey = "allow_unauthenticated_commands";
 
@@ -48,7 +49,7 @@ public sealed record CommandPolicy
     /// <summary>Returns the settings in a dynamic configuration that this node must not apply.</summary>
     /// <remarks>
     /// A value that equals the one in the local <c>bootstrap.dcs</c> is as trusted as the local file. The source
-    /// address of a standby cluster is always applied, because the cluster would promote itself without it.
+    /// address of a standby cluster is always applied, because without a source the cluster would promote itself.
     /// </remarks>
     public IEnumerable<CommandSetting> FindForbiddenSettings(JsonObject document) =>
         AllowsFromDcs

@@ -24,8 +24,8 @@ public sealed record CtlOptions
     public string? KeyFilePassword { get; init; }
 
     /// <summary>
-    /// Whether the members are expected to use TLS. True if this node's REST API uses TLS, or if it has no REST API and
-    /// a CA or a client certificate is configured.
+    /// Whether the members are expected to use TLS. True if this node's REST API uses TLS. If the configuration has no
+    /// REST API, true if a CA or a client certificate is configured.
     /// </summary>
     public bool ExpectsTls { get; init; }
 
@@ -39,7 +39,7 @@ public sealed record CtlOptions
             Authentication = ReadCredentials(root),
         };
 
-    /// <summary>Like <see cref="Read"/>, but without <see cref="Authentication"/>.</summary>
+    /// <summary>Reads all options except <see cref="Authentication"/>.</summary>
     /// <exception cref="ConfigurationException">A key file is given without a certificate.</exception>
     public static CtlOptions ReadTls(JsonObject root, bool insecure)
     {
@@ -82,7 +82,8 @@ public sealed record CtlOptions
         method != HttpMethod.Get && method != HttpMethod.Head && method != HttpMethod.Options;
 
     /// <summary>
-    /// Returns false for an <c>http://</c> URL in a cluster that uses TLS, unless <see cref="Insecure"/> is set.
+    /// Returns whether credentials may be sent to the URL. They are withheld from an <c>http://</c> URL in a cluster
+    /// that uses TLS, unless <see cref="Insecure"/> is set.
     /// </summary>
     public bool MaySendCredentialsTo(Uri url) => url.Scheme == Uri.UriSchemeHttps || !ExpectsTls || Insecure;
 

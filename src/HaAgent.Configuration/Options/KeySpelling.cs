@@ -31,7 +31,9 @@ internal static class KeySpelling
     /// </summary>
     private static readonly string[] Harmless = ["sslcompression", "sslsni"];
 
-    /// <summary>Returns the known key of which <paramref name="key"/> is a misspelling, or null.</summary>
+    /// <summary>
+    /// Returns the known key that <paramref name="key"/> is probably a misspelling of; null if there is none.
+    /// </summary>
     public static string? FindIntendedKey(string key, IEnumerable<string> known)
     {
         var given = Normalize(StripValue(key));
@@ -58,7 +60,10 @@ internal static class KeySpelling
             && SecurityTerms.Concat(extraTerms).Any(term => name.Contains(term, StringComparison.Ordinal));
     }
 
-    /// <summary>Removes a value that YAML has parsed as part of the key, as in <c>{password:secret}</c>.</summary>
+    /// <summary>
+    /// Returns the key without any value that YAML parsed as part of it because a space was missing, as in
+    /// <c>{password:secret}</c>.
+    /// </summary>
     public static string StripValue(string key) => key.Split([':', '='], 2)[0];
 
     private static string Normalize(string key) => string.Concat(key.Where(char.IsLetterOrDigit)).ToLowerInvariant();
@@ -69,7 +74,7 @@ internal static class KeySpelling
         return Math.Abs(given.Length - known.Length) <= maxTypos && GetEditDistance(given, known) <= maxTypos;
     }
 
-    /// <summary>The Damerau-Levenshtein distance (optimal string alignment).</summary>
+    /// <summary>Returns the Damerau-Levenshtein distance (optimal string alignment).</summary>
     private static int GetEditDistance(string a, string b)
     {
         var cost = Enumerable.Range(0, a.Length + 1).Select(_ => new int[b.Length + 1]).ToArray();

@@ -61,7 +61,7 @@ public sealed record LogOptions
 
     public bool DeduplicateHeartbeats { get; init; }
 
-    /// <summary>Warnings about invalid values, each with the value that is used instead.</summary>
+    /// <summary>Warnings about invalid values. Each warning names the value that is used instead.</summary>
     public ImmutableArray<string> Notices { get; init; } = [];
 
     public static LogOptions Read(JsonObject root)

@@ -9,7 +9,8 @@ namespace HaAgent.Configuration.Options;
 /// <summary>Reads the settings that restrict access to the REST API.</summary>
 /// <remarks>
 /// Every method throws <see cref="ConfigurationException"/> if a key is present but invalid. An empty value is invalid
-/// too, because a template with an unset variable produces one. Error messages never contain a password.
+/// too: it may come from an unset variable in a template, and must not disable the restriction. Error messages never
+/// contain a password.
 /// </remarks>
 internal static class RestAccessReader
 {

@@ -23,8 +23,9 @@ public enum ClientVerification
 /// The TLS settings of the <c>restapi</c> section. The files are validated later, when they are read.
 /// </summary>
 /// <param name="CertificateFile">
-/// A PEM file with the certificate and its intermediates, and also the key if <paramref name="KeyFile"/> is null. Null
-/// if <c>verify_client</c> is set without a certificate, which is an error that is reported when the files are read.
+/// A PEM file with the certificate and its intermediates. The file also holds the key if <see cref="KeyFile"/> is null.
+/// The value is null if <c>verify_client</c> is set without a certificate; that error is reported when the files are
+/// read.
 /// </param>
 /// <param name="CaFile">A PEM file with the CAs that sign client certificates; null if there is none.</param>
 /// <param name="Ciphers">An OpenSSL cipher list; null for the platform's default.</param>

@@ -96,7 +96,8 @@ internal static class SecurityKeys
     }
 
     /// <summary>
-    /// Rejects a repeated section that drops a security setting. YAML keeps only the last occurrence of a key.
+    /// Rejects a repeated section that lacks a security setting of the earlier section. YAML keeps only the last
+    /// occurrence of a key, so that setting would be lost.
     /// </summary>
     /// <exception cref="ConfigurationException">Only the earlier section contains a security setting.</exception>
     public static void CheckRepeatedSection(string name, JsonNode? earlier, JsonNode? later)
@@ -149,8 +150,8 @@ internal static class SecurityKeys
         key.Split('.', 2) is [var section, var setting] && Sections.Contains(section) && ResemblesSecurityKey(setting);
 
     /// <summary>
-    /// Returns a restriction that appears only in an unrelated section, as happens when it is appended to the end of
-    /// the file.
+    /// Returns the key of an access restriction that appears only in an unrelated section, or null. That happens when
+    /// an operator appends the restriction to the end of the file.
     /// </summary>
     private static string? FindMisplacedRestriction(string name, JsonNode? section, JsonObject root)
     {

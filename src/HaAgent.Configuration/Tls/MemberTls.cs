@@ -12,8 +12,8 @@ namespace HaAgent.Configuration.Tls;
 public static class MemberTls
 {
     /// <summary>
-    /// Creates the options for <c>haagentctl</c>. <c>ctl.insecure</c> disables the host name check and, unless there is
-    /// a client certificate, the chain verification.
+    /// Creates the options for <c>haagentctl</c>. <c>ctl.insecure</c> disables the host name check. It also disables
+    /// chain verification, unless a client certificate is configured.
     /// </summary>
     /// <exception cref="ConfigurationException">A certificate or key file is unusable.</exception>
     public static SslClientAuthenticationOptions CreateForCtl(CtlOptions settings)
@@ -36,8 +36,9 @@ public static class MemberTls
     }
 
     /// <summary>
-    /// Creates the options for an agent that must start although <see cref="CreateForAgent"/> has failed. They present
-    /// no client certificate and, if the CA file is also unusable, accept no server.
+    /// Creates the options for an agent that must start even though <see cref="CreateForAgent"/> has failed. With these
+    /// options the agent presents no client certificate. If the CA file is unusable too, the agent accepts no server
+    /// certificate.
     /// </summary>
     public static SslClientAuthenticationOptions CreateFallback(CtlOptions settings)
     {

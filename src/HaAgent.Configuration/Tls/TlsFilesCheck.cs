@@ -15,7 +15,7 @@ internal static class TlsFilesCheck
         if (server is not null)
         {
             _ = ServerTls.Read(server);
-            // Read throws if it is null.
+            // ServerTls.Read has thrown if the certificate file is null.
             WarnIfKeyIsWorldReadable("restapi", server.CertificateFile!, server.KeyFile, notices);
             if (server.VerifyClient == ClientVerification.Required && client.CertificateFile is null)
             {

@@ -71,7 +71,7 @@ public static class ConfigurationValidator
             validation.ReportUnlessDuplicate(error);
         }
 
-        // A placeholder is reported once. Omit the further errors that it causes for the same setting.
+        // Report each placeholder only once: omit the other errors that it causes for the same setting.
         var placeholders = Placeholder.FindPaths(configuration.Root);
         return
         [
@@ -228,7 +228,7 @@ public static class ConfigurationValidator
     }
 
     /// <summary>
-    /// Reports host names that cannot be resolved. They do not prevent startup, but are probably typos.
+    /// Reports allowlist host names that cannot be resolved. Such names do not prevent startup, but are probably typos.
     /// </summary>
     private static async Task CheckAllowlistAsync(ValidationContext validation)
     {
@@ -257,7 +257,9 @@ public static class ConfigurationValidator
         }
     }
 
-    /// <summary>Checks only that the credentials are present, so that their values are never printed.</summary>
+    /// <summary>
+    /// Checks that the credentials are present. Their values are not checked, so that they are never printed.
+    /// </summary>
     private static void CheckAuthentication(ValidationContext validation, string section)
     {
         if (validation.Find(section + ".authentication") is JsonValue or JsonArray)

@@ -90,7 +90,7 @@ internal static class ConnectionSecurityChecks
             );
         }
 
-        // If these files are missing, libpq skips the check without an error.
+        // If the sslrootcert or sslcrl file is missing, libpq skips the corresponding check without an error.
         if (mode == "require" && FindMissingFile(user, "sslrootcert") is { } root and not "system")
         {
             yield return new ConfigurationException(

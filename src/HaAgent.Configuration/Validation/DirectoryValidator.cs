@@ -9,7 +9,7 @@ internal static class DirectoryValidator
 {
     public static void Check(ValidationContext validation)
     {
-        // The agent does not create its log directory.
+        // The log directory must already exist, because the agent does not create it.
         if (
             validation.Find("log.dir") is { } log
             && validation.CheckString("log.dir") is { Length: > 0 } directory

@@ -5,7 +5,7 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Configuration.Validation;
 
 /// <summary>
-/// Parses the addresses in an etcd section for the startup checks. The etcd client has its own reader.
+/// Parses the addresses in an etcd section for the startup checks. The etcd client parses the section separately.
 /// </summary>
 internal static class EtcdAddressParser
 {

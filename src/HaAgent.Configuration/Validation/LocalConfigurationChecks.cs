@@ -27,11 +27,11 @@ public static class LocalConfigurationChecks
         _ = MemberTls.CreateForAgent(CtlOptions.Read(root));
     }
 
-    /// <summary>The errors in the sections that <c>haagentctl</c> uses.</summary>
+    /// <summary>Returns the errors in the sections that <c>haagentctl</c> uses.</summary>
     internal static IEnumerable<ConfigurationException> GetClientErrors(JsonObject root) =>
         [.. SettingTypeChecker.CheckClient(root), .. ConnectionSecurityChecks.CheckClient(root)];
 
-    /// <summary>The errors in all sections.</summary>
+    /// <summary>Returns the errors in all sections.</summary>
     internal static IEnumerable<ConfigurationException> GetAgentErrors(JsonObject root) =>
         [
             .. GetClientErrors(root),
@@ -49,7 +49,8 @@ public static class LocalConfigurationChecks
     }
 
     /// <summary>
-    /// Checks the addresses that become URLs in the member key, which the other members must be able to parse.
+    /// Returns the errors in the addresses that are published as URLs in the member key. The other members must be able
+    /// to parse those URLs.
     /// </summary>
     private static IEnumerable<ConfigurationException> GetAddressErrors(JsonObject root)
     {

@@ -66,8 +66,8 @@ internal static class PostgresqlValidator
     }
 
     /// <summary>
-    /// Checks that the executables of the replica creation methods exist. A missing one would otherwise go unnoticed
-    /// until a replica is needed. Malformed commands are reported by the startup checks.
+    /// Checks that the executables of the replica creation methods exist. A missing executable would otherwise go
+    /// unnoticed until a replica is needed. Malformed commands are reported by the startup checks.
     /// </summary>
     private static void CheckReplicaMethods(ValidationContext validation, JsonObject section, string searchPath)
     {
@@ -117,8 +117,8 @@ internal static class PostgresqlValidator
     }
 
     /// <summary>
-    /// Checks the callbacks and scripts. For example, a <c>pre_promote</c> script that cannot run would prevent every
-    /// promotion of this node.
+    /// Checks that the callbacks and scripts can be executed. A <c>pre_promote</c> script that cannot run, for example,
+    /// would prevent every promotion of this node.
     /// </summary>
     private static void CheckCommands(ValidationContext validation, string section, string searchPath)
     {
@@ -138,8 +138,8 @@ internal static class PostgresqlValidator
     }
 
     /// <summary>
-    /// Checks the post-bootstrap script. If it is missing, the bootstrap fails after the cluster has been partly
-    /// created.
+    /// Checks that the post-bootstrap script can be executed. A missing script would make the bootstrap fail after the
+    /// cluster has been partly created.
     /// </summary>
     private static void CheckPostBootstrapScript(ValidationContext validation, string searchPath)
     {

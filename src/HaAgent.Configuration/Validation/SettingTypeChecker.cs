@@ -7,9 +7,9 @@ namespace HaAgent.Configuration.Validation;
 
 /// <summary>Checks the type and the size of each local setting.</summary>
 /// <remarks>
-/// The readers treat a value of the wrong type as absent, because most of them also read the dynamic configuration.
-/// Without this check, a list in place of <c>postgresql.parameters</c> would drop all parameters. Null and an empty
-/// string always count as absent.
+/// The code that reads the settings treats a value of the wrong type as absent, because most of that code also reads
+/// the dynamic configuration. Without this check, a list in place of <c>postgresql.parameters</c> would drop all
+/// parameters without an error. Null and an empty string always count as absent.
 /// </remarks>
 internal sealed class SettingTypeChecker(JsonObject root)
 {
@@ -222,8 +222,8 @@ internal sealed class SettingTypeChecker(JsonObject root)
         }
 
         /// <summary>
-        /// Like <see cref="CheckMap"/>, for the section of a custom method. An invalid value is not printed, because it
-        /// may contain a secret.
+        /// Checks that the section of a custom bootstrap or replica creation method is a map, and returns its checker.
+        /// An invalid value is not printed, because it may contain a secret.
         /// </summary>
         public SectionChecker CheckMethod(string key)
         {

@@ -59,8 +59,8 @@ public static class StartupCheck
         }
         catch (ConfigurationException e) when (MayServerBeRunning(root))
         {
-            // PostgreSQL may be running as a primary. Leaving it unmanaged is worse than running the agent without a
-            // working REST API.
+            // PostgreSQL may be running as a primary, so only warn. Leaving the server unmanaged is worse than running
+            // the agent without a working REST API.
             notices.Add(e.Message);
         }
 
@@ -271,8 +271,8 @@ public static class StartupCheck
         $"the host {ConfigurationException.ToPrintable(host)} does not exist: its name cannot be resolved. Correct it, or add it to DNS or /etc/hosts.";
 
     /// <summary>
-    /// Returns whether the data directory has a <c>postmaster.pid</c>. If so, the agent must start and manage the
-    /// server despite DNS, port or TLS errors.
+    /// Returns whether the data directory has a <c>postmaster.pid</c>. If so, the agent must start despite DNS, port or
+    /// TLS errors, so that the server does not run unmanaged.
     /// </summary>
     private static bool MayServerBeRunning(JsonObject root) =>
         File.Exists(

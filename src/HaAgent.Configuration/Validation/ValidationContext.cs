@@ -8,8 +8,8 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Configuration.Validation;
 
 /// <summary>
-/// The checks for individual settings, and the problems that they have reported during one run of
-/// <c>--validate-config</c>. A check returns null if the value is missing or has the wrong type.
+/// Checks individual settings and collects the problems found during one run of <c>--validate-config</c>. A check that
+/// returns a value returns null if the setting is missing or has the wrong type.
 /// </summary>
 internal sealed class ValidationContext(JsonObject root, bool ignoreListenPort, CancellationToken cancellationToken)
 {
@@ -30,7 +30,7 @@ internal sealed class ValidationContext(JsonObject root, bool ignoreListenPort, 
     /// <summary>Reports a problem in Patroni's format.</summary>
     /// <param name="path">The dotted path of the setting, with list indexes as numbers.</param>
     /// <param name="node">
-    /// The value, or null if it is missing. The line then has two consecutive spaces, as in Patroni.
+    /// The value, or null if it is missing. A missing value leaves two consecutive spaces in the line, as in Patroni.
     /// </param>
     /// <param name="problem">The description, in Patroni's wording where there is one.</param>
     public void Report(string path, JsonNode? node, string problem) =>

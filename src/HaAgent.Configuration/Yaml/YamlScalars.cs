@@ -25,7 +25,10 @@ internal enum YamlScalarKind
 /// <summary>Parses the scalars of the YAML 1.1 safe schema (yaml.org/type) as PyYAML does.</summary>
 internal static partial class YamlScalars
 {
-    /// <summary>Converting a number takes quadratic time. Python has the same limit.</summary>
+    /// <summary>
+    /// The maximum length of a number, because conversion takes time quadratic in the length. Python has the same
+    /// limit.
+    /// </summary>
     private const int MaxDigits = 4300;
 
     /// <summary>Returns the type of a plain (unquoted) scalar.</summary>

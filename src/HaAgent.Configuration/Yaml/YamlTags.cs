@@ -41,7 +41,10 @@ internal static class YamlTags
     private static string GetTagName(NodeEvent node) =>
         node.Tag.Value.StartsWith("!!", StringComparison.Ordinal) ? Prefix + node.Tag.Value[2..] : node.Tag.Value;
 
-    /// <summary>Creates the error without printing the tag, which is often an unquoted password.</summary>
+    /// <summary>
+    /// Creates the error for an unknown tag. The tag is not printed, because it is often an unquoted password that
+    /// begins with <c>!</c>.
+    /// </summary>
     private static SemanticErrorException CreateUnknownTagError(NodeEvent node) =>
         new(node.Start, node.End, "unknown tag. Put a value that begins with ! in quotes.");
 }

@@ -10,7 +10,7 @@ namespace HaAgent.Core.Effects;
 /// </summary>
 internal sealed class BeforeStopScript(IPostgresServer postgres, IOperatorScripts scripts, ISettingsSource settings)
 {
-    /// <summary>Runs the script until it ends or the server exits.</summary>
+    /// <summary>Runs the script, and returns when the script ends or the server exits.</summary>
     /// <exception cref="OperationCanceledException">The token was canceled.</exception>
     public async Task RunAsync(Action<string> setPhase, CancellationToken cancellationToken)
     {
@@ -20,7 +20,7 @@ internal sealed class BeforeStopScript(IPostgresServer postgres, IOperatorScript
             return;
         }
 
-        // If the server crashes meanwhile, abandon the script, so that it does not delay the restart.
+        // If the server crashes while the script runs, abandon the script so that it does not delay the restart.
         setPhase("before_stop");
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var script = scripts.RunAsync("before_stop", command, timeout, cancellation.Token);

@@ -10,8 +10,8 @@ using HaAgent.Core.Operations;
 namespace HaAgent.Core.Effects;
 
 /// <summary>
-/// Executes the decisions that send a request to the DCS. The loop does not await a request: its result arrives as an
-/// event that wakes the loop.
+/// Executes the decisions that send a request to the DCS. The event loop does not await a request; the result arrives
+/// as an event that wakes the loop.
 /// </summary>
 internal sealed class DcsEffects(
     IDcs dcs,
@@ -22,8 +22,8 @@ internal sealed class DcsEffects(
 )
 {
     /// <summary>
-    /// An election rests on positions that age quickly. If the request is not sent within this time, the election is
-    /// repeated.
+    /// The time limit for acquiring the leader lock. The decision to acquire it is based on WAL positions that become
+    /// stale quickly, so after this time the election is repeated.
     /// </summary>
     private static readonly TimeSpan MaxAcquireTime = TimeSpan.FromSeconds(2);
 
@@ -36,8 +36,8 @@ internal sealed class DcsEffects(
         var sentAt = Now;
         renewalMeter.RecordSent(view.State.Leadership.RenewAt, sentAt, view.State.Leadership.Authority);
 
-        // Use the view's authority, which has no deadline during a pause. An expired lease would leave no time for any
-        // renewal.
+        // Take the deadline from the view's write authority, which has no deadline during a pause. The deadline of the
+        // stored lease may have passed by then, which would leave no time for any renewal.
         var deadline =
             view.MayBeWritable() && view.State.Leadership.Authority is not WriteAuthority.None
                 ? Instant.Min(GetDeadline(view), view.Authority.FenceAt)
@@ -65,9 +65,9 @@ internal sealed class DcsEffects(
     }
 
     /// <summary>
-    /// Writes the first leader key after a bootstrap. Once the key exists, other members can copy this primary and
-    /// succeed it, even if the response is lost. Write authority therefore gets a deadline, and the lease guard is
-    /// armed, before the request is sent.
+    /// Writes the first leader key after a bootstrap. Once the key exists, other members can clone this primary and
+    /// take over from it, even if the DCS response is lost. So before the request is sent, the write authority gets a
+    /// deadline and the lease guard is armed.
     /// </summary>
     public void ForceAcquire(NodeView view)
     {
@@ -123,7 +123,8 @@ internal sealed class DcsEffects(
         );
 
     /// <summary>
-    /// Deletes only the version that this node has seen. After a lost response, the key may belong to another node.
+    /// Deletes the initialize key, but only in the version that this node has seen. If an earlier delete succeeded
+    /// without a response, the key may now belong to another node.
     /// </summary>
     public void DeleteInitialize(NodeView view) =>
         StartWrite("initialize", () =>
@@ -153,7 +154,7 @@ internal sealed class DcsEffects(
     /// </summary>
     public void ReserveTimeline(NodeView view, Timeline next)
     {
-        var stored = view.Cluster!.Timelines; // the lock holder has a snapshot
+        var stored = view.Cluster!.Timelines; // The lock holder has read the DCS.
         StartWrite("timelines", async () =>
         {
             var deadline = Instant.Min(GetDeadline(view), view.State.Leadership.Authority.FenceAt);
@@ -170,10 +171,15 @@ internal sealed class DcsEffects(
         });
     }
 
-    /// <summary>Turns the scheduled request into an immediate one, unless it was changed or withdrawn.</summary>
+    /// <summary>
+    /// Turns the scheduled switchover request into an immediate one, unless the request was changed or withdrawn.
+    /// </summary>
     public void StartScheduledSwitchover(NodeView view) => SetCandidate(view, view.Cluster!.Failover.Candidate);
 
-    /// <summary>Rewrites the request as an immediate one for this candidate, unless it has changed meanwhile.</summary>
+    /// <summary>
+    /// Rewrites the switchover request as an immediate one for the given candidate, unless the request has changed
+    /// since it was read.
+    /// </summary>
     public void SetCandidate(NodeView view, NodeName candidate)
     {
         var request = view.Cluster!.Failover; // the decision was based on this snapshot
@@ -219,7 +225,8 @@ internal sealed class DcsEffects(
         var now = Now;
         Log(view, request, result, now);
 
-        // A successful renewal does not cancel fencing that is in progress. The lease can be used afterward.
+        // A successful renewal does not cancel fencing that is in progress. The renewed lease can be used once fencing
+        // has finished.
         loop.Node.ApplyAndWake(new LeaseRequestCompleted(request, result, view.Settings.Timing, now));
         if (onCompleted is not null)
         {
@@ -229,7 +236,8 @@ internal sealed class DcsEffects(
 
     /// <summary>
     /// Clears the <c>/failover</c> request after this node has won the election. During a pause, a request that names
-    /// this node as candidate is kept without its leader, so that the other members can see it.
+    /// this node as the candidate is kept, with its leader field removed, so that the other members can see the
+    /// request.
     /// </summary>
     private async Task ClearFailoverRequestAsync(NodeView view, LeaseResult result)
     {
@@ -240,7 +248,7 @@ internal sealed class DcsEffects(
 
         if (view.Settings.Pause && (!request.IsSwitchover || request.Leader == view.Self))
         {
-            return; // the request is already in that form, or is addressed to this leader
+            return; // The request has no leader field, or names this node as the leader.
         }
 
         // A switchover to another candidate is obsolete, because the leader that it named is gone.
@@ -289,8 +297,8 @@ internal sealed class DcsEffects(
     {
         await loop.Faults.RunAsync("the leader's final records", () => WriteFinalRecordsAsync(view, release));
 
-        // Use a new deadline, because the final records may have used up the old one. Without the release, the
-        // candidates would have to wait for the lease to expire.
+        // Use a new deadline, because writing the final records may have used up the old one. If the release were
+        // skipped, the candidates would have to wait for the lease to expire.
         var outcome = await dcs.ReleaseAsync(Now + view.Settings.RetryTimeout, CancellationToken.None);
         EffectsLog.LeaseReleased(loop.Logger, release.FinalPosition, outcome);
         if (outcome == WriteOutcome.Unknown)
@@ -318,7 +326,7 @@ internal sealed class DcsEffects(
 
     private async Task WriteRecordAsync(string record, Func<Task<WriteOutcome>> write)
     {
-        // Do not wait for the fault barrier's backoff here: the lease is not renewed while this write is pending.
+        // After an exception, do not wait for the usual backoff: the lease is not renewed while this write is pending.
         var outcome = await loop.Faults.EvaluateAsync($"the {record} record", write, WriteOutcome.Unknown);
         LogRecord(record, outcome);
         if (outcome != WriteOutcome.Written)

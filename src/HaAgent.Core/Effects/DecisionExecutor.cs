@@ -19,7 +19,8 @@ internal sealed class DecisionExecutor(
 )
 {
     /// <summary>
-    /// Starts executing a decision and returns. The result arrives later as an event that wakes the loop.
+    /// Starts executing a decision and returns without waiting. The result arrives later as an event that wakes the
+    /// event loop.
     /// </summary>
     public void Execute(NodeView view, Decision decision)
     {
@@ -175,7 +176,7 @@ internal sealed class DecisionExecutor(
         }
         else
         {
-            // If the exit is due to an error, that error was logged before the server was stopped.
+            // If an error caused this shutdown, that error was already logged before the server was stopped.
             EffectsLog.Exiting(loop.Logger, loop.Node.PendingExitCode, text, exit.Reason.Id);
         }
     }

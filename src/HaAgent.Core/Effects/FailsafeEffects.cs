@@ -12,7 +12,8 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Core.Effects;
 
 /// <summary>
-/// Implements <c>failsafe_mode</c>: requests promises from the members as leader, and gives promises as a replica.
+/// Implements <c>failsafe_mode</c>, in which a leader that cannot reach the DCS stays primary as long as all other
+/// members promise not to take over. As the leader, this node requests those promises. As a replica, it gives them.
 /// </summary>
 internal sealed class FailsafeEffects(
     IPeers peers,
@@ -28,7 +29,7 @@ internal sealed class FailsafeEffects(
     /// <summary>The last promise that was saved to disk; null if there is none.</summary>
     private FailsafePromise? _saved;
 
-    /// <summary>Loads the promise of the previous agent process, which binds this process too.</summary>
+    /// <summary>Loads the promise that the previous agent process saved. That promise binds this process too.</summary>
     public void LoadPromise()
     {
         if (file.Read() is { } promise)
@@ -39,8 +40,8 @@ internal sealed class FailsafeEffects(
     }
 
     /// <summary>
-    /// Deletes a saved promise that no longer applies. Otherwise it would bind the next agent process, although this
-    /// node may be the leader by then.
+    /// Deletes a saved promise that no longer applies. Otherwise the promise would bind the next agent process,
+    /// although this node may be the leader by then.
     /// </summary>
     public void Update(NodeState state)
     {
@@ -58,7 +59,8 @@ internal sealed class FailsafeEffects(
     }
 
     /// <summary>
-    /// Gives a promise. It takes effect immediately, but is acknowledged only after it has been saved to disk.
+    /// Promises the requesting leader not to take over. The promise takes effect immediately, but the request is
+    /// acknowledged only after the promise has been saved to disk.
     /// </summary>
     public void GivePromise(PendingRequest pending, OperatorRequest.Failsafe request)
     {
@@ -89,7 +91,7 @@ internal sealed class FailsafeEffects(
             EffectsLog.FailsafeRefused(logger, refusal.Name, refusal.Detail);
         }
 
-        // The shortest promise applies, up to ttl, and only if every member gave one.
+        // The leader is covered only if every member gave a promise, and only for the shortest promise, at most ttl.
         var allPromised = responses.All(response => response.PromisedFor is not null);
         var promisedFor = allPromised
             ? responses.Select(response => response.PromisedFor).Append(view.Settings.Ttl).Min()

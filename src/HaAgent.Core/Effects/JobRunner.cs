@@ -8,7 +8,8 @@ using HaAgent.Core.Server;
 namespace HaAgent.Core.Effects;
 
 /// <summary>
-/// Runs at most one job at a time on the event loop, exposes it as a <see cref="JobView"/> and reports its result.
+/// Runs at most one job at a time on the event loop. A job is a long operation on the local server, such as a start, a
+/// stop or pg_rewind. The runner exposes the job as a <see cref="JobView"/> and reports its result.
 /// </summary>
 internal sealed class JobRunner(
     IPostgresServer postgres,
@@ -34,7 +35,8 @@ internal sealed class JobRunner(
     public event Action? Changed;
 
     /// <summary>
-    /// Raised on the loop thread when a job has ended, before <see cref="Changed"/>. The last argument is its duration.
+    /// Raised on the loop thread when a job has ended, before <see cref="Changed"/>. The last argument is the job's
+    /// duration.
     /// </summary>
     public event Action<JobSpec, JobResult, TimeSpan>? Ended;
 
@@ -92,13 +94,14 @@ internal sealed class JobRunner(
         }
         catch (Exception e) when (!spec.MakesWritable)
         {
-            // A failed promotion or start as primary is not caught: the server may accept writes and must be fenced.
+            // An exception during a promotion or a start as primary is deliberately not caught: the server may be
+            // accepting writes and must be fenced.
             loop.Faults.Report(spec.Label, e);
             await Task.WhenAny(loop.Faults.BackOffAsync(spec.Label, cancellationToken)); // ends early if canceled
             result = new JobResult.Failed(StepResult.InternalError.Detail);
         }
 
-        var duration = Instant.Now(loop.Clock) - Current!.StartedAt; // set until the end of this method
+        var duration = Instant.Now(loop.Clock) - Current!.StartedAt; // Current is still set here.
         Current = null;
         _cancellation!.Dispose(); // set together with Current
         _cancellation = null;
@@ -111,7 +114,8 @@ internal sealed class JobRunner(
 
     private async Task<JobResult> RunStepsAsync(JobSpec spec, CancellationToken cancellationToken)
     {
-        // Every job that makes the server writable passes this check, which uses the latest settings.
+        // Check the latest settings before any job makes the server writable: standby_cluster may have been set since
+        // the decision.
         if (spec.MakesWritable && settings.Current.Standby is not null)
         {
             return spec is JobSpec.StartPrimary
@@ -176,8 +180,8 @@ internal sealed class JobRunner(
     }
 
     /// <summary>
-    /// Arms the lease guard before the server becomes writable, so that the deadline holds even if the agent then
-    /// hangs.
+    /// Arms the lease guard before the server becomes writable, so that the lease deadline is enforced even if the
+    /// agent then hangs.
     /// </summary>
     /// <returns>False if the server must not become writable.</returns>
     private bool TryArmGuard(JobSpec spec)

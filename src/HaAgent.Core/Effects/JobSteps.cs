@@ -4,7 +4,10 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Effects;
 
-/// <summary>Implements the steps of each job. Every step is safe to repeat, and none makes a decision.</summary>
+/// <summary>
+/// Implements the steps of each job, such as a bootstrap, a promotion or a stop. Every step is safe to repeat. The
+/// rules decide which job runs; the steps only carry it out.
+/// </summary>
 internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript beforeStop, TimeProvider clock)
 {
     public const string PermissionDenied = "not permitted: no other running primary of this cluster is known";
@@ -24,13 +27,13 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
     private static readonly TimeSpan FinalCheckTimeout = TimeSpan.FromMilliseconds(200);
 
     /// <summary>
-    /// During a restart, how long the archiver and the WAL senders may run after the shutdown checkpoint.
+    /// During a restart, how long the archiver and the WAL senders may keep running after the shutdown checkpoint.
     /// </summary>
     private static readonly TimeSpan RestartExitTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// A busy host may take seconds to reload <c>synchronous_standby_names</c>. The step is retried, because there may
-    /// be no other candidate.
+    /// How many times a promotion tries to set <c>synchronous_standby_names</c>. A busy host may take seconds to reload
+    /// the setting, and giving up is costly because there may be no other candidate.
     /// </summary>
     private const int MaxSetNamesAttempts = 3;
 
@@ -68,8 +71,8 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
             return new JobResult.Failed(finished.Detail);
         }
 
-        // Replicas take their base backups right away. Each begins with a spread checkpoint, which is quick only if
-        // there is nothing left to write.
+        // Replicas take their base backups right away. Each backup begins with a spread checkpoint, which is quick only
+        // if there is nothing left to write, so flush everything now.
         await postgres.CheckpointAsync(CheckpointTimeout, cancellationToken);
         return new JobResult.Done();
     }
@@ -158,9 +161,9 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
                 );
             }
 
-            // A promotion ends a pause that an operator requested, but not a pause caused by insufficient parameters.
-            // Only a shutdown ends that one. Replay can also be reported as paused while it continues (a pending
-            // request, or PostgreSQL 13), so check that the replay LSN has really stopped.
+            // A promotion ends a replay pause that an operator requested. It does not end a pause caused by
+            // insufficient parameter settings; only a shutdown does. Replay can also be reported as paused while it
+            // continues (a pending pause request, or PostgreSQL 13), so check that the replay LSN has really stopped.
             var replayed = (await postgres.ProbeAsync(Now + ProbeTimeout, CancellationToken.None)).Sql
                 is SqlReading.Answered { InRecovery: true, ReplayPaused: true } sql
                 ? sql.Replayed
@@ -168,7 +171,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
             if (replayed.IsKnown && replayed == previousLsn)
             {
                 isReplayStuck = true;
-                await StopImmediatelyAsync(CancellationToken.None); // the next pass sees the result
+                await StopImmediatelyAsync(CancellationToken.None); // The next pass detects the exit.
             }
 
             previousLsn = replayed;
@@ -231,9 +234,9 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
                 await postgres.DescribeShutdownWaitAsync(Now + ProbeTimeout, CancellationToken.None)
             );
 
-            // Terminating WAL senders is safe in a switchover: if no candidate has all WAL, this server restarts as
-            // primary. When the agent shuts down, the lock is released regardless, so the replicas get the full
-            // wal_sender_timeout to receive the rest.
+            // Terminating hung WAL senders is safe in a switchover: if no candidate has all WAL, this server restarts
+            // as primary. When the agent is exiting, the lock is released regardless, so leave the replicas the full
+            // wal_sender_timeout to receive the remaining WAL.
             if (!stop.ForShutdown)
             {
                 await postgres.TerminateHungWalSendersAsync(CancellationToken.None);
@@ -308,8 +311,8 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
             await postgres.TerminateHungWalSendersAsync(CancellationToken.None);
         }
 
-        // The shutdown checkpoint is on disk. Clients are waiting, so archiving and streaming can resume after the
-        // start.
+        // The shutdown checkpoint is on disk. Clients are waiting, so give the archiver and the WAL senders only a
+        // short time: they can resume after the restart.
         return await postgres.WaitForExitAsync(Now + RestartExitTimeout, CancellationToken.None)
             ? new JobResult.Done()
             : await StopImmediatelyAsync(CancellationToken.None);
@@ -357,7 +360,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
 
     /// <summary>
     /// Waits for the postmaster to exit for as long as the shutdown makes progress. The archiver may need hours for its
-    /// backlog, and interrupting it would leave a gap in the archive.
+    /// backlog, and interrupting the archiver would leave a gap in the archive.
     /// </summary>
     /// <returns>
     /// False if there was no progress for a minute, for example because <c>archive_command</c> hangs.
@@ -383,7 +386,10 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
         return true;
     }
 
-    /// <summary>Compares the timelines, and saves diverged WAL before a restartpoint or a stop recycles it.</summary>
+    /// <summary>
+    /// Compares the local timeline with the leader's. Saves any diverged WAL before a restartpoint or a shutdown
+    /// recycles it.
+    /// </summary>
     public async Task<JobResult> CheckDivergenceAsync(Upstream leader, CancellationToken cancellationToken)
     {
         var facts = await postgres.CollectDivergenceFactsAsync(leader, cancellationToken);
@@ -391,11 +397,12 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
         {
             try
             {
-                await postgres.SaveDivergedWalAsync(facts, cancellationToken); // a rewind or removal tries again
+                await postgres.SaveDivergedWalAsync(facts, cancellationToken); // Retried before any repair.
             }
             catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
             {
-                // Keep the result: it excludes this node from the election that caused the cancellation.
+                // Keep the result even though the job was canceled for an election: the result excludes this node from
+                // that election.
             }
         }
 

@@ -24,13 +24,14 @@ internal sealed class RequestEffects(
     private static readonly TimeSpan HandoverTimeout = TimeSpan.FromMinutes(5);
 
     /// <summary>
-    /// The requests that were written to <c>/failover</c>, each with the leader at the time of its admission.
+    /// The requests that were written to <c>/failover</c>, each with the member that was the leader when the request
+    /// was admitted.
     /// </summary>
     private readonly Dictionary<PendingRequest, NodeName> _written = [];
 
     public void Admit(NodeView view, long id)
     {
-        // A client that has withdrawn its request expects that nothing is done.
+        // Skip a request that the client has withdrawn: that client expects nothing to happen.
         if (Find(id) is { } pending && pending.Admit())
         {
             loop.Background.Run(pending.FailOnExceptionAsync(loop.Faults, () => ExecuteAsync(view, pending)));
@@ -67,7 +68,7 @@ internal sealed class RequestEffects(
             }
             else if (view.At - pending.ReceivedAt > HandoverTimeout)
             {
-                // The client has timed out by now, so free the request's place in the queue.
+                // The client has timed out by now, so remove the request from the queue.
                 _written.Remove(pending);
                 pending.Finish(503, "status unknown: the request did not finish in time");
             }
@@ -112,7 +113,7 @@ internal sealed class RequestEffects(
                 pending.Finish(200, "reinitialize started");
                 break;
             case OperatorRequest.CheckPromotion:
-                // admitted only on a standby leader
+                // Only a standby leader admits this request, so there is a remote primary.
                 jobs.Start(new JobSpec.CheckPromotion(view.GetRemotePrimary()!, pending.Id));
                 break;
             case OperatorRequest.Failsafe promise:
@@ -180,8 +181,8 @@ internal sealed class RequestEffects(
     }
 
     /// <summary>
-    /// Writes <c>/failover</c> if it is unchanged since the admission. Another member may have admitted a request at
-    /// the same time.
+    /// Writes <c>/failover</c> only if the key is unchanged since the request was admitted. Another member may have
+    /// admitted a request at the same time.
     /// </summary>
     private Task<WriteOutcome> PutAsync(NodeView view, string value) =>
         dcs.WriteAsync(
@@ -193,7 +194,8 @@ internal sealed class RequestEffects(
         );
 
     /// <summary>
-    /// Describes a failed write. An unconfirmed write may have succeeded, in which case the request is executed.
+    /// Returns the error text for a failed write. An unconfirmed write may have succeeded, in which case the request
+    /// will still be executed.
     /// </summary>
     private static string DescribeFailure(WriteOutcome outcome) =>
         outcome == WriteOutcome.Conflict

@@ -3,7 +3,10 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Effects;
 
-/// <summary>Waits until a standby leader has received all WAL of its source cluster, before it is promoted.</summary>
+/// <summary>
+/// Waits until the leader of a standby cluster has received all WAL from the source cluster. This runs before the
+/// standby leader is promoted.
+/// </summary>
 internal sealed class SourceCatchUp(IPostgresServer postgres, TimeProvider clock)
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(10);
@@ -13,7 +16,7 @@ internal sealed class SourceCatchUp(IPostgresServer postgres, TimeProvider clock
 
     /// <summary>Receives the remaining WAL.</summary>
     /// <returns>
-    /// Success only if no commit of the source can be missing; otherwise a failure that describes the risk.
+    /// Success only if no commit of the source cluster can be missing; otherwise a failure that describes the risk.
     /// </returns>
     public async Task<JobResult> ReceiveAsync(Upstream source, CancellationToken cancellationToken)
     {
@@ -25,7 +28,7 @@ internal sealed class SourceCatchUp(IPostgresServer postgres, TimeProvider clock
             survey = await postgres.SurveySourceAsync(source, cancellationToken);
         }
 
-        // Catch up only once: a standby of a primary that still writes would be ahead again each time.
+        // Catch up only once. If the source primary still accepts writes, its standbys would be ahead again each time.
         if (!IsWritable(survey) && SourceLossCheck.FindHostAhead(survey) is { } ahead)
         {
             var received = await CatchUpAsync(ahead.Address, ahead.Position, cancellationToken);
@@ -44,7 +47,8 @@ internal sealed class SourceCatchUp(IPostgresServer postgres, TimeProvider clock
     }
 
     /// <summary>
-    /// Whether another survey may give a better result. A host that did not respond may be restarting as a standby.
+    /// Returns whether querying the source hosts again may give a better result. A host that did not respond may be
+    /// restarting as a standby.
     /// </summary>
     private static bool IsWorthRetrying(SourceSurvey survey)
     {
@@ -61,7 +65,7 @@ internal sealed class SourceCatchUp(IPostgresServer postgres, TimeProvider clock
         SourceLossCheck.FindHost(survey, SourceHostState.Primary) is not null;
 
     /// <summary>Waits until the local server has received WAL up to <paramref name="target"/>.</summary>
-    /// <returns>The received LSN, which is before the goal if the transfer stalled for 10 s.</returns>
+    /// <returns>The received LSN. It is below the target if the transfer stalled for 10 seconds.</returns>
     private async Task<Lsn> CatchUpAsync(Upstream source, Lsn target, CancellationToken cancellationToken)
     {
         var (received, receivedAt) = (Lsn.Unknown, Instant.Now(clock));
@@ -98,8 +102,8 @@ internal sealed class SourceCatchUp(IPostgresServer postgres, TimeProvider clock
     }
 
     /// <summary>
-    /// Points the standby at one host, without a slot. The normal settings may block the transfer, because they require
-    /// a writable host or a slot, or delay replay.
+    /// Points the standby at a single source host, without a replication slot. The normal recovery settings could block
+    /// the transfer: they may require a writable host or a slot, or delay replay.
     /// </summary>
     private async Task<bool> RedirectAsync(Upstream source, CancellationToken cancellationToken)
     {

@@ -1,6 +1,8 @@
 namespace HaAgent.Core.Formats;
 
-/// <summary>Recognizes IPv6 addresses by syntax. The core may not use <c>System.Net</c>.</summary>
+/// <summary>
+/// Recognizes IPv6 addresses by their syntax, because this project must not depend on <c>System.Net</c>.
+/// </summary>
 internal static class Ipv6Text
 {
     public static bool IsAddress(string text)

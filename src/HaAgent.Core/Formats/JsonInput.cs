@@ -6,11 +6,11 @@ using System.Text.Unicode;
 
 namespace HaAgent.Core.Formats;
 
-/// <summary>Parses JSON that comes from outside the process: DCS records, REST bodies, peer answers, files.</summary>
+/// <summary>Parses JSON that comes from outside the process: DCS records, REST bodies, peer responses, files.</summary>
 /// <remarks>
-/// System.Text.Json decodes strings and property names lazily, so a document that parsed can still throw when it is
-/// read or written again. A document that this class accepts cannot: all of its text is valid Unicode without NUL, all
-/// numbers are finite, and it is shallow enough to be embedded in another document.
+/// System.Text.Json decodes strings and property names lazily, so a document that was parsed successfully can still
+/// throw when it is read or serialized. A document that this class accepts never does: all of its text is valid Unicode
+/// without NUL, all numbers are finite, and it is shallow enough to be embedded in another document.
 /// </remarks>
 public static class JsonInput
 {
@@ -141,7 +141,8 @@ public static class JsonInput
                 return $"{Describe(path)} has a key with a NUL character";
             }
 
-            // Only the beginning of a path is shown. Copying a huge one for every member would take quadratic time.
+            // Messages show only the beginning of a path, so stop extending a long one. Copying it for every member
+            // would take quadratic time.
             var inner = path.Length > PrintableText.ExcerptLength ? path : Join(path, name);
             if (names?.Add(name) == false)
             {

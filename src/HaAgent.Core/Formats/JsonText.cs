@@ -20,7 +20,7 @@ public static class JsonText
     /// <summary>Serializes with a space after each comma and colon, as in REST responses.</summary>
     public static string Spaced(JsonNode? node) => Write(node, itemSeparator: ", ", nameSeparator: ": ");
 
-    /// <summary>Returns <see cref="Spaced"/> as ASCII bytes.</summary>
+    /// <summary>Serializes like <see cref="Spaced"/> and returns the ASCII bytes.</summary>
     public static byte[] SpacedBytes(JsonNode? node) => Encoding.ASCII.GetBytes(Spaced(node));
 
     /// <summary>Returns a JSON string literal, including its quotes.</summary>

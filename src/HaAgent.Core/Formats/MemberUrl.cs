@@ -5,7 +5,9 @@ public static class MemberUrl
 {
     private const int MaxLength = 1024;
 
-    /// <summary>Whether a <c>conn_url</c> may be written to <c>primary_conninfo</c> and the password file.</summary>
+    /// <summary>
+    /// Returns whether a <c>conn_url</c> is safe to write to <c>primary_conninfo</c> and the password file.
+    /// </summary>
     public static bool IsSafeConnUrl(string url)
     {
         if (
@@ -20,7 +22,7 @@ public static class MemberUrl
     }
 
     /// <summary>
-    /// Whether an <c>api_url</c> is safe to display and, if it parses as a URL, to pass to an HTTP client.
+    /// Returns whether an <c>api_url</c> is safe to display and, if it parses as a URL, safe to pass to an HTTP client.
     /// </summary>
     public static bool IsSafeApiUrl(string url)
     {
@@ -31,7 +33,7 @@ public static class MemberUrl
 
         try
         {
-            // Uri checks an international host name only when it is used.
+            // Uri validates an international host name only on first use, so read IdnHost to force the check.
             return !Uri.TryCreate(WithBrackets(url), UriKind.Absolute, out var parsed)
                 || parsed.IdnHost.Length <= PrintableText.MaxNameLength;
         }
@@ -42,8 +44,8 @@ public static class MemberUrl
     }
 
     /// <summary>
-    /// Puts an IPv6 host in brackets. Patroni publishes the address as configured, so URLs such as
-    /// <c>http://::1:8008/patroni</c> occur.
+    /// Returns the URL with its IPv6 host, if any, in brackets. Patroni publishes the address as configured, so URLs
+    /// such as <c>http://::1:8008/patroni</c> occur.
     /// </summary>
     public static string? WithBrackets(string? url)
     {

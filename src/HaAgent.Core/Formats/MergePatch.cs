@@ -7,9 +7,9 @@ namespace HaAgent.Core.Formats;
 /// <c>edit-config</c>.
 /// </summary>
 /// <remarks>
-/// The algorithm is RFC 7396 with Patroni's two deviations. A scalar is replaced only if its <see cref="TextualForm"/>
-/// differs, so an equal value keeps its stored type. A mapping that replaces a non-mapping is stored as is, including
-/// its nulls.
+/// The algorithm is RFC 7396 with Patroni's two deviations. First, a scalar is replaced only if its
+/// <see cref="TextualForm"/> differs, so an equal value keeps its stored type. Second, a mapping that replaces a
+/// non-mapping is stored as is, including its nulls.
 /// </remarks>
 public static class MergePatch
 {

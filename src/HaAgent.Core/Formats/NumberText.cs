@@ -110,7 +110,8 @@ internal static class NumberText
             end = SkipDigits(text, end + 1);
         }
 
-        // An exponent is part of the number ("1e3"), but only with digits: "1e" is a number and an unknown unit.
+        // An exponent belongs to the number only if it has digits: "1e3" is 1000, but "1e" is 1 with the unknown unit
+        // "e".
         if (end > 0 && end < text.Length && text[end] is 'e' or 'E')
         {
             var digits = end + 1 < text.Length && text[end + 1] is '+' or '-' ? end + 2 : end + 1;

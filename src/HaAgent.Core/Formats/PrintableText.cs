@@ -9,7 +9,7 @@ public static class PrintableText
     /// <summary>How many characters <see cref="Excerpt"/> keeps.</summary>
     public const int ExcerptLength = 100;
 
-    /// <summary>The most characters that <see cref="IsName"/> accepts.</summary>
+    /// <summary>The maximum length that <see cref="IsName"/> accepts.</summary>
     public const int MaxNameLength = 255;
 
     /// <summary>Whether the text is acceptable as a member name, a state or a similar identifier.</summary>
@@ -30,7 +30,8 @@ public static class PrintableText
     }
 
     /// <summary>
-    /// Writes control characters, line separators, bidirectional overrides and unpaired surrogates as <c>\uXXXX</c>.
+    /// Returns the text with control characters, line separators, bidirectional overrides and unpaired surrogates
+    /// replaced by <c>\uXXXX</c>.
     /// </summary>
     /// <param name="keep">Control characters to leave as they are, such as the line feeds of a table.</param>
     public static string Escape(string text, string keep = "")

@@ -4,7 +4,8 @@ using System.Text.Json.Nodes;
 namespace HaAgent.Core.Formats;
 
 /// <summary>
-/// Python's truth test, which Patroni applies to many settings. Null, false, zero and empty values are false.
+/// Implements Python's truth test, which Patroni applies to many settings. Null, false, zero and empty values are
+/// false.
 /// </summary>
 public static class PythonTruth
 {

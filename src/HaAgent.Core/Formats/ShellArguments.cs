@@ -55,7 +55,9 @@ public static class ShellArguments
         return arguments;
     }
 
-    /// <summary>Quotes an argument for a POSIX shell, unless no character in it needs quoting.</summary>
+    /// <summary>
+    /// Quotes an argument for a POSIX shell. An argument without special characters is returned unchanged.
+    /// </summary>
     public static string Quote(string argument)
     {
         ArgumentNullException.ThrowIfNull(argument);

@@ -13,7 +13,9 @@ public static class TextualForm
 {
     public static bool AreEqual(JsonNode? a, JsonNode? b) => Format(a) == Format(b);
 
-    /// <summary>Compares mappings key by key, in any order, and all other values by their text.</summary>
+    /// <summary>
+    /// Compares mappings key by key, ignoring the order of the keys. All other values are compared by their text.
+    /// </summary>
     public static bool AreDeepEqual(JsonObject a, JsonObject b) =>
         a.Count == b.Count
         && a.All(pair =>

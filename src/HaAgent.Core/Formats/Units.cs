@@ -8,7 +8,7 @@ namespace HaAgent.Core.Formats;
 /// <remarks>See "Parameter Names and Values" in the PostgreSQL manual.</remarks>
 internal static class Units
 {
-    // Units are in descending order. Sizes are in the smallest unit.
+    // Both tables are in descending order of size. Sizes are in bytes and microseconds, respectively.
     private static readonly (string Name, double Size)[] Memory =
     [
         ("TB", 1024.0 * 1024 * 1024 * 1024),
@@ -29,8 +29,8 @@ internal static class Units
     ];
 
     /// <summary>
-    /// Converts <paramref name="value"/> to <paramref name="baseUnit"/>. Returns null if a unit is unknown or the two
-    /// are of different kinds.
+    /// Converts <paramref name="value"/> from <paramref name="unit"/> to <paramref name="baseUnit"/>. Returns null if
+    /// either unit is unknown, or if one is a unit of memory and the other a unit of time.
     /// </summary>
     public static double? Convert(double value, string unit, string baseUnit)
     {

@@ -28,8 +28,8 @@ public static class ValueParsers
     /// even.
     /// </summary>
     /// <param name="baseUnit">
-    /// The unit of the result, such as <c>MB</c>, <c>ms</c> or <c>8kB</c>. If it is given, the value may have a unit
-    /// suffix.
+    /// The unit of the result, such as <c>MB</c>, <c>ms</c> or <c>8kB</c>. The value may have a unit suffix only if a
+    /// base unit is given.
     /// </param>
     /// <returns>Null if the value is invalid.</returns>
     public static long? ParseInteger(JsonNode? node, string? baseUnit = null) => ParseInteger(GetText(node), baseUnit);
@@ -116,8 +116,8 @@ public static class ValueParsers
     }
 
     /// <summary>
-    /// Whether the text is an IPv6 address without a port. If it could also be an address followed by a port, the port
-    /// wins, as in Patroni.
+    /// Returns whether the text is an IPv6 address without a port. Text that could also be an address followed by a
+    /// port is read as having a port, as in Patroni.
     /// </summary>
     private static bool IsBareIpv6(string text, int lastColon)
     {

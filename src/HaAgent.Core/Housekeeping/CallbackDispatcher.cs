@@ -17,7 +17,7 @@ internal sealed class CallbackDispatcher(IOperatorScripts scripts, ISettingsSour
     }
 
     /// <summary>Queues <c>on_reload</c> if it is due.</summary>
-    /// <param name="before">The configuration that was applied before the reload.</param>
+    /// <param name="before">The configuration that was in effect before the reload.</param>
     public void OnReloaded(AppliedConfiguration? before, AppliedConfiguration applied) =>
         Enqueue(CallbackPlanner.PlanReload(before, applied, node.State.Housekeeping.Callbacks));
 

@@ -11,8 +11,8 @@ namespace HaAgent.Core.Housekeeping;
 /// </summary>
 internal static class CallbackPlanner
 {
-    /// <summary>Evaluates a new view.</summary>
-    /// <returns>The state that callbacks know afterward, and the callback to run, if any.</returns>
+    /// <summary>Determines the callback that a new view calls for.</summary>
+    /// <returns>The server state as reported to callbacks after this call, and the callback to run, if any.</returns>
     public static (CallbackState? Announced, Callback? News) Plan(NodeView view)
     {
         var reported = view.State.Housekeeping.Callbacks is { } previous
@@ -26,8 +26,9 @@ internal static class CallbackPlanner
             return (reported, null);
         }
 
-        // The previous agent may have hung until the lease guard stopped its primary. Its callbacks may have left a
-        // virtual IP address on this host.
+        // If the lease guard fired before this agent started, the previous agent hung and could not report that its
+        // primary had stopped. Assume that callbacks still consider this host the primary, since they may have left a
+        // virtual IP address here.
         reported ??= view.Guard.FiredBeforeStartup ? CallbackState.FromPreviousAgent : null;
         if (view.Sql() is { } sql && view.Postgres.Process is ServerProcess.Running { Pid: var pid })
         {
@@ -40,7 +41,8 @@ internal static class CallbackPlanner
                 );
             }
 
-            // Callbacks move virtual IP addresses to the primary, so do not report one that is about to be fenced.
+            // Callbacks move virtual IP addresses to the primary, so do not report a primary that is about to be
+            // fenced.
             return view.HasValidAuthority()
                 ? PlanForRunningServer(reported, PostgresRole.Primary, pid)
                 : (reported, null);
@@ -64,7 +66,9 @@ internal static class CallbackPlanner
             ? new Callback(CallbackKind.OnReload, reported.Role)
             : null;
 
-    /// <summary>During a DCS outage, the last reported role is kept.</summary>
+    /// <summary>
+    /// Returns whether this node is the standby leader. During a DCS outage, the last reported role decides.
+    /// </summary>
     private static bool IsStandbyLeader(NodeView view, CallbackState? reported) =>
         view.IsDcsUnavailable() ? reported?.Role == PostgresRole.StandbyLeader : view.IsStandbyLeader();
 

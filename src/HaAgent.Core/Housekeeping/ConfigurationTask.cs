@@ -6,7 +6,8 @@ using HaAgent.Core.Server;
 namespace HaAgent.Core.Housekeeping;
 
 /// <summary>
-/// Keeps PostgreSQL's configuration and recovery settings consistent with the settings and the current leader.
+/// Keeps PostgreSQL's configuration files, including the recovery settings, in line with the agent's settings and the
+/// current leader.
 /// </summary>
 internal static class ConfigurationTask
 {
@@ -76,7 +77,8 @@ internal static class ConfigurationTask
 
     /// <summary>
     /// Chooses the server to stream from. A switchover candidate keeps its current upstream, because reconnecting would
-    /// delay the promotion. So does any replica while there is no leader or the leader's member key is missing.
+    /// delay the promotion. Any replica also keeps its upstream while there is no leader or the leader's member key is
+    /// missing.
     /// </summary>
     private static Upstream? ChooseUpstream(NodeView view)
     {
@@ -84,7 +86,7 @@ internal static class ConfigurationTask
             view.Settings.Tags.NoStream || view.HasTimelineCollision() ? null : view.State.Server.Applied?.Follow;
         var wanted = view.HasOtherLeader() || view.IsStandbyLeader() ? view.GetUpstream() : null;
 
-        // A candidate that has just started has no upstream yet.
+        // A candidate that has just started has no upstream to keep, so it falls back to the wanted one.
         return view.IsRequestedCandidate() ? current ?? wanted : wanted ?? current;
     }
 

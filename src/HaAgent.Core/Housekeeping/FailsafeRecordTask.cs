@@ -7,11 +7,11 @@ namespace HaAgent.Core.Housekeeping;
 
 /// <summary>
 /// Maintains <c>/failsafe</c>, the list of members that the leader must contact during a DCS outage. A member that is
-/// not listed cannot succeed that leader.
+/// not listed cannot become the next leader.
 /// </summary>
 /// <remarks>
-/// A new leader writes the key once even if it is unchanged. During an outage it can rely only on a list that it wrote
-/// itself.
+/// A new leader writes the key once even if the list is unchanged, because during an outage a leader can rely only on a
+/// list that it wrote itself.
 /// </remarks>
 internal static class FailsafeRecordTask
 {
@@ -36,8 +36,8 @@ internal static class FailsafeRecordTask
     }
 
     /// <summary>
-    /// Returns the members to list. No member is removed right after a DCS outage, when member keys may still be
-    /// missing: if this leader then failed, no member could succeed it.
+    /// Returns the members to list. Right after a DCS outage, member keys may still be missing, so no member is removed
+    /// from the list. Otherwise, if this leader failed, no member could take over.
     /// </summary>
     private static ImmutableSortedDictionary<string, string> GetWantedMembers(
         NodeView view,

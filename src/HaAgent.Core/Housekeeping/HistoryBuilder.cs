@@ -7,11 +7,14 @@ using HaAgent.Core.Server;
 namespace HaAgent.Core.Housekeeping;
 
 /// <summary>
-/// Builds the content of <c>/history</c> from the local history file, whose last line is this node's promotion.
+/// Builds the content of <c>/history</c> from the local timeline history file. The last line of that file describes
+/// this node's promotion.
 /// </summary>
 internal static class HistoryBuilder
 {
-    /// <summary>Merges the file with the timestamps and leader names that are already stored.</summary>
+    /// <summary>
+    /// Returns the lines of the file, with the timestamps and leader names that the DCS already has for them.
+    /// </summary>
     /// <param name="maxLines">The maximum number of lines, counted from the newest; 0 for no limit.</param>
     public static ImmutableArray<HistoryLine> Build(
         HistoryFile file,

@@ -12,8 +12,10 @@ namespace HaAgent.Core.Housekeeping;
 /// </summary>
 internal sealed class HistoryPublisher(IDcs dcs, IPostgresServer postgres)
 {
-    /// <summary>Writes both keys if they are out of date.</summary>
-    /// <returns>The outcome for each key; <see cref="WriteOutcome.Written"/> also if no write was needed.</returns>
+    /// <summary>Writes each of the two keys if it is out of date.</summary>
+    /// <returns>
+    /// The outcome for each key. A key that needed no write is reported as <see cref="WriteOutcome.Written"/>.
+    /// </returns>
     public async Task<(WriteOutcome History, WriteOutcome Numbers)> WriteAsync(
         NodeView view,
         HousekeepingTask.WriteHistory task,

@@ -18,9 +18,9 @@ internal static class HistoryTask
             : null;
 
     /// <summary>
-    /// Returns the write that is still missing when the leader lock is about to be released. An agent that stops right
-    /// after a promotion may not have written the history yet, and replicas on the abandoned branch need it before the
-    /// election.
+    /// Returns the history write, if any, that must happen before the leader lock is released. An agent that stops
+    /// right after a promotion may not have written the history yet. Replicas whose WAL continues on the old timeline
+    /// past the switch point need the history before the election.
     /// </summary>
     public static HousekeepingTask.WriteHistory? GetIfDueBeforeRelease(NodeView view) =>
         view.State.Operation is Switchover { Step: SwitchoverStep.Confirming, Timeline: var timeline }

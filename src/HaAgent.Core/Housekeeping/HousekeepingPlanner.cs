@@ -29,7 +29,7 @@ internal static class HousekeepingPlanner
 
     /// <summary>Returns the due tasks in the order of execution.</summary>
     /// <param name="faults">
-    /// If given, receives the exception of a failing check, and the other checks still run.
+    /// If not null, receives the exception of any check that throws, so that the other checks still run.
     /// </param>
     public static ImmutableArray<HousekeepingTask> GetDueTasks(
         NodeView view,
@@ -76,15 +76,16 @@ internal static class HousekeepingPlanner
             return null;
         }
 
-        var request = view.Cluster!.Failover.Version; // a request implies that the DCS has answered
+        var request = view.Cluster!.Failover.Version; // A requested candidate implies that the DCS was read.
         return view.State.Housekeeping.ConnectionsOpenedFor == request
             ? null
             : new HousekeepingTask.WarmUp(Candidates.GetOthers(view), request);
     }
 
     /// <summary>
-    /// The session is renewed at every tick, even one that comes slightly early. Skipping a tick would leave a gap of
-    /// twice <c>loop_wait</c>, which can be almost the whole <c>ttl</c>.
+    /// Returns whether the member's DCS session must be renewed. It is renewed at every periodic tick of the loop, even
+    /// a tick that comes slightly early. Skipping a tick would leave a gap of twice <c>loop_wait</c>, which can be
+    /// almost the whole <c>ttl</c>.
     /// </summary>
     private static bool IsSessionDue(NodeView view) =>
         view.State.Housekeeping.SessionRenewedAt is not { } renewedAt

@@ -10,7 +10,8 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Core.Housekeeping;
 
 /// <summary>
-/// Runs the due housekeeping tasks in the background, one round at a time, without blocking the loop.
+/// Runs the due housekeeping tasks in the background, so that they do not block the event loop. The tasks that are due
+/// together form a round and run in sequence; only one round runs at a time.
 /// </summary>
 internal sealed class HousekeepingRunner(
     IDcs dcs,
@@ -28,14 +29,18 @@ internal sealed class HousekeepingRunner(
     /// <summary>The backoff after a failure that may be permanent, such as a missing etcd permission.</summary>
     private static readonly TimeSpan LongRetryDelay = TimeSpan.FromMinutes(1);
 
-    /// <summary>How often to check a paused replay. A pause by the operator may last for days.</summary>
+    /// <summary>
+    /// How often to check whether paused WAL replay can be resumed. An operator may keep replay paused for days.
+    /// </summary>
     private static readonly TimeSpan PausedReplayCheckInterval = TimeSpan.FromSeconds(30);
 
     private readonly HistoryPublisher _history = new(dcs, postgres);
     private readonly Dictionary<string, Instant> _notBefore = new(StringComparer.Ordinal);
     private bool _isRunning;
 
-    /// <summary>Starts a round unless one is running. Tasks that are skipped remain due for the next round.</summary>
+    /// <summary>
+    /// Starts a round unless one is already running. Tasks that are skipped remain due for the next round.
+    /// </summary>
     /// <returns>False if a round is already running.</returns>
     public bool Start(NodeView view, ImmutableArray<HousekeepingTask> tasks)
     {
@@ -75,8 +80,9 @@ internal sealed class HousekeepingRunner(
     }
 
     /// <summary>
-    /// Returns the time limit of one task. The member's session is renewed in the same round, so it must survive a
-    /// hanging server or disk. With this limit, two tasks can time out before the session expires.
+    /// Returns the timeout of one task. The member's session is renewed in the same round as the other tasks, so a task
+    /// that hangs on the server or the disk delays the renewal. With this timeout, two tasks can time out before the
+    /// session expires.
     /// </summary>
     internal static TimeSpan GetTaskTimeout(HaSettings settings) => (settings.Ttl - settings.LoopWait) / 2;
 

@@ -42,7 +42,10 @@ internal abstract record HousekeepingTask(string Name)
 
     public sealed record ResumeReplay() : HousekeepingTask("resume of replay");
 
-    /// <summary>Opens connections to the other members, once for each version of <c>/failover</c>.</summary>
+    /// <summary>
+    /// Opens connections to the other members ahead of a switchover or failover to this node. Runs once for each
+    /// version of <c>/failover</c>.
+    /// </summary>
     public sealed record WarmUp(ImmutableArray<PeerAddress> Peers, DcsVersion Request)
         : HousekeepingTask("connections to the members");
 }

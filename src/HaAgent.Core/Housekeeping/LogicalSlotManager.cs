@@ -9,8 +9,9 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Core.Housekeeping;
 
 /// <summary>
-/// Maintains the permanent logical slots. On the primary it creates them. On a replica it advances the copies and
-/// determines which are missing and which are usable after a promotion. It also starts the disk space check.
+/// Maintains the permanent logical slots. On the primary, it creates the slots. On a replica, it advances the local
+/// copies of the slots, and determines which copies are missing and which would be usable after a promotion. It also
+/// starts the check for slots that may fill the disk.
 /// </summary>
 /// <remarks>This work can take minutes, so it runs independently of the other housekeeping tasks.</remarks>
 internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlotReporter recreated, LoopServices loop)
@@ -27,7 +28,8 @@ internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlot
     private string _lastNameConflicts = "";
 
     /// <summary>
-    /// Starts a round at each tick and after a start or a role change, unless the previous round is still running.
+    /// Starts a round of slot maintenance at each periodic tick, and after a server start or a role change. Does
+    /// nothing while the previous round is still running.
     /// </summary>
     public void Start(NodeView view)
     {
@@ -111,10 +113,10 @@ internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlot
             : [];
     }
 
-    /// <summary>Advances the copies to the positions of the leader's slots.</summary>
+    /// <summary>Returns the changes that advance the copies to the positions of the leader's slots.</summary>
     /// <remarks>
-    /// A copy never moves past the local replay LSN. After a promotion, the subscriber would miss any changes before
-    /// the slot's position.
+    /// A copy is never advanced past the local replay LSN. Otherwise, after a promotion, the subscriber would miss the
+    /// changes between the replay LSN and the slot's position.
     /// </remarks>
     private static ImmutableArray<SlotChange> GetAdvances(
         SqlReading.Answered sql,
@@ -169,7 +171,8 @@ internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlot
             var (complete, fetching) = await FetchWalAsync(view, leader, problems);
             await CompareWithLeaderAsync(view, wanted, leader, complete, problems, refused);
 
-            // Advancing a copy without its WAL fails, and the copy would be dropped.
+            // Skip the copies whose WAL is still being fetched. Advancing such a copy would fail, and the copy would be
+            // dropped.
             changes =
             [
                 .. changes.Where(change => !fetching.Contains(change.Name)),
@@ -213,7 +216,7 @@ internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlot
     {
         var (complete, fetching) = (new List<SlotReading>(), new List<string>());
         _failedCopies.Clear();
-        // the server answered the probe
+        // Sql() is not null: a round starts only after a successful probe.
         foreach (var copy in view.Sql()!.Slots.Where(slot => _verifier.IsUnverified(slot.Name)))
         {
             var fetch = await postgres.FetchSlotWalAsync(leader, copy.Name, CancellationToken.None);
@@ -251,7 +254,7 @@ internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlot
         List<string> refused
     )
     {
-        var physicalSlot = WantedSlots.FindSlotOnPrimary(view, view.Cluster!)!; // without it, no slots are wanted
+        var physicalSlot = WantedSlots.FindSlotOnPrimary(view, view.Cluster!)!; // Not null if any slot is wanted.
         var leaderSlots = await postgres.QueryLeaderSlotsAsync(leader, physicalSlot, wanted, CancellationToken.None);
         if (leaderSlots.Detail.Length > 0)
         {
@@ -259,7 +262,7 @@ internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlot
             refused.AddRange(WantedSlots.GetMissing(view).Select(slot => slot.Name));
         }
 
-        var present = view.Sql()!.Slots.Select(copy => copy.Name); // the server answered the probe
+        var present = view.Sql()!.Slots.Select(copy => copy.Name); // A round implies a successful probe.
         foreach (
             var slot in leaderSlots.Slots.Where(slot => slot.UnusableReason.Length > 0 && !present.Contains(slot.Name))
         )
@@ -276,10 +279,11 @@ internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlot
         }
     }
 
-    /// <summary>Advances copies that are not yet usable to their current position.</summary>
+    /// <summary>Returns changes that advance each not yet usable copy to the position that it already has.</summary>
     /// <remarks>
-    /// The first advance moves <c>catalog_xmin</c> only to its first candidate value. A second one moves it as far as
-    /// on the primary. Without this step, the copy for an idle consumer would never be verified.
+    /// The first advance to a position moves <c>catalog_xmin</c> only to its first candidate value. A second advance
+    /// moves <c>catalog_xmin</c> as far as on the primary. Without the second advance, the copy for an idle consumer
+    /// would never be verified.
     /// </remarks>
     private IEnumerable<SlotChange> GetRefreshes(
         NodeView view,
@@ -292,8 +296,8 @@ internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlot
         select new SlotChange.AdvanceLogical(copy.Name, copy.Database!, copy.ConfirmedFlush);
 
     /// <summary>
-    /// Drops copies that were promoted without their WAL and can never be read. They are then recreated and reported as
-    /// lost.
+    /// Returns changes that drop the copies that still lacked WAL when this node was promoted. Such a slot can never be
+    /// read. Once dropped, it is recreated and reported as lost.
     /// </summary>
     private IEnumerable<SlotChange> GetDropsAfterPromotion(NodeView view, SqlReading.Answered sql)
     {

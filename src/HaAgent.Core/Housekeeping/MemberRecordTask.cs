@@ -28,8 +28,9 @@ internal static partial class MemberRecordTask
             || IsOverwritten(own)
             || (view.HasLease() && view.State.Leadership.LeaseId != 0 && own.LeaseId != view.State.Leadership.LeaseId);
 
-        // The DCS client decides which lease the record is attached to, and may briefly disagree with the loop while
-        // the key moves to a new lease. Limit the rewrites, or they would repeat without pause.
+        // The DCS client decides which lease the record is attached to. While the key moves to a new lease, the client
+        // and the event loop may briefly disagree about the lease ID. Rate-limit the rewrites, or they would repeat in
+        // a tight loop.
         missing &= view.State.Housekeeping.MemberWrittenAt is not { } at || view.At >= at + RewriteInterval;
         if (json == view.State.Housekeeping.MemberWritten && !missing)
         {
@@ -83,7 +84,8 @@ internal static partial class MemberRecordTask
     public static bool IsPeriodicWorkDue(NodeView view, Instant? last) => view.IsTick || last is null;
 
     /// <summary>
-    /// Whether something else wrote the key. An agent writes only readable records, and always with a lease.
+    /// Returns whether something other than an agent wrote this member's key. An agent writes only readable records,
+    /// and always with a lease.
     /// </summary>
     private static bool IsOverwritten(Member own) =>
         own.IsUnreadable || (own.LeaseId == 0 && own.KeyVersion != DcsVersion.Absent);

@@ -23,7 +23,7 @@ public sealed record MemberRecordFields
     public string? ProxyUrl { get; init; }
 
     /// <summary>
-    /// Whether this node is the leader and has not completed its first checkpoint. Published as
+    /// Whether this node is the leader and has not completed its first checkpoint since the promotion. Published as
     /// <c>checkpoint_after_promote: false</c>.
     /// </summary>
     public bool CheckpointAfterPromoteMissing { get; init; }
@@ -65,8 +65,9 @@ public sealed record MemberRecordFields
     public Timeline ClusterTimeline { get; init; }
 
     /// <summary>
-    /// On the leader, the number of other members that report a DCS rollback. Publishing it rewrites the leader's
-    /// record, which proves to those members that the leader is alive and was not just restored from a DCS backup.
+    /// On the leader, the number of other members that report a DCS rollback. A change of this number rewrites the
+    /// leader's record. That write proves to those members that the leader is alive, and that its record was not merely
+    /// restored from a DCS backup.
     /// </summary>
     public int RollbackReports { get; init; }
 
@@ -80,7 +81,10 @@ public static class MemberRecordWriter
     /// <summary>The feature flag of a member that supports timing settings below Patroni's minimums.</summary>
     public const string ShortTimingFeature = "short-ttl";
 
-    /// <summary>Keeps the record small: it is rewritten in every cycle.</summary>
+    /// <summary>
+    /// The maximum number of invalid settings to publish. The record must stay small, because it is rewritten every
+    /// <c>loop_wait</c>.
+    /// </summary>
     private const int MaxInvalidSettings = 10;
 
     public static string Write(MemberRecordFields fields)
@@ -125,7 +129,7 @@ public static class MemberRecordWriter
             record["pause"] = true;
         }
 
-        // Patroni ignores unknown fields. haagentctl shows them.
+        // Patroni ignores the unknown "haagent" field; haagentctl displays its content.
         record["haagent"] = BuildHaAgentFields(fields);
         return JsonText.Compact(record);
     }
@@ -154,7 +158,7 @@ public static class MemberRecordWriter
 
         if (fields.Problem is { } problem)
         {
-            section["problem"] = PrintableText.Escape(problem); // it may quote the output of a program
+            section["problem"] = PrintableText.Escape(problem); // It may quote a command's output.
         }
 
         if (!fields.InvalidSettings.IsEmpty)

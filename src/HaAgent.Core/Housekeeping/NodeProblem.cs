@@ -13,8 +13,8 @@ namespace HaAgent.Core.Housekeeping;
 /// shown by <c>haagentctl list</c>.
 /// </summary>
 /// <remarks>
-/// The record is readable without authentication. The text therefore never quotes the output of a command, which may
-/// contain a password, and refers to the member's log instead.
+/// The record is readable without authentication, and the output of a command may contain a password. The text
+/// therefore never quotes such output and refers to the member's log instead.
 /// </remarks>
 internal static class NodeProblem
 {
@@ -55,7 +55,8 @@ internal static class NodeProblem
     }
 
     /// <summary>
-    /// Failures from before the server stopped are ignored, because they concerned another leader or timeline.
+    /// Returns whether a repair has failed since the server last stopped. Earlier failures are ignored, because they
+    /// concerned another leader or timeline.
     /// </summary>
     private static bool HasRepairFailedSinceStop(NodeView view) =>
         view.State.Server.RepairFailedAt >= ((view.Postgres.Process as ServerProcess.None)?.Since ?? default);

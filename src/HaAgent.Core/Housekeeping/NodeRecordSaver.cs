@@ -7,8 +7,9 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Core.Housekeeping;
 
 /// <summary>
-/// Saves the <see cref="NodeRecord"/>, and logs rollbacks of the DCS or the data directory. It runs independently of
-/// the other housekeeping tasks, so that a slow disk cannot delay the renewal of the member's session.
+/// Saves the <see cref="NodeRecord"/>, the local file that lets this node detect a rollback of the DCS or of its data
+/// directory, and logs such rollbacks. The saver runs independently of the other housekeeping tasks, so that a slow
+/// disk cannot delay the renewal of the member's session.
 /// </summary>
 internal sealed partial class NodeRecordSaver(INodeRecordFile file, LoopServices loop)
 {
@@ -53,7 +54,10 @@ internal sealed partial class NodeRecordSaver(INodeRecordFile file, LoopServices
         }
     }
 
-    /// <summary>Positions change with every commit and can wait. Anything else is saved at once.</summary>
+    /// <summary>
+    /// Returns whether the record must be saved at once. While the server runs, WAL and DCS positions change constantly
+    /// and can wait for the next periodic save. After a failed save, every change waits.
+    /// </summary>
     private bool IsUrgent(NodeView view, NodeRecord record) =>
         _lastError.Length == 0
         && (!view.IsRunning() || record with { Reached = _saved.Reached, Dcs = _saved.Dcs } != _saved);

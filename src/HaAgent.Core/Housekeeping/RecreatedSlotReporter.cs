@@ -18,7 +18,8 @@ internal sealed class RecreatedSlotReporter(IDcs dcs, ILogger logger)
 
     /// <summary>Returns the slots that are about to be recreated and are not yet recorded as lost.</summary>
     /// <remarks>
-    /// A slot existed before if <c>/status</c> has its position; see <see cref="SlotPositions.GetPublished"/>.
+    /// A slot is known to have existed before if <c>/status</c> lists a position for it; see
+    /// <see cref="SlotPositions.GetPublished"/>.
     /// </remarks>
     public static IEnumerable<string> FindUnrecorded(ClusterState cluster, IEnumerable<SlotChange> changes) =>
         changes
@@ -27,7 +28,8 @@ internal sealed class RecreatedSlotReporter(IDcs dcs, ILogger logger)
             .Where(name => cluster.Status.Slots.ContainsKey(name) && !cluster.RecreatedSlots.Contains(name));
 
     /// <summary>
-    /// Records the lost slots. Call this before applying the changes, so that a crash in between cannot hide a loss.
+    /// Records the lost slots in the DCS. Call this before the slots are recreated, so that a crash between the two
+    /// steps cannot hide a loss.
     /// </summary>
     /// <returns>False if the DCS did not confirm the write. The slots must not be created in that case.</returns>
     public async Task<bool> RecordAsync(NodeView view, ImmutableArray<SlotChange> changes)
@@ -50,7 +52,8 @@ internal sealed class RecreatedSlotReporter(IDcs dcs, ILogger logger)
     }
 
     /// <summary>
-    /// Logs the unacknowledged losses periodically. Every member does this, because the leader may run Patroni.
+    /// Logs the unacknowledged losses periodically. Every member logs them, because the leader may run Patroni, which
+    /// does not.
     /// </summary>
     public void Remind(NodeView view)
     {

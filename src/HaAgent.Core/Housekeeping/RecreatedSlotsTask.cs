@@ -3,7 +3,10 @@ using HaAgent.Core.Node;
 
 namespace HaAgent.Core.Housekeeping;
 
-/// <summary>The leader replaces an unreadable <c>haagent/recreated_slots</c> with the last good value.</summary>
+/// <summary>
+/// On the leader, replaces an unreadable <c>haagent/recreated_slots</c> key with its last valid value. That key lists
+/// the logical slots that were lost and had to be recreated.
+/// </summary>
 internal static class RecreatedSlotsTask
 {
     public static HousekeepingTask? GetIfDue(NodeView view)

@@ -7,16 +7,20 @@ namespace HaAgent.Core.Housekeeping;
 /// </summary>
 /// <remarks>
 /// Logical decoding needs the system catalog rows as of the slot's position. VACUUM on the primary removes old rows,
-/// and replicas replay the removal. The primary keeps rows for its own slots, and for this replica once
-/// <c>hot_standby_feedback</c> has reported a <c>catalog_xmin</c>. Rows that a copy needs may be removed before that. A
-/// copy is therefore safe when the <c>catalog_xmin</c> that the primary holds for this replica is no newer than the
-/// copy's, and no older than what the primary's own slots needed at the first comparison.
+/// and replicas replay the removal. The primary keeps the rows that its own slots need. It keeps the rows that this
+/// replica needs only after <c>hot_standby_feedback</c> has reported a <c>catalog_xmin</c>; until then they may be
+/// removed.
+/// <para>
+/// A copy is therefore safe when the <c>catalog_xmin</c> that the primary holds for this replica meets two conditions.
+/// It must be no newer than the copy's <c>catalog_xmin</c>, and no older than the oldest <c>catalog_xmin</c> of the
+/// primary's own slots at the first comparison.
+/// </para>
 /// </remarks>
 internal sealed class SlotCopyVerifier
 {
     /// <summary>
-    /// The unverified copies, each with the oldest <c>catalog_xmin</c> of the primary's slots at the first comparison;
-    /// null before that.
+    /// Maps each unverified copy to the oldest <c>catalog_xmin</c> of the primary's slots at the first comparison, or
+    /// to null if there has been no comparison yet.
     /// </summary>
     private readonly SortedDictionary<string, uint?> _unverified = new(StringComparer.Ordinal);
     private readonly HashSet<string> _known = [];
@@ -26,7 +30,7 @@ internal sealed class SlotCopyVerifier
     /// </summary>
     private readonly HashSet<string> _protected = [];
 
-    /// <summary>The postmaster that the results apply to.</summary>
+    /// <summary>The PID of the postmaster that the results apply to.</summary>
     public int Pid { get; private set; }
 
     public bool HasUnverified => _unverified.Count > 0;
@@ -38,7 +42,7 @@ internal sealed class SlotCopyVerifier
     public bool IsUnverified(string name) => _unverified.ContainsKey(name);
 
     /// <summary>Updates the set of local copies. New copies start as unverified.</summary>
-    /// <param name="pid">The postmaster. After a restart, all copies are unverified again.</param>
+    /// <param name="pid">The PID of the postmaster. If it has changed, all copies become unverified again.</param>
     public void Update(int pid, IEnumerable<SlotReading> copies)
     {
         if (pid != Pid)

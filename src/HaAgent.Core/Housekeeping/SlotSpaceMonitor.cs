@@ -7,7 +7,10 @@ namespace HaAgent.Core.Housekeeping;
 /// <summary>Warns if a slot retains so much WAL that the disk may fill up, which would stop PostgreSQL.</summary>
 internal sealed class SlotSpaceMonitor(IPostgresServer postgres, LoopServices loop)
 {
-    /// <summary>The default size of a WAL segment. A slot that retains less is not the cause of a full disk.</summary>
+    /// <summary>
+    /// The least retained WAL that is reported: the default size of one WAL segment. A slot that retains less is not
+    /// the cause of a full disk.
+    /// </summary>
     private const ulong MinReportedBytes = 16 << 20;
 
     private const string Activity = "the check of free disk space";
@@ -75,8 +78,8 @@ internal sealed class SlotSpaceMonitor(IPostgresServer postgres, LoopServices lo
 }
 
 /// <summary>
-/// Decides when to warn about a slot: first when it retains more WAL than there is free space, and then each time the
-/// amount doubles.
+/// Decides when to warn about a slot: first when the slot retains more WAL than there is free space, and then each time
+/// the retained WAL doubles.
 /// </summary>
 internal sealed class SlotSpaceWarning
 {
@@ -90,7 +93,7 @@ internal sealed class SlotSpaceWarning
     {
         if (slot != _slot || retained < _retained / 2)
         {
-            (_slot, _retained) = (slot, 0); // a different slot, or its consumer has caught up
+            (_slot, _retained) = (slot, 0); // Start over: another slot, or the consumer caught up.
         }
 
         if (retained <= free || retained < _retained * 2)

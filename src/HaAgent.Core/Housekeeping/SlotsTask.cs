@@ -9,12 +9,12 @@ using HaAgent.Core.Server;
 namespace HaAgent.Core.Housekeeping;
 
 /// <summary>
-/// Creates the physical slots that this server needs, advances those whose consumers stream from other servers, and
+/// Creates the physical slots that this server needs, advances the slots whose consumers stream from other servers, and
 /// drops obsolete slots.
 /// </summary>
 /// <remarks>
-/// An inactive slot retains WAL and old row versions until it is advanced or dropped. <see cref="LogicalSlotManager"/>
-/// creates and advances logical slots, because that can take long.
+/// An inactive slot retains WAL and old row versions until it is advanced or dropped. Creating and advancing logical
+/// slots can take a long time, so <see cref="LogicalSlotManager"/> does that separately.
 /// </remarks>
 internal static class SlotsTask
 {
@@ -54,8 +54,9 @@ internal static class SlotsTask
         && view.State.Operation is not Switchover;
 
     /// <summary>
-    /// On the leader, returns the member slots to retain: those of members seen within <c>member_slots_ttl</c>, with
-    /// the time last seen. The list is published in <c>/status</c>, where the next leader picks it up.
+    /// On the leader, returns the member slots to retain, each with the time at which its member was last seen. A slot
+    /// is retained for <c>member_slots_ttl</c> after that time. The list is published in <c>/status</c> for the next
+    /// leader.
     /// </summary>
     public static ImmutableSortedDictionary<string, Instant> GetRetainedSlots(NodeView view)
     {
@@ -75,12 +76,13 @@ internal static class SlotsTask
             retained = retained.SetItems(cluster.Status.RetainSlots.Select(name => KeyValuePair.Create(name, view.At)));
         }
 
-        // A key that was never readable may belong to no server, and its slot would retain WAL forever.
+        // Skip member keys that were never readable. Such a key may belong to no server, and its slot would retain WAL
+        // forever.
         var members = cluster.Members.Where(member => member is not { IsUnreadable: true, ConnUrl: null });
         var present = members
             .Where(member => !member.Tags.NoStream)
             .Select(member => member.Name.ToSlotName())
-            // permanent slots are kept anyway
+            // Permanent slots are kept anyway.
             .Except(view.Settings.PermanentSlots.Where(slot => slot.IsPhysical).Select(slot => slot.Name));
         retained = retained.SetItems(present.Select(name => KeyValuePair.Create(name, view.At)));
         return retained.RemoveRange(
@@ -143,8 +145,9 @@ internal static class SlotsTask
     }
 
     /// <summary>
-    /// During a DCS outage the membership is unknown, so slots are only advanced. In failsafe mode the members exchange
-    /// their positions for this purpose; otherwise a long outage would fill their disks.
+    /// Returns the slot changes during a DCS outage. The membership is unknown then, so slots are only advanced, using
+    /// the positions that the members exchange in failsafe mode. If slots were not advanced, a long outage would fill
+    /// the disks.
     /// </summary>
     private static ImmutableArray<SlotChange> GetChangesWithoutDcs(NodeView view, SqlReading.Answered sql)
     {
@@ -167,14 +170,16 @@ internal static class SlotsTask
     }
 
     /// <summary>
-    /// Whether the slot's consumer has moved to another server and left the slot in a state that advancing cannot fix.
-    /// With <c>hot_standby_feedback</c>, a leftover <c>xmin</c> would block VACUUM in the whole cluster forever.
+    /// Returns whether the slot's consumer has moved to another server and left the slot in a state that advancing
+    /// cannot fix. With <c>hot_standby_feedback</c>, a leftover <c>xmin</c> would block VACUUM in the whole cluster
+    /// forever.
     /// </summary>
     private static bool IsAbandoned(NodeView view, SqlReading.Answered sql, WantedSlot consumer, SlotReading slot) =>
         !consumer.IsUsedHere && (slot.HasXmin ? view.HasOtherLeader() || !sql.InRecovery : !slot.Restart.IsKnown);
 
     /// <summary>
-    /// Whether a logical slot is invalidated, differs from its configuration, or blocks slot synchronization.
+    /// Returns whether a logical slot must be dropped because it is invalidated, differs from its configuration, or
+    /// blocks slot synchronization.
     /// </summary>
     private static bool IsObsoleteLogical(
         NodeView view,

@@ -29,8 +29,9 @@ internal static class StatusRecordTask
             return null;
         }
 
-        // A lower position on the same timeline would erase the evidence that this primary has lost WAL.
-        var cluster = view.Cluster!; // a leader key implies a snapshot
+        // Never publish a lower position on the same timeline: that would erase the evidence that this primary has lost
+        // WAL.
+        var cluster = view.Cluster!; // A leader key implies that the DCS was read.
         var timeline = sql.InRecovery ? Timeline.Unknown : sql.Timeline;
         var isSameTimeline = timeline.IsKnown && cluster.Status.Timeline == timeline;
         if (isSameTimeline && cluster.Status.Flushed.GetValueOrDefault(view.Self.Value) > sql.Position)

@@ -9,10 +9,12 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Housekeeping;
 
-/// <summary>Executes the synchronous replication plan, one step at a time.</summary>
+/// <summary>
+/// Changes <c>/sync</c> and <c>synchronous_standby_names</c> as <see cref="SyncPolicy"/> decides, one step at a time.
+/// </summary>
 /// <remarks>
-/// It runs independently of the other housekeeping tasks. Commits may be waiting for a failed standby to be replaced,
-/// and a task that hangs must not delay that.
+/// The manager runs independently of the other housekeeping tasks. Commits may be waiting for a failed standby to be
+/// replaced, and a task that hangs must not delay the replacement.
 /// </remarks>
 internal sealed class SyncReplicationManager(IDcs dcs, IPostgresServer postgres, LoopServices loop)
 {
@@ -57,11 +59,13 @@ internal sealed class SyncReplicationManager(IDcs dcs, IPostgresServer postgres,
         var isWritten = await loop.Faults.EvaluateAsync(Activity, () => ApplyAsync(view, change), fallback: false);
         await loop.Faults.BackOffAsync(Activity);
 
-        // Report first, because the next step is planned only from a probe that began after this step ended.
+        // Report the end of the step before requesting the probe: the next step is planned only from a probe that began
+        // after this step ended.
         loop.Node.ApplyAndWake(new SyncStepEnded(isWritten, Instant.Now(loop.Clock)));
         postgres.RequestProbe();
     }
 
+    /// <summary>Executes one step.</summary>
     /// <returns>True if <c>/sync</c> was written.</returns>
     private async Task<bool> ApplyAsync(NodeView view, SyncPolicy.SyncChange change)
     {
@@ -119,9 +123,9 @@ internal sealed class SyncReplicationManager(IDcs dcs, IPostgresServer postgres,
     /// <summary>Writes or deletes <c>/sync</c>.</summary>
     /// <returns>Whether the DCS confirmed the write.</returns>
     /// <remarks>
-    /// A request with an unknown outcome may still arrive, so no further step can be planned. The same request is
-    /// therefore repeated until it has a definite outcome. After that, a delayed request fails its version check. It
-    /// also fails once this node has lost the leader lock.
+    /// A request with an unknown outcome may still reach the DCS, so no further step can be planned. The same request
+    /// is therefore repeated until it has a definite outcome, after which any delayed duplicate fails its version
+    /// check. The retries also stop if this node loses the leader lock, because the DCS then rejects the write.
     /// </remarks>
     private async Task<bool> WriteAsync(NodeView view, string? value, DcsVersion expected)
     {
@@ -132,7 +136,7 @@ internal sealed class SyncReplicationManager(IDcs dcs, IPostgresServer postgres,
                 loop.Node.State.Leadership.Authority.FenceAt
             );
 
-            // An exception does not show that the request was never sent.
+            // Treat an exception as an unknown outcome, because the request may have been sent.
             var outcome = await loop.Faults.EvaluateAsync(
                 Activity,
                 () => dcs.WriteIfLeaderAsync(DcsRecord.Sync, value, expected, notAfter, CancellationToken.None),

@@ -55,7 +55,7 @@ internal sealed class SyncWarnings(ILogger logger)
     }
 
     /// <summary>
-    /// Registers a change that this node is about to make, so that it is not reported as an external edit.
+    /// Registers a change that this node is about to make, so that the change is not reported as an external edit.
     /// </summary>
     public void Expect(NodeView view, SyncPolicy.SyncChange change)
     {
@@ -101,7 +101,7 @@ internal sealed class SyncWarnings(ILogger logger)
             member.Name != view.Self && SyncCandidates.MayBeSynchronous(member)
         );
 
-        // In strict mode without standbys, commits block. That has its own message.
+        // In strict mode without standbys, commits block. A separate warning covers that case.
         if (eligible >= wanted || (eligible == 0 && view.Settings.Sync.IsStrict))
         {
             return null;
@@ -119,7 +119,8 @@ internal sealed class SyncWarnings(ILogger logger)
     }
 
     /// <summary>
-    /// Reports a shortage only after <c>ttl</c>, because a member is briefly missing during a restart or a switchover.
+    /// Logs a shortage of standbys once it has lasted for <c>ttl</c>. The delay avoids a warning when a member is
+    /// briefly missing during a restart or a switchover.
     /// </summary>
     private void CheckShortfall(NodeView view, ClusterState cluster, SqlReading.Answered sql)
     {
@@ -146,7 +147,7 @@ internal sealed class SyncWarnings(ILogger logger)
                 SyncLog.Edited(logger, current);
             }
 
-            _expected.Clear(); // not earlier: a write may still arrive after a DCS outage
+            _expected.Clear(); // Only now: a write may still arrive after a DCS outage.
         }
 
         _lastSync = current;

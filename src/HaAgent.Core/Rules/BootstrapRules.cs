@@ -35,7 +35,8 @@ internal static class BootstrapRules
             return null;
         }
 
-        // Another member may already lead, and every commit that this server acknowledges will be discarded.
+        // Stop immediately: another member may already be the leader, and every commit that this server acknowledges
+        // will be discarded.
         var job = new JobSpec.Stop("stopping after a failed bootstrap", Immediate: true);
         return new StartJob(job, ReasonId.BootstrapFailed);
     }
@@ -115,7 +116,7 @@ internal static class BootstrapRules
 
     private static Decision? CreateLeaderKey(NodeView view)
     {
-        // With the leader key this server becomes an ordinary primary, which must not run without a guard.
+        // Once the leader key exists, this server is an ordinary primary, which must not run without a lease guard.
         return view.Guard.MissingSince is not null
             ? new Wait(ReasonId.GuardUnavailable)
             : new CreateFirstLock(ReasonId.ClusterInitialized);

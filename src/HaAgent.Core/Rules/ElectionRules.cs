@@ -115,7 +115,7 @@ internal static class ElectionRules
 
     private static Decision? PollLeaderAfterEarlyExpiry(NodeView view)
     {
-        // The DCS dropped the lease before its TTL was over, so the previous leader may not have fenced itself yet.
+        // If the DCS dropped the lease before its TTL had elapsed, the previous leader may not have fenced itself yet.
         if (view.State.Dcs.Loss is not { IsEarly: true } loss || Candidates.GetReading(view, loss.Leader) is not null)
         {
             return null;
@@ -183,7 +183,8 @@ internal static class ElectionRules
 
     private static Decision? WaitForReclaim(NodeView view)
     {
-        // The last leader need not wait for itself once every member has reported that it is not a primary.
+        // If this node was the last leader, the wait is for its own benefit. Skip it once every other member has
+        // reported that it is not a primary.
         var areAllNonPrimary = Candidates.GetOthers(view).All(peer => IsKnownNotToBePrimary(view, peer.Name));
         if (view.State.Dcs.Rollback is { WasLeader: true } && areAllNonPrimary)
         {
@@ -203,8 +204,8 @@ internal static class ElectionRules
             return null;
         }
 
-        // The leader released the lock for a member that has all of its WAL. That may be a member that has not
-        // responded yet.
+        // A leader releases the lock when some member has received all of its WAL. This node has not, so wait for the
+        // members that have not responded yet.
         var deadline = release.At + view.Settings.Ttl;
         if (view.At >= deadline || Candidates.GetElectable(view).All(peer => HasReportedPosition(view, peer.Name)))
         {
@@ -236,7 +237,7 @@ internal static class ElectionRules
             );
         }
 
-        // A leader that was asked to step down yields to any member that has as much WAL as it has.
+        // If this node is the leader that was asked to step down, it yields to any member with at least as much WAL.
         var wasAskedToStepDown = request.IsSwitchover && request.Leader == view.Self;
         if (
             wasAskedToStepDown
@@ -357,9 +358,10 @@ internal static class ElectionRules
             return true;
         }
 
-        // A switchover candidate relies on the previous leader having verified its position. That is not the case if
-        // the lock expired, or if it was released at an LSN that this node has not reached. In quorum mode the leader
-        // may also have failed before the verification.
+        // A switchover candidate relies on the previous leader having verified that the candidate received all WAL.
+        // That cannot be assumed if the lock expired, or if the lock was released at an LSN that this node has not
+        // reached. In quorum mode the leader may also have failed before the verification, so the quorum is still
+        // required.
         return view.State.Dcs.Loss is not { ByExpiry: true }
             && FindReleaseAheadOfThisNode(view) is null
             && SyncElection.CountMissingVotes(view) <= 0;
@@ -378,7 +380,8 @@ internal static class ElectionRules
             return false;
         }
 
-        // A switchover candidate that is behind yields to this node. Yielding to it as well would be a deadlock.
+        // A switchover candidate with less WAL yields to this node. If this node yielded too, neither would take the
+        // lock.
         return Candidates.IsRelevant(view, reading) && (!request.IsSwitchover || peer.Position >= view.Position());
     }
 
@@ -409,8 +412,8 @@ internal static class ElectionRules
             return CandidateRanking.ReplayState.Running;
         }
 
-        // A node whose replay is paused yields for only one ttl, because a peer that ranks candidates differently may
-        // be yielding to this node.
+        // A node whose replay is paused yields for at most one ttl. A peer that ranks candidates differently may be
+        // yielding to this node, and an unlimited wait would leave the cluster without a leader.
         return view.State.Dcs.Loss is { } loss && view.At < loss.At + view.Settings.Ttl
             ? CandidateRanking.ReplayState.Paused
             : CandidateRanking.ReplayState.PausedAfterWaiting;
@@ -426,8 +429,8 @@ internal static class ElectionRules
         };
 
     /// <summary>
-    /// Applies <c>primary_race_backoff</c> after the leader's lease has expired. The replica waits at least one
-    /// <c>loop_wait</c> to see whether WAL still arrives, and for the whole backoff if it does.
+    /// Applies <c>primary_race_backoff</c> after the leader's lease has expired. The replica first waits one
+    /// <c>loop_wait</c> to see whether WAL still arrives. If it does, the replica waits for the whole backoff.
     /// </summary>
     /// <returns>The end of the wait, or null if the replica need not wait.</returns>
     private static Instant? GetBackoffDeadline(NodeView view)
@@ -461,11 +464,13 @@ internal static class ElectionRules
     }
 
     /// <summary>
-    /// Returns the loss of the leader if it released the lock at an LSN that this node has not reached; otherwise null.
+    /// Returns the record of the lost leader if that leader released the lock at an LSN that this node has not reached;
+    /// otherwise null.
     /// </summary>
     private static LeaderLoss? FindReleaseAheadOfThisNode(NodeView view)
     {
-        // With synchronous replication, the additional WAL contains no acknowledged commit.
+        // With synchronous replication, the WAL that this node lacks contains no acknowledged commit, so it can be
+        // ignored.
         if (SyncElection.IsSyncKeyBinding(view) || view.State.Dcs.Loss is not { ByExpiry: false } loss)
         {
             return null;
@@ -475,7 +480,8 @@ internal static class ElectionRules
     }
 
     /// <summary>
-    /// A node that yields checks again soon, because the better candidate may fail to acquire the lock.
+    /// Returns when a yielding node should check again. The interval is short, because the better candidate may fail to
+    /// acquire the lock.
     /// </summary>
     private static Instant GetRecheckTime(NodeView view) => view.At + Candidates.MaxResponseAge;
 

@@ -64,8 +64,8 @@ internal static class EmptyDirectoryRules
             return null;
         }
 
-        // This node has removed its incomplete data directory. Unless another member is bootstrapping, the key is a
-        // leftover of that attempt.
+        // This node was interrupted while bootstrapping and has removed its incomplete data directory. Unless another
+        // member is bootstrapping now, the key is left over from this node's attempt.
         var isAnotherBootstrapping = cluster.Members.Any(member =>
             member.Name != view.Self && MayBeBootstrapping(member)
         );
@@ -91,8 +91,8 @@ internal static class EmptyDirectoryRules
             return null;
         }
 
-        // The member key must exist first. The initialize key is tied to it, so that the owner can be determined even
-        // if the response of the DCS is lost.
+        // The member key must exist first. The initialize key is tied to the member key, so that this node can still
+        // find out whether it owns the initialize key if the DCS response is lost.
         return cluster.FindMember(view.Self) is null
             ? new Wait(ReasonId.AcquiringInitializeKey)
             : new CreateInitializeKey(ReasonId.AcquiringInitializeKey);
@@ -116,8 +116,8 @@ internal static class EmptyDirectoryRules
         BootstrapStates.Any(state => member.State == WireFormat.StateText(state));
 
     /// <summary>
-    /// The DCS may have lost its data. A node that has seen the cluster before, or that sees a running member, must not
-    /// bootstrap a second cluster.
+    /// Returns whether this node has seen the cluster before or sees another member running. The node must then not
+    /// bootstrap a second cluster: the initialize key may be missing only because the DCS lost its data.
     /// </summary>
     private static bool IsClusterKnownToExist(NodeView view) =>
         view.State.Dcs.HasJoined

@@ -52,7 +52,8 @@ internal static class FencingRules
 
     private static Decision? FenceIfGuardFired(NodeView view)
     {
-        // The guard has terminated the server or is about to, so a renewal that succeeds now must be ignored.
+        // If the guard has fired, it has terminated the server or is about to. Fence even if a lease renewal has just
+        // succeeded.
         return view.Guard.HasFired && view.IsRunning() ? new Fence(view.At, ReasonId.GuardFired) : null;
     }
 
@@ -78,7 +79,8 @@ internal static class FencingRules
             return null;
         }
 
-        // Such a primary bypassed the write gate: it was started by hand, or its host was reverted to a snapshot.
+        // A primary with less WAL than recorded has bypassed the write gate: it was started by hand, or its host was
+        // reverted to a snapshot.
         return Eligibility.CheckPosition(view) is { } reason ? new Fence(view.At, reason) : null;
     }
 
@@ -109,14 +111,15 @@ internal static class FencingRules
             return null;
         }
 
-        // A leader without DCS access may still accept writes, either because this node promised not to lead or because
-        // this node is not listed in /failsafe and was never asked.
+        // A leader that is cut off from the DCS may still be accepting writes. That is possible if this node promised
+        // that leader not to take over, or if this node is not listed in /failsafe and so was never asked to promise.
         return FailsafePolicy.CheckRestrictions(view) is { } reason ? new Fence(view.At, reason) : null;
     }
 
     private static Decision? FenceIfAuthorityExpired(NodeView view)
     {
-        // A primary that may still acquire the lock has provisional authority, whose deadline rule F20 enforces.
+        // A primary that may still acquire the lock has provisional write authority. Rule F20 enforces the deadline for
+        // that case.
         if (!IsSubjectToFencing(view) || !view.Authority.HasExpired(view.At))
         {
             return null;
@@ -155,7 +158,10 @@ internal static class FencingRules
         return view.CheckGuard() is { } reason ? new Fence(view.Authority.GuardAt, reason) : null;
     }
 
-    /// <summary>A bootstrapping server is exempt, because no other member can have a copy of its data yet.</summary>
+    /// <summary>
+    /// Returns whether the server may be accepting writes and is not bootstrapping. A bootstrapping server is exempt,
+    /// because no other member can have a copy of its data yet.
+    /// </summary>
     private static bool IsSubjectToFencing(NodeView view) =>
         view.MayBeWritable() && view.Authority is not WriteAuthority.Bootstrap;
 }

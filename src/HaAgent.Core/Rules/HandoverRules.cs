@@ -13,7 +13,7 @@ namespace HaAgent.Core.Rules;
 
 /// <summary>
 /// Rules for the second half of a switchover, when the primary has shut down and this node still holds the leader lock.
-/// The lock is released once a candidate has all WAL up to the final LSN.
+/// The lock is released once a candidate has all WAL up to the final LSN, where the stopped primary's WAL ends.
 /// </summary>
 internal static class HandoverRules
 {
@@ -23,7 +23,10 @@ internal static class HandoverRules
     private static readonly TimeSpan PollTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>The archiver may run for hours, so the candidates are polled less often in that case.</summary>
+    /// <summary>
+    /// The poll interval while the stopped server is still archiving WAL. It is longer because archiving may take
+    /// hours.
+    /// </summary>
     private static readonly TimeSpan PollIntervalWhileArchiving = TimeSpan.FromSeconds(1);
 
     /// <summary>
@@ -66,12 +69,14 @@ internal static class HandoverRules
     ];
 
     /// <summary>
-    /// The rules that apply while a stop job waits for the archiver. They start no job, because one is already running.
+    /// The rules that apply while a stop job waits for the archiver. None of them starts a job, because the stop job is
+    /// still running.
     /// </summary>
     public static readonly ImmutableArray<Rule> WhileArchiving = [.. LockRelease, Polling];
 
     /// <summary>
-    /// Returns whether the handover continues while a job waits for the last processes of the stopped server.
+    /// Returns whether a handover is in progress while a job waits for the stopped server's last processes, typically
+    /// the archiver.
     /// </summary>
     public static bool IsWaitingForArchiver(NodeView view) =>
         view.Job is { Spec: JobSpec.Stop { IsDown: true } }
@@ -102,8 +107,8 @@ internal static class HandoverRules
             return null;
         }
 
-        // This server will not be started again, so keeping the lock would only leave the cluster without a primary.
-        // The same is true while the archiver works through a backlog.
+        // The agent is exiting and will not start the server again, so keeping the lock would only leave the cluster
+        // without a primary. Do not wait for the archiver to work through its backlog either.
         return Release(view, handover, ReasonId.HandoverUnconfirmedAtShutdown);
     }
 
@@ -125,8 +130,8 @@ internal static class HandoverRules
             return null;
         }
 
-        // If the agent is exiting, the server will not be restarted, so its WAL senders may finish. Otherwise it is
-        // stopped immediately so that it can be started as primary again.
+        // If the agent is exiting, the server will not be restarted, so its WAL senders may finish. Otherwise stop the
+        // server immediately, so that it can be started as primary again.
         return IsAgentExiting(view, handover)
             ? new StartJob(new JobSpec.Stop("shutdown", IsDown: true), ReasonId.WaitingForServerExit)
             : new StartJob(
@@ -186,8 +191,9 @@ internal static class HandoverRules
             : null;
 
     /// <summary>
-    /// A shutdown can also be requested in the middle of a switchover. During a pause it does not count, because the
-    /// agent must then leave a running primary behind.
+    /// Returns whether the agent will exit after the handover. A shutdown may also be requested in the middle of a
+    /// switchover. Such a request is ignored here during a pause, because the agent must then leave a running primary
+    /// behind.
     /// </summary>
     private static bool IsAgentExiting(NodeView view, Switchover handover) =>
         handover.ForShutdown || (view.State.IsShutdownRequested && !view.IsPaused());
@@ -208,15 +214,15 @@ internal static class HandoverRules
             return false;
         }
 
-        // Two different timelines can have the same ID, and a standby that is not streaming may report the wrong one. A
-        // position beyond the end of the local WAL proves that the timeline is a different one.
+        // Two different timelines can have the same ID, and a standby that is not streaming may report the wrong ID. A
+        // position beyond the end of the local WAL proves that the candidate is on a different timeline.
         var isOnLocalTimeline =
             peer.Timeline == handover.Timeline && (!handover.WalEnd.IsKnown || peer.Position <= handover.WalEnd);
         return reading.PolledAt >= handover.ShutDownAt
             && (handover.StreamingMembers.Contains(candidate) || isOnLocalTimeline);
     }
 
-    /// <summary>Returns whether the time for a confirmation is over, or no candidate is left to wait for.</summary>
+    /// <summary>Returns whether the confirmation timeout has expired, or no candidate is left to wait for.</summary>
     private static bool HasTimedOut(NodeView view, Switchover handover)
     {
         var deadline = handover.ShutDownAt + (JobDecisions.GetStopTimeout(view) ?? DefaultConfirmationTimeout);
@@ -227,8 +233,8 @@ internal static class HandoverRules
         view.IsRunning() && !handover.StreamingMembers.IsEmpty && view.At < handover.ShutDownAt + WalSenderTimeout;
 
     /// <summary>
-    /// During a pause only a named candidate takes the lock. Without one, a release would leave the cluster without a
-    /// primary.
+    /// Returns whether a pause prevents the switchover. During a pause only a named candidate takes the lock, so
+    /// releasing the lock without a named candidate would leave the cluster without a primary.
     /// </summary>
     private static bool IsCanceledByPause(NodeView view, Switchover handover) =>
         view.IsPaused() && !handover.ForShutdown && handover.Candidate.IsNone;

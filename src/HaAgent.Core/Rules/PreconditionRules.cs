@@ -12,8 +12,9 @@ using static HaAgent.Core.Decisions.Decision;
 namespace HaAgent.Core.Rules;
 
 /// <summary>
-/// Checks the conditions that must hold before the role of the local server is considered: a unique member name, a
-/// lease guard, a usable data directory, and a DCS that describes the same cluster.
+/// Checks the preconditions of all role decisions: a unique member name, a running lease guard, a usable data
+/// directory, and a DCS that describes the same cluster as the data directory. The lease guard is the process that
+/// stops PostgreSQL if the agent fails to renew its lease in time.
 /// </summary>
 internal static class PreconditionRules
 {
@@ -109,7 +110,8 @@ internal static class PreconditionRules
             return null;
         }
 
-        // Rule F70 handles a primary. A server in recovery must wait here even if it is remembered as a primary.
+        // Rule F70 handles a primary. A server in recovery must wait here even if the node state still records it as a
+        // primary.
         if (view.MayBeWritable() && !view.IsReplica())
         {
             return null;
@@ -126,7 +128,8 @@ internal static class PreconditionRules
             return null;
         }
 
-        // The directory was moved or unmounted. The server must not keep writing while another member is promoted.
+        // The directory has disappeared, perhaps moved or unmounted. The server must not keep writing while another
+        // member is promoted.
         return new Fence(view.At, ReasonId.DirectoryEmptyWhileLeading);
     }
 
@@ -254,9 +257,9 @@ internal static class PreconditionRules
             return null;
         }
 
-        // During a pause no leader is elected, and a pause that is missing from /config cannot be resumed. Any member
-        // may therefore restore the key, but only after one ttl: a leader must get the chance to write first, because
-        // it may have seen the pause end.
+        // During a pause no leader is elected, and an operator cannot end a pause that is missing from /config. Any
+        // member may therefore restore /config, but only after one ttl: a leader must get the chance to write first,
+        // because that leader may have seen the pause end.
         var isPausedWithoutLeader = view.IsLeaderlessForTtl() && view.IsPaused();
         var mayRestoreWithoutLock = isPausedWithoutLeader && view.State.Dcs.HasJoined && cluster.Initialize != "";
         return view.HoldsLock() || mayRestoreWithoutLock
@@ -271,7 +274,8 @@ internal static class PreconditionRules
             return null;
         }
 
-        // A node that merely finds its name in a restored leader key may itself have missed changes.
+        // Trust only a leader that has actually been the primary under this lock. A node that merely finds its name in
+        // a restored leader key may have missed changes.
         var isActiveLeader = view.HoldsLock() && view.State.Leadership.Origin == LockOrigin.Incumbent;
         var mayWriteConfig = isActiveLeader || (view.IsPaused() && view.IsLeaderlessForTtl());
         if (rollback.StaleConfig == cluster.ConfigVersion && mayWriteConfig)
@@ -291,14 +295,15 @@ internal static class PreconditionRules
             return view.HasLeaderKey() || IsFirstContactWithDcs(view);
         }
 
-        // A pause cannot be resumed without the initialize key, so a node that has been a member restores the key.
+        // An operator cannot end a pause while the initialize key is missing, so a node that has been a member restores
+        // the key.
         var isKeyLost = view.State.Dcs.HasJoined && view.Cluster?.Initialize is null;
         return isKeyLost && (view.HoldsLock() || view.IsLeaderlessForTtl());
     }
 
     /// <summary>
     /// Returns whether this agent has seen no sign of the cluster in the DCS. An unreadable initialize key counts as
-    /// such a sign; the next leader rewrites it.
+    /// such a sign; the next leader rewrites that key.
     /// </summary>
     private static bool IsFirstContactWithDcs(NodeView view) =>
         view.IsLeaderless() && !view.State.Dcs.HasJoined && view.Cluster?.IsUnreadable(DcsRecord.Initialize) != true;

@@ -11,8 +11,8 @@ using static HaAgent.Core.Decisions.Decision;
 namespace HaAgent.Core.Rules;
 
 /// <summary>
-/// Rules for a node whose server runs as primary. The fencing and renewal rules have already allowed it to keep
-/// running.
+/// Rules for a node whose server runs as primary. The fencing and renewal rules run first and have already allowed the
+/// server to keep running.
 /// </summary>
 internal static class PrimaryRules
 {
@@ -61,7 +61,7 @@ internal static class PrimaryRules
             return new Wait(ReasonId.FailsafeActive);
         }
 
-        // The DCS is back and the lock is free. Rule P30 acquires it when the next attempt is due.
+        // If the DCS is back and the lock is free, wait until the next attempt is due. Rule P30 then acquires the lock.
         return view.IsLeaderless() && !view.IsRenewalDue()
             ? new Wait(ReasonId.FailsafeActive, view.State.Leadership.RenewAt)
             : null;
@@ -93,7 +93,7 @@ internal static class PrimaryRules
 
     private static Decision? AcquireFreeLock(NodeView view)
     {
-        // This only creates a missing key. Rule L30 renews a key that already has this node's name.
+        // Only create a missing leader key. If the key already has this node's name, rule L30 renews it.
         return view.IsLeaderless() && view.IsRenewalDue() ? new AcquireLock(ReasonId.AcquiringAsPrimary) : null;
     }
 

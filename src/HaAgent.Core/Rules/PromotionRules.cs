@@ -16,11 +16,14 @@ namespace HaAgent.Core.Rules;
 /// Rules for a node that holds the leader lock while its server is in recovery: run the <c>pre_promote</c> script,
 /// reserve a timeline ID, and promote.
 /// </summary>
-/// <remarks>The progress is kept in <see cref="PromotionState"/>, which is reset with the lease.</remarks>
+/// <remarks>
+/// <see cref="PromotionState"/> tracks the progress, which is reset when this node releases or loses the lease.
+/// </remarks>
 internal static class PromotionRules
 {
     /// <summary>
-    /// This rule also applies to a stopped server, because the server may have exited during the promotion.
+    /// Releases the lock after a failed promotion. <see cref="StoppedServerRules"/> includes this rule too, because the
+    /// server may have exited during the promotion.
     /// </summary>
     public static readonly Rule ReleaseAfterFailure = new(
         "R13",
@@ -56,8 +59,8 @@ internal static class PromotionRules
     /// Returns whether a running <c>pre_promote</c> script can be canceled because no promotion will follow.
     /// </summary>
     /// <remarks>
-    /// This must be false for every view in which rule R20 starts the script. Otherwise the script would be started and
-    /// canceled in a loop.
+    /// The result must be false for every view in which rule R20 starts the script. Otherwise the script would be
+    /// started and canceled in a loop.
     /// </remarks>
     public static bool IsPrePromoteObsolete(NodeView view, JobSpec.PrePromote script)
     {
@@ -99,7 +102,7 @@ internal static class PromotionRules
             return null;
         }
 
-        // If the request stayed, this node would acquire the lock again right after releasing it.
+        // If the request stayed in the DCS, this node would acquire the lock again right after releasing it.
         return view.State.Promotion.Step switch
         {
             PromotionStep.Failed => SwitchoverRules.ClearRequest(view, ReasonId.PromotionFailed),
@@ -177,7 +180,8 @@ internal static class PromotionRules
             );
         }
 
-        // Reserve the ID first, so that the cluster knows it even if this node dies right after the promotion.
+        // Reserve the timeline ID first, so that the other members know it is taken even if this node dies right after
+        // the promotion.
         if (NextTimeline.MustBeReserved(view))
         {
             return NextTimeline.Reserve(view);
@@ -208,7 +212,10 @@ internal static class PromotionRules
             : new ReleaseLock(Lsn.Unknown, view.Settings.LoopWait, ReasonId.PauseReleaseNotPrimary);
     }
 
-    /// <summary>Only the holder of the leader lock may promote (invariant S3 of docs/invariants.md).</summary>
+    /// <summary>
+    /// Returns whether this node may promote. Only the holder of the leader lock may (invariant S3 of
+    /// docs/invariants.md).
+    /// </summary>
     private static bool MayPromote(NodeView view)
     {
         if (!view.HoldsLock())
@@ -227,7 +234,10 @@ internal static class PromotionRules
         return Disqualification.Find(view) is null && (view.IsRequestedCandidate() || isAlreadyApproved);
     }
 
-    /// <summary>During a pause, an operator can start a primary by hand, and it is not fenced.</summary>
+    /// <summary>
+    /// Returns whether another member reports a running primary. That can happen during a pause, when a primary that an
+    /// operator starts by hand is not fenced.
+    /// </summary>
     private static bool IsAnotherMemberPrimary(NodeView view) =>
         view.Cluster is { } cluster
         && cluster.Members.Any(member =>

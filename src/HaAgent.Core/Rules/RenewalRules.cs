@@ -71,7 +71,8 @@ internal static class RenewalRules
 
     private static Decision? ReleaseIfPromised(NodeView view)
     {
-        // An acquire request that was sent before the promise can succeed after it. That lock must not be used.
+        // A request to acquire the lock that was sent before the failsafe promise can succeed after it. This node has
+        // promised not to lead, so it must not use that lock.
         if (view.GetFailsafePromise() is not { } promise || !HasUnreleasedLeaderKey(view))
         {
             return null;
@@ -109,8 +110,8 @@ internal static class RenewalRules
             return null;
         }
 
-        // The lease is unknown rather than lost. Because this agent has never confirmed it, the key may be created
-        // again, which is not allowed after the loss of a confirmed lease.
+        // The state of the lease is unknown; the lease is not known to be lost. This agent has never confirmed the
+        // lease, so it may create the leader key again. That is not allowed after the loss of a confirmed lease.
         var reason = new Reason(ReasonId.ConfirmingLock, new Facts { Deadline = view.Authority.Until });
         return new RenewLease(MayCreate: view.HasLeaderKey(), reason);
     }
@@ -145,7 +146,8 @@ internal static class RenewalRules
     }
 
     /// <summary>
-    /// After a release, the last DCS reading can still show this node's name. Such a key does not count.
+    /// Returns whether the leader key has this node's name and this node has not just released the lock. After a
+    /// release, the last DCS reading can still show the old key.
     /// </summary>
     private static bool HasUnreleasedLeaderKey(NodeView view) =>
         view.HasLeaderKey() && view.At >= view.State.Leadership.AbstainUntil;

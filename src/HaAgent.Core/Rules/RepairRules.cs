@@ -9,8 +9,8 @@ using static HaAgent.Core.Decisions.Decision;
 namespace HaAgent.Core.Rules;
 
 /// <summary>
-/// Detects whether the local timeline has diverged from the leader's, and repairs it with pg_rewind or by removing the
-/// data directory.
+/// Detects whether the local timeline has diverged from the leader's. A diverged server is repaired with pg_rewind or
+/// by removing its data directory.
 /// </summary>
 /// <remarks>
 /// Data is changed only while another member is the running primary (invariant S5 of docs/invariants.md).
@@ -58,7 +58,8 @@ internal static class RepairRules
     );
 
     /// <summary>
-    /// These rules also apply to a standby that is starting up, because it may be waiting for WAL that no member has.
+    /// The rules for a running replica. They also apply while a standby is starting up, because the standby may be
+    /// waiting for WAL that no member has.
     /// </summary>
     public static readonly ImmutableArray<Rule> ForRunningReplica =
     [
@@ -70,8 +71,9 @@ internal static class RepairRules
     /// Returns whether the replica must not connect to the leader until their timelines have been compared.
     /// </summary>
     /// <remarks>
-    /// This applies if both timelines have the same ID. PostgreSQL requests WAL from the start of a segment, so
-    /// streaming would overwrite the records that show a divergence. After a failed comparison the replica may connect.
+    /// The comparison must come first if both timelines have the same ID. PostgreSQL requests WAL from the start of a
+    /// segment, so streaming would overwrite the records that show a divergence. If the comparison fails, the replica
+    /// may connect anyway.
     /// </remarks>
     public static bool MustCompareFirst(NodeView view)
     {
@@ -117,7 +119,8 @@ internal static class RepairRules
             return null;
         }
 
-        // Until that checkpoint, the leader's control file shows the old timeline and pg_rewind finds nothing to do.
+        // Until the leader's first checkpoint after its promotion, its control file shows the old timeline, and
+        // pg_rewind would find nothing to do.
         return view.Cluster?.LeaderMember is { CheckpointAfterPromote: false }
             ? new Wait(new Reason(ReasonId.RewindAwaitsCheckpoint, new Facts { Node = leader.Name }))
             : null;
@@ -164,7 +167,7 @@ internal static class RepairRules
             return null;
         }
 
-        // The leader is not up yet, or the last attempt failed for a reason that may be temporary.
+        // Either the leader is not up yet, or the last repair attempt failed for a reason that may be temporary.
         var source = view.GetRemotePrimary()?.Name ?? view.LeaderName();
         return JobDecisions.WaitForRepair(view, new Reason(ReasonId.RewindNeeded, new Facts { Node = source }));
     }
@@ -197,8 +200,8 @@ internal static class RepairRules
             return new Wait(reason);
         }
 
-        // A pre_promote script can take minutes, so limit the wait: read-only clients need a replica. A former primary
-        // is kept out of load balancing until it has been checked.
+        // A pre_promote script can take minutes, so limit the wait: read-only clients need a replica. Starting early is
+        // safe, because a former primary is kept out of load balancing until its timeline has been compared.
         var stoppedAt = view.Postgres.Process is ServerProcess.None { Since: { } since } ? since : view.At;
         var deadline = stoppedAt + view.Settings.LoopWait + view.Settings.RetryTimeout;
         return view.At < deadline ? new Wait(reason, deadline) : null;
@@ -247,11 +250,12 @@ internal static class RepairRules
     private static bool ShouldRewind(NodeView view) =>
         MayRewind(view) && (view.State.Divergence.State == RewindState.Needed || MustRewindWithoutComparison(view));
 
-    /// <summary>
+    /// <summary>Returns whether a crashed server on an older timeline must go straight to pg_rewind.</summary>
+    /// <remarks>
     /// After a crash, the end of the local timeline is unknown until recovery has run, and recovering as a replica
     /// could serve rows that the cluster has lost. pg_rewind runs crash recovery itself and then determines whether a
     /// rewind is needed.
-    /// </summary>
+    /// </remarks>
     private static bool MustRewindWithoutComparison(NodeView view)
     {
         if (view.State.Divergence.State != RewindState.CheckDue || HasConsistentControlFile(view))
@@ -265,7 +269,10 @@ internal static class RepairRules
         return isLeaderOnNewerTimeline && !EndsBeforeSwitchPoint(view);
     }
 
-    /// <summary>Returns whether the local WAL ends before the point at which the cluster left this timeline.</summary>
+    /// <summary>
+    /// Returns whether the local WAL ends before the point at which the cluster switched from the local timeline to a
+    /// newer one.
+    /// </summary>
     /// <remarks>
     /// Such a server must recover as a standby. Crash recovery would append a checkpoint record that the leader does
     /// not have and that pg_rewind does not remove.
@@ -290,8 +297,8 @@ internal static class RepairRules
             return false;
         }
 
-        // Even if the settings allow no repair, the result decides whether the replica may serve reads. A streaming
-        // replica needs no comparison for that, unless its timeline ID is ambiguous.
+        // Even if the settings allow no repair, the comparison decides whether the replica may serve reads. A streaming
+        // replica may serve reads without a comparison, unless its timeline ID is ambiguous.
         return MayRewindOrRemove(view)
             || HasLeadersTimelineId(view)
             || view.Sql() is { InRecovery: true, ReplicationState: not "streaming" };
@@ -304,14 +311,17 @@ internal static class RepairRules
         view.Directory()
             is { State: ControlState.ShutDown or ControlState.ShutDownInRecovery or ControlState.InArchiveRecovery };
 
-    /// <summary>Two servers that were promoted independently may have chosen the same timeline ID.</summary>
+    /// <summary>
+    /// Returns whether the server was a primary with the same timeline ID as the leader. Two servers that were promoted
+    /// independently may have chosen the same ID.
+    /// </summary>
     private static bool WasPrimaryOnLeadersTimeline(NodeView view) =>
         view.Directory() is { HasStandbySignal: false } directory
         && directory.Checkpoint.Timeline == view.Cluster?.LeaderMember?.Timeline;
 
     /// <summary>
-    /// With equal timeline IDs, PostgreSQL streams even if the histories differ. Timeline 1 is exempt because no
-    /// promotion creates it.
+    /// Returns whether the local timeline has the same ID as the leader's. PostgreSQL then streams even if the
+    /// histories differ. Timeline 1 is exempt because no promotion creates it.
     /// </summary>
     private static bool HasLeadersTimelineId(NodeView view) =>
         (view.Sql()?.Timeline ?? view.Directory()?.Checkpoint.Timeline) is { Value: > 1 } localTimeline
@@ -326,14 +336,15 @@ internal static class RepairRules
         }
 
         // A streaming replica is probably healthy, and each rejected comparison (a failed login, a missing privilege)
-        // is logged on both servers. Retry less often in that case, and for a remote primary.
+        // is logged on both servers. So retry less often if the replica is streaming or if the cluster follows a remote
+        // primary.
         var retriesSlowly = view.GetRemotePrimary() is not null || view.Sql() is { ReplicationState: "streaming" };
         return retriesSlowly && view.At < failedAt + SlowRetryInterval;
     }
 
     /// <summary>
-    /// Never true in a standby cluster: when its source changes, all members may diverge at once, and the setting is
-    /// not meant to remove every copy of the data.
+    /// Returns whether a diverged data directory may be removed. Always false in a standby cluster: when its source
+    /// changes, all members may diverge at once, and every copy of the data would be removed.
     /// </summary>
     private static bool MayRemoveDivergedData(NodeView view) =>
         view.Settings.RemoveDataDirectoryOnDivergedTimelines

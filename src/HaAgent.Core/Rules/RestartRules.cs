@@ -10,8 +10,8 @@ using static HaAgent.Core.Decisions.Decision;
 namespace HaAgent.Core.Rules;
 
 /// <summary>
-/// Rules for a restart that an operator has requested. They stop the server. Outside a pause,
-/// <see cref="StoppedServerRules"/> starts it again, with all the checks that precede a start.
+/// Rules for a restart that an operator has requested. These rules stop the server. Outside a pause,
+/// <see cref="StoppedServerRules"/> starts the server again, with all the checks that precede a start.
 /// </summary>
 internal static class RestartRules
 {
@@ -66,8 +66,8 @@ internal static class RestartRules
             );
         }
 
-        // A primary that has lost its lease starts as a standby, which is safe and can be promoted later. That decision
-        // is postponed while the DCS is unavailable.
+        // A primary that has lost its lease starts as a standby, which is safe and can be promoted later. While the DCS
+        // is unavailable, wait instead: the lease may still be confirmed.
         if (restart.AsPrimary && view.IsDcsUnavailable())
         {
             return null;

@@ -59,8 +59,8 @@ internal static class RunningJobRules
             return null;
         }
 
-        // The leader key was written by hand. This node cannot lead, and the members with intact data would wait for
-        // it.
+        // This node can hold the lock during a repair only if the leader key was written by hand. The node cannot lead,
+        // and the members with intact data would keep waiting for it.
         var reason = new Reason(ReasonId.LockHeldDuringRepair, new Facts { Text = job.Label });
         return new ReleaseLock(Lsn.Unknown, view.Settings.Ttl, reason);
     }
@@ -87,8 +87,8 @@ internal static class RunningJobRules
             case JobSpec.PrePromote script when PromotionRules.IsPrePromoteObsolete(view, script):
                 return ReasonId.PrePromoteCanceled;
 
-            // The DCS had lost its data, and a member of the existing cluster is back. Continuing would create a second
-            // primary.
+            // This node began to bootstrap because the DCS had lost its data, and now a member of the existing cluster
+            // is back. Continuing would create a second primary.
             case JobSpec.Bootstrap
             or JobSpec.BaseBackup when IsBootstrapSuperseded(view):
                 return new Reason(
@@ -111,8 +111,8 @@ internal static class RunningJobRules
         view.State.Operation is Bootstrap && (view.HasOtherLeader() || view.Cluster is { HasValidInitialize: true });
 
     /// <summary>
-    /// Checks invariant S5 of docs/invariants.md: another member must be the running primary, with the same system
-    /// identifier.
+    /// Returns whether another member is the running primary and the cluster has the same system identifier as the
+    /// local data directory (invariant S5 of docs/invariants.md).
     /// </summary>
     private static bool MayChangeDataDirectory(NodeView view, JobView job)
     {

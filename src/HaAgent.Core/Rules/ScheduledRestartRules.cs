@@ -9,7 +9,9 @@ using static HaAgent.Core.Decisions.Decision;
 
 namespace HaAgent.Core.Rules;
 
-/// <summary>Starts or drops a scheduled restart. Until it starts, it does not prevent other operations.</summary>
+/// <summary>
+/// Starts or drops a scheduled restart. A restart that has not started yet does not block other operations.
+/// </summary>
 internal static class ScheduledRestartRules
 {
     public static readonly ImmutableArray<Rule> All =

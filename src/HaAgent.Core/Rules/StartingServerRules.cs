@@ -54,8 +54,8 @@ internal static class StartingServerRules
             return null;
         }
 
-        // The start job has already timed out. The standby may need WAL that only the other members have, so they must
-        // not wait for it.
+        // The start job has already timed out. The standby may need WAL that only the other members have, so release
+        // the lock and let one of them lead.
         return new ReleaseLock(Lsn.Unknown, view.Settings.Ttl, ReasonId.LeaderStillStartingAsStandby);
     }
 

@@ -14,7 +14,8 @@ namespace HaAgent.Core.Rules;
 internal static class StoppedServerRules
 {
     /// <summary>
-    /// How many crashes soon after a start cause a failover. A single one may be due to a client or an operator.
+    /// The number of crashes shortly after a start that triggers a failover. One crash is not enough, because a client
+    /// or an operator may have caused it.
     /// </summary>
     private const int CrashLoopThreshold = 2;
 

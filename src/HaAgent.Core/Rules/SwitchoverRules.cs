@@ -14,8 +14,8 @@ using static HaAgent.Core.Decisions.Decision;
 namespace HaAgent.Core.Rules;
 
 /// <summary>
-/// Rules for a leader that finds a switchover or failover request in the DCS. They validate the request and stop the
-/// primary; <see cref="HandoverRules"/> take over from there.
+/// Rules for a leader that finds a switchover or failover request in the DCS. These rules validate the request and stop
+/// the primary. <see cref="HandoverRules"/> then releases the leader lock.
 /// </summary>
 internal static class SwitchoverRules
 {
@@ -100,7 +100,7 @@ internal static class SwitchoverRules
             return null;
         }
 
-        // Scheduled actions do not start during a pause, so there is no need to wake up for this one.
+        // Scheduled actions do not start during a pause, so a paused node need not wake up at the scheduled time.
         var reason = new Reason(ReasonId.RequestAwaitsSchedule, new Facts { Text = IsoTime.Format(scheduledAt) });
         return new Wait(reason, view.IsPaused() ? null : view.ToInstant(scheduledAt));
     }
@@ -165,8 +165,8 @@ internal static class SwitchoverRules
             return null;
         }
 
-        // A member without the slots could win an open election. All members, including those that run Patroni, respect
-        // a named candidate.
+        // Name the candidate, because a member without the slots could win an open election. All members, including
+        // those that run Patroni, respect a named candidate.
         return new SetSwitchoverCandidate(best, new Reason(ReasonId.RequestCandidateChosen, new Facts { Node = best }));
     }
 
@@ -260,11 +260,12 @@ internal static class SwitchoverRules
         ];
 
     private static PeerResponse.Answered GetResponse(NodeView view, NodeName healthyCandidate) =>
-        // A healthy candidate has responded.
+        // The cast is safe: a candidate counts as healthy only if it has responded.
         (PeerResponse.Answered)Candidates.GetReading(view, healthyCandidate)!.Response;
 
     /// <summary>
-    /// LSNs are comparable only on one timeline, so the candidate must stream from this server or report its timeline.
+    /// Returns whether the candidate streams from this server or reports the same timeline. LSNs are comparable only
+    /// within one timeline.
     /// </summary>
     private static bool IsOnLocalTimeline(NodeView view, NodeName candidate)
     {

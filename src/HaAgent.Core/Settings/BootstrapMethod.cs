@@ -5,8 +5,8 @@ using HaAgent.Core.Formats;
 namespace HaAgent.Core.Settings;
 
 /// <summary>
-/// A custom bootstrap method (<c>bootstrap.method</c>): an operator's command that creates the first data directory of
-/// a cluster in place of initdb.
+/// A custom bootstrap method (<c>bootstrap.method</c>): a command that the operator configures in place of initdb to
+/// create the cluster's first data directory.
 /// </summary>
 public sealed record BootstrapMethod
 {
@@ -24,8 +24,8 @@ public sealed record BootstrapMethod
     public required MethodCommand Program { get; init; }
 
     /// <summary>
-    /// The <c>recovery_conf</c> section, with the WAL source and the recovery target. If it is empty, only the WAL that
-    /// the command left behind is replayed.
+    /// The <c>recovery_conf</c> section, with the WAL source and the recovery target. If the section is empty, the
+    /// server replays only the WAL that the command put in the data directory.
     /// </summary>
     public JsonObject RecoveryConf { get; private init; } = [];
 
@@ -43,7 +43,7 @@ public sealed record BootstrapMethod
 
     /// <summary>Reads the configured method.</summary>
     /// <param name="bootstrap">The <c>bootstrap</c> section.</param>
-    /// <returns>Null if initdb is to be used, which includes a method without a command.</returns>
+    /// <returns>Null if initdb is to be used. That is also the case if the configured method has no command.</returns>
     /// <exception cref="ConfigurationException">The command cannot be split into arguments.</exception>
     public static BootstrapMethod? Read(JsonObject? bootstrap)
     {

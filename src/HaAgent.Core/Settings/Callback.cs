@@ -13,7 +13,7 @@ public enum CallbackKind
 }
 
 /// <summary>One invocation of a callback.</summary>
-/// <param name="Role">The role of the server; after a stop, the role that it had.</param>
+/// <param name="Role">The role of the server; after a stop, its last role.</param>
 public sealed record Callback(CallbackKind Kind, PostgresRole Role)
 {
     /// <summary>

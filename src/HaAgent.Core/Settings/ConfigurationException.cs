@@ -35,8 +35,9 @@ public sealed class ConfigurationException : Exception
         new(setting, value, text, _: true);
 
     /// <summary>
-    /// Prepares a value for a message: escapes control characters, truncates it to 300 characters, and masks the
-    /// <c>user:password</c> of a URL and anything after <c>password:</c> or <c>password=</c>.
+    /// Returns a value in a form that is safe for a message. Control characters are escaped, and the text is truncated
+    /// to 300 characters. The <c>user:password</c> of a URL is masked, and so is anything after <c>password:</c> or
+    /// <c>password=</c>.
     /// </summary>
     public static string ToPrintable(string value)
     {

@@ -7,9 +7,9 @@ namespace HaAgent.Core.Settings;
 /// Computes the effective <c>postgresql</c> section by overlaying the local configuration on the dynamic one.
 /// </summary>
 /// <remarks>
-/// A local value replaces the dynamic value as a whole. Only <c>parameters</c> is merged key by key, ignoring local
-/// values of the <see cref="ControlledParameters"/>. <c>use_slots</c> is dynamic only. Addresses, paths and credentials
-/// are local only.
+/// A local value replaces the dynamic value as a whole. The exception is <c>parameters</c>, which is merged key by key;
+/// local values of the <see cref="ControlledParameters"/> are ignored. <c>use_slots</c> can be set only in the dynamic
+/// configuration. Addresses, paths and credentials can be set only locally.
 /// </remarks>
 public static class EffectivePostgresql
 {

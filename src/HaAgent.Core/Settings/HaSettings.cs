@@ -10,7 +10,8 @@ namespace HaAgent.Core.Settings;
 public sealed record HaSettings
 {
     /// <summary>
-    /// The upper limit of timeout settings. .NET timers throw above 49 days, and some waits above 24 days.
+    /// The upper limit of the timeout settings, about 11 days. .NET timers throw for intervals above 49 days, and some
+    /// wait methods throw for timeouts above 24 days.
     /// </summary>
     internal const int MaxTimeoutSeconds = 999_999;
 
@@ -21,14 +22,14 @@ public sealed record HaSettings
     public TimeSpan RetryTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// The configured timing settings if they are below Patroni's minimums; otherwise null. They replace
-    /// <see cref="Timing"/> only while every member supports them.
+    /// The timing settings as configured, if any of them is below Patroni's minimum; otherwise null. These shorter
+    /// values replace <see cref="Timing"/> only while every member supports them.
     /// </summary>
     public Timing? ShortTiming { get; init; }
     public ByteCount MaximumLagOnFailover { get; init; } = ByteCount.FromMebibytes(1);
 
     /// <summary>
-    /// How long a crashed primary may take to start before it gives up the leader lock. Zero means an immediate
+    /// How long a crashed primary may take to start before this node releases the leader lock. Zero means an immediate
     /// failover if a candidate exists.
     /// </summary>
     public TimeSpan PrimaryStartTimeout { get; init; } = TimeSpan.FromSeconds(300);
@@ -46,20 +47,20 @@ public sealed record HaSettings
     public SyncSettings Sync { get; init; } = SyncSettings.Off;
 
     /// <summary>
-    /// Whether the primary may keep running during a DCS outage if every member acknowledges it (<c>failsafe_mode</c>).
-    /// Always off in a standby cluster.
+    /// Whether <c>failsafe_mode</c> is on: during a DCS outage, the primary keeps running as long as every other member
+    /// acknowledges it as the leader. Always off in a standby cluster.
     /// </summary>
     public bool Failsafe { get; init; }
 
     /// <summary>
     /// How long a replica delays an election while it still receives WAL from a leader whose lock has expired. Zero
-    /// disables the delay, and is always used in a standby cluster.
+    /// disables the delay. Always zero in a standby cluster.
     /// </summary>
     public TimeSpan PrimaryRaceBackoff { get; init; }
 
     /// <summary>
-    /// Whether candidates on an older timeline are excluded. Always off in a standby cluster, whose source creates the
-    /// timelines.
+    /// Whether candidates on an older timeline are excluded from elections. Always off in a standby cluster, where only
+    /// the source cluster creates timelines.
     /// </summary>
     public bool CheckTimeline { get; init; }
     public bool Pause { get; init; }
@@ -93,7 +94,9 @@ public sealed record HaSettings
     public TimeSpan ScriptTimeout { get; init; } = TimeSpan.FromSeconds(60);
 
     /// <summary>The settings that this node cannot honor; normally empty.</summary>
-    /// <remarks>The node must not become leader while one of them endangers commits.</remarks>
+    /// <remarks>
+    /// The node must not become leader while any entry has <see cref="UnsupportedSetting.EndangersCommits"/> set.
+    /// </remarks>
     public ImmutableArray<UnsupportedSetting> Unsupported { get; init; } = [];
 
     /// <summary>The invalid settings in the DCS. Their last valid values are in effect instead.</summary>
@@ -105,11 +108,14 @@ public sealed record HaSettings
     /// <summary>This member's REST API URL if a reload changed it; otherwise null.</summary>
     public string? ApiUrl { get; init; }
 
-    /// <summary>A counter that increases whenever an input of PostgreSQL's configuration files changes.</summary>
+    /// <summary>
+    /// A counter that increases whenever a setting that affects PostgreSQL's configuration files changes. A new value
+    /// makes the agent apply the configuration again.
+    /// </summary>
     public long Serial { get; init; }
 
     /// <summary>
-    /// The number of reloads that operators have requested. Each one reloads PostgreSQL, even if no file changed.
+    /// The number of reloads that operators have requested. Each request reloads PostgreSQL, even if no file changed.
     /// </summary>
     public long ReloadCount { get; init; }
 

@@ -116,7 +116,9 @@ public static class HaSettingsReader
     /// <summary>Parses a boolean. A missing or invalid value counts as false.</summary>
     private static bool ReadFlag(JsonNode? node) => ValueParsers.ParseBool(node) ?? false;
 
-    /// <summary>Returns a setting by its name, or by its legacy alias if the name is absent.</summary>
+    /// <summary>
+    /// Returns the value of a setting. If its name is absent, returns the value under its legacy alias.
+    /// </summary>
     private static JsonNode? GetWithAlias(JsonObject document, string name, string alias) =>
         document.ContainsKey(name) ? document[name] : document[alias];
 

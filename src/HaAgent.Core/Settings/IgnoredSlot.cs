@@ -3,7 +3,9 @@ using HaAgent.Core.Formats;
 
 namespace HaAgent.Core.Settings;
 
-/// <summary>A pattern of replication slots that are never dropped. A null property matches any value.</summary>
+/// <summary>
+/// A pattern that matches replication slots that the agent must never drop. A null property matches any value.
+/// </summary>
 public sealed record IgnoredSlot(string? Name, string? Type = null, string? Database = null, string? Plugin = null)
 {
     /// <summary>Matches every slot. Used if a slot setting is unreadable.</summary>

@@ -5,8 +5,10 @@ using HaAgent.Core.Formats;
 namespace HaAgent.Core.Settings;
 
 /// <summary>A value in the dynamic configuration that failed validation.</summary>
-/// <param name="Path">The keys from the root of the document.</param>
-/// <param name="Value">The value in printable form; null if it may contain a secret.</param>
+/// <param name="Path">The keys from the root of the document to the setting.</param>
+/// <param name="Value">
+/// The value in printable form, or a placeholder if it may contain a secret; null to omit it from the message.
+/// </param>
 /// <param name="Requirement">What is allowed, such as <c>must be a boolean</c>.</param>
 public sealed record InvalidSetting(ImmutableArray<string> Path, string? Value, string Requirement)
 {
@@ -25,7 +27,7 @@ public sealed record InvalidSetting(ImmutableArray<string> Path, string? Value, 
     /// <param name="prefix">The path of the document, with a trailing dot.</param>
     public ConfigurationException ToException(string prefix = "") => new(prefix + Key, Value, Requirement + ".");
 
-    /// <summary>Whether a merge patch sets or removes this setting, or something below it.</summary>
+    /// <summary>Returns whether a merge patch sets or removes this setting or any key nested in it.</summary>
     public bool IsTouchedBy(JsonObject patch)
     {
         JsonNode? node = patch;

@@ -40,7 +40,7 @@ public sealed record MethodCommand(ImmutableArray<string> Command, ImmutableArra
         }
         catch (FormatException e)
         {
-            // The command itself may hold a secret.
+            // Keep the command out of the message, because it may contain a secret.
             throw new ConfigurationException(
                 path + ".command",
                 "(a command)",

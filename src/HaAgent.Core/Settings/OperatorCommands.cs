@@ -9,7 +9,7 @@ namespace HaAgent.Core.Settings;
 /// </summary>
 public sealed record OperatorCommands
 {
-    /// <summary>Replaces the command in messages, because it may contain secrets.</summary>
+    /// <summary>The placeholder that messages show instead of a command, which may contain secrets.</summary>
     private const string Hidden = "(a command)";
 
     public static readonly OperatorCommands None = new();
@@ -26,18 +26,20 @@ public sealed record OperatorCommands
     public ImmutableArray<string> GetCallback(CallbackKind kind) => Callbacks.GetValueOrDefault(kind, []);
 
     /// <summary>
-    /// Whether <c>pre_promote</c> is configured but malformed. That counts as a veto of any promotion.
+    /// Whether <c>pre_promote</c> is configured but malformed. A malformed script vetoes every promotion.
     /// </summary>
     public bool IsPrePromoteInvalid { get; private init; }
 
     /// <summary>
     /// Reads the commands. An error in the local configuration is thrown. An error in the dynamic configuration
-    /// disables only that command, because every member must still apply the rest of the document, including
+    /// disables only the affected command, because every member must still apply the rest of the document, including
     /// <c>pause</c>.
     /// </summary>
     /// <param name="postgresql">The effective <c>postgresql</c> section.</param>
-    /// <param name="local">The local <c>postgresql</c> section, which shows where each command came from.</param>
-    /// <param name="notices">Receives the errors in commands from the dynamic configuration.</param>
+    /// <param name="local">
+    /// The local <c>postgresql</c> section, used to determine whether a command was configured locally.
+    /// </param>
+    /// <param name="notices">Receives a message for each malformed command in the dynamic configuration.</param>
     /// <exception cref="ConfigurationException">A command in the local configuration is malformed.</exception>
     public static OperatorCommands Read(JsonObject postgresql, JsonObject? local, ICollection<string> notices)
     {

@@ -12,7 +12,7 @@ namespace HaAgent.Core.Settings;
 /// <param name="Plugin">The output plugin of a logical slot; null for a physical slot.</param>
 public sealed partial record PermanentSlot(string Name, string? Database = null, string? Plugin = null)
 {
-    /// <summary>The names of the setting, legacy names first. The first one that is set wins.</summary>
+    /// <summary>The names that the setting may have, in order of precedence. The first two are legacy names.</summary>
     private static readonly string[] SettingNames = ["permanent_replication_slots", "permanent_slots", "slots"];
 
     public bool IsPhysical => Plugin is null;
@@ -20,7 +20,7 @@ public sealed partial record PermanentSlot(string Name, string? Database = null,
     /// <summary>Reads the permanent slots that apply to this cluster.</summary>
     /// <param name="document">The dynamic configuration.</param>
     /// <param name="ignored">
-    /// Receives the slots that are listed but not created. They must not be dropped if they exist.
+    /// Receives the listed slots that the agent will not create. If such a slot already exists, it must not be dropped.
     /// </param>
     /// <param name="notices">Receives messages about invalid entries.</param>
     public static ImmutableArray<PermanentSlot> Read(
@@ -107,8 +107,8 @@ public sealed partial record PermanentSlot(string Name, string? Database = null,
     }
 
     /// <summary>
-    /// Whether <c>cluster_type</c> restricts the slot to the other kind of cluster. Such a slot is not dropped, because
-    /// a Patroni member may have created it.
+    /// Returns whether <c>cluster_type</c> restricts the slot to the other kind of cluster (primary or standby). Such a
+    /// slot is not dropped, because a Patroni member may have created it.
     /// </summary>
     private static bool IsForOtherClusterType(JsonNode? value, bool isStandby) =>
         value is JsonObject mapping && ReadText(mapping, "cluster_type") == (isStandby ? "primary" : "standby");

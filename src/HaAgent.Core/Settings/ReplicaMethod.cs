@@ -56,7 +56,8 @@ public sealed record ReplicaMethod
     /// <param name="postgresql">The <c>postgresql</c> section.</param>
     /// <param name="onError">Called for each malformed method, which is then skipped.</param>
     /// <param name="standbyCluster">
-    /// The active <c>standby_cluster</c> section, if any. Its list of methods takes precedence.
+    /// The active <c>standby_cluster</c> section, if any. Its <c>create_replica_methods</c> overrides the one in
+    /// <c>postgresql</c>.
     /// </param>
     public static ImmutableArray<ReplicaMethod> Read(
         JsonObject postgresql,

@@ -23,7 +23,7 @@ public enum SyncMode
 /// <param name="IsStrict">Whether commits block if no standby is available (<c>synchronous_mode_strict</c>).</param>
 /// <param name="NodeCount">How many standbys must confirm each commit; at least 1.</param>
 /// <param name="MaximumLag">
-/// The lag behind the best standby above which a standby is not chosen; null for no limit.
+/// How far a standby may lag behind the most advanced standby and still be chosen as synchronous; null for no limit.
 /// </param>
 public sealed record SyncSettings(SyncMode Mode, bool IsStrict, int NodeCount, ByteCount? MaximumLag)
 {

@@ -10,7 +10,8 @@ namespace HaAgent.Core.Settings;
 public static class TagsReader
 {
     /// <summary>
-    /// Reads the local <c>tags</c> section. <see cref="Tags.Json"/> holds the tags that this node publishes.
+    /// Reads the local <c>tags</c> section. In the result, <see cref="Tags.Json"/> holds the tags that this node
+    /// publishes.
     /// </summary>
     public static Tags Read(JsonObject? tags) =>
         tags is null || tags.Count == 0
@@ -21,10 +22,11 @@ public static class TagsReader
             };
 
     /// <summary>
-    /// Reads the tags in a member record or a REST response. <see cref="Tags.Json"/> holds the original text.
+    /// Reads the tags in a member record or a REST response. In the result, <see cref="Tags.Json"/> holds the original
+    /// text.
     /// </summary>
     /// <param name="tags">
-    /// Any JSON value. A value other than an object means no tags. The last of duplicate keys wins.
+    /// Any JSON value. A value other than an object means no tags. If a key is repeated, the last occurrence wins.
     /// </param>
     public static Tags ReadPublished(JsonElement tags)
     {
@@ -48,7 +50,7 @@ public static class TagsReader
         };
     }
 
-    /// <summary>Parses every property except <see cref="Tags.Json"/>.</summary>
+    /// <summary>Parses the tags, but leaves <see cref="Tags.Json"/> for the caller to set.</summary>
     private static Tags Parse(JsonObject tags)
     {
         var (noFailover, failoverPriority) = ReadExclusion(tags, "nofailover", "failover_priority");

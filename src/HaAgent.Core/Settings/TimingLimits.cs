@@ -12,13 +12,14 @@ namespace HaAgent.Core.Settings;
 /// </summary>
 /// <remarks>
 /// Each node adjusts the values in memory, in the same order as Patroni, and leaves the stored document unchanged.
-/// HaAgent's minimums are lower than Patroni's. Values between the two take effect only if all members support them.
+/// HaAgent's minimums are lower than Patroni's. Values below Patroni's minimums take effect only if all members support
+/// such values.
 /// </remarks>
 public static class TimingLimits
 {
     /// <summary>
-    /// The upper limit of each setting. A call to etcd may last this long, and the <c>grpc-timeout</c> header can hold
-    /// about 27 hours in milliseconds.
+    /// The upper limit of each setting. A setting can become the timeout of an etcd call, and the <c>grpc-timeout</c>
+    /// header can express at most about 27 hours in milliseconds.
     /// </summary>
     internal const int MaxSeconds = 86_400;
 
@@ -26,8 +27,8 @@ public static class TimingLimits
     public static readonly Timing PatroniMinimums = FromSeconds(20, 1, 3);
 
     /// <summary>
-    /// The lowest values for which the proof in docs/safety.md holds. By default, etcd extends leases shorter than 1.5
-    /// s, and an endpoint needs at least one second per attempt.
+    /// The lowest values for which the proof in docs/safety.md holds. By default, etcd grants no lease shorter than 1.5
+    /// seconds, and each request to a DCS endpoint needs a timeout of at least one second.
     /// </summary>
     public static readonly Timing Minimums = FromSeconds(5, 1, 1);
 
@@ -36,8 +37,8 @@ public static class TimingLimits
 
     /// <summary>Reads and adjusts the timing settings.</summary>
     /// <returns>
-    /// The values that Patroni would use, and the shorter values if any were configured. Null if a value is not an
-    /// integer; <see cref="DescribeProblem"/> then describes it.
+    /// The values that Patroni would use, and the shorter values if any are configured below Patroni's minimums. Null
+    /// if a value is invalid; <see cref="DescribeProblem"/> then returns the error message.
     /// </returns>
     internal static (Timing Peers, Timing? Short)? Read(JsonObject document, ImmutableArray<string>.Builder notices)
     {

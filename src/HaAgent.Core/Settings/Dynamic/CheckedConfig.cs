@@ -6,11 +6,12 @@ using HaAgent.Core.Formats;
 namespace HaAgent.Core.Settings.Dynamic;
 
 /// <summary>
-/// The result of validating a dynamic configuration. A tool that writes the configuration rejects it if
-/// <see cref="Invalid"/> is not empty. An agent that reads it uses <see cref="Document"/>.
+/// The result of validating a dynamic configuration. A tool that writes the configuration must refuse to do so if
+/// <see cref="Invalid"/> is not empty. An agent that reads the configuration uses the repaired <see cref="Document"/>.
 /// </summary>
 /// <param name="Document">
-/// A copy in which each invalid setting has its last valid value, or is omitted if it has none.
+/// A copy of the configuration in which each invalid setting has its last valid value. A setting that never had a valid
+/// value is omitted.
 /// </param>
 /// <param name="Invalid">The invalid settings, in document order.</param>
 public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSetting> Invalid)
@@ -35,11 +36,13 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
     }
 
     /// <summary>
-    /// Adds the consequences of the invalid settings to the settings that were read from <see cref="Document"/>.
+    /// Returns the settings with the effects of the invalid values added: the list of those values, the slots that must
+    /// be kept, and any ban on becoming leader.
     /// </summary>
+    /// <param name="settings">The settings that were read from <see cref="Document"/>.</param>
     /// <param name="hasLastGood">
-    /// False if the substituted values are only this member's guess. The member must then not become leader while a
-    /// <see cref="Critical"/> setting is invalid.
+    /// Whether this member knew an earlier valid configuration. If not, the substituted values are only a guess, and
+    /// the member must not become leader while a <see cref="Critical"/> setting is invalid.
     /// </param>
     public HaSettings Annotate(HaSettings settings, bool hasLastGood)
     {
@@ -90,7 +93,8 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
         private const int MaxDepth = 24;
 
         /// <summary>
-        /// Limits the time that the HA loop spends on validation, which is quadratic in the number of keys.
+        /// The maximum number of keys in a mapping. Validation runs in the HA loop and takes time quadratic in the
+        /// number of keys.
         /// </summary>
         private const int MaxKeys = 1000;
 
@@ -200,8 +204,8 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
                 return null;
             }
 
-            // Hide the value of an unknown parameter, which may be a misspelled command with secrets. A known parameter
-            // that fails this check is never a string, so its value is safe to show.
+            // Hide the value of an unknown parameter, which may be a misspelled command with secrets. The catalog never
+            // rejects a known string parameter, so the value of a known parameter is safe to show here.
             return new InvalidSetting(path, Describe(value, showsValue: catalog.Contains(path[^1])), requirement);
         }
 

@@ -4,7 +4,9 @@ using HaAgent.Core.Formats;
 
 namespace HaAgent.Core.Settings.Dynamic;
 
-/// <summary>A dynamic setting that lets its author run code on the members.</summary>
+/// <summary>
+/// A dynamic setting through which anyone who can edit the configuration could run code on the members.
+/// </summary>
 /// <param name="Path">The keys from the root of the document to the setting.</param>
 /// <param name="Value">The value, which may contain secrets.</param>
 public sealed record CommandSetting(ImmutableArray<string> Path, JsonNode Value)
@@ -13,15 +15,15 @@ public sealed record CommandSetting(ImmutableArray<string> Path, JsonNode Value)
     private const int MaxNames = 20;
 
     /// <summary>
-    /// Whether this is the address of a standby cluster's source. The address runs no code, but that server receives
-    /// the replication and rewind passwords and supplies the data directory.
+    /// Whether the setting is the address of a standby cluster's source server. The address itself runs no code, but
+    /// the source server receives the replication and rewind passwords and supplies the data directory.
     /// </summary>
     public bool IsSourceAddress => Path is ["standby_cluster", "host" or "port"];
 
     /// <summary>Whether the document has the same value at the same path.</summary>
     public bool IsIn(JsonObject? document) => JsonNode.DeepEquals(FindSection(document)?[Path[^1]], Value);
 
-    /// <summary>The dotted path, on one line and safe to log. The value is never shown.</summary>
+    /// <summary>Returns the dotted path, on one line and safe to log. The value is never included.</summary>
     public override string ToString() => FormatPath(Path);
 
     /// <summary>Formats the paths of up to 20 settings as a comma-separated list.</summary>

@@ -7,8 +7,9 @@ namespace HaAgent.Core.Settings.Dynamic;
 
 /// <summary>Finds the settings of a dynamic configuration that run commands or load code.</summary>
 /// <remarks>
-/// In <c>postgresql</c> and <c>standby_cluster</c> every key counts unless it is known to be harmless, because any
-/// key can be the section of a replica creation method. docs/adr/0034-rest-access-control.md gives the reasons.
+/// In <c>postgresql</c> and <c>standby_cluster</c>, every key is treated as a command setting unless it is known to be
+/// harmless, because any key can be the section of a replica creation method. docs/adr/0034-rest-access-control.md
+/// gives the reasons.
 /// </remarks>
 public static partial class CommandSettings
 {
@@ -32,7 +33,8 @@ public static partial class CommandSettings
 
     /// <summary>Finds the command settings that were added, changed or removed.</summary>
     /// <remarks>
-    /// Removing the whole <c>standby_cluster</c> section does not count, because <c>promote-cluster</c> does that.
+    /// Removing the whole <c>standby_cluster</c> section is not reported, because that is how <c>promote-cluster</c>
+    /// works.
     /// </remarks>
     public static IEnumerable<CommandSetting> FindChanged(JsonObject? before, JsonObject after)
     {
@@ -53,14 +55,16 @@ public static partial class CommandSettings
             section?.Remove(setting.Path[^1]);
             if (section is not null && IsSlotPlugin(setting.Path))
             {
-                // Without a plugin the entry would describe a physical slot, and the logical slot would be dropped.
+                // With neither a plugin nor a type, the entry would describe a physical slot, and the existing logical
+                // slot would be dropped.
                 section["type"] = "logical";
             }
         }
 
         if (StandbyCluster.FindSection(document) is not null && StandbyCluster.FindSection(copy) is null)
         {
-            // A section without a WAL source is ignored, so the standby cluster would promote itself.
+            // A section without a WAL source is ignored, so the standby cluster would promote itself. Prevent that with
+            // a placeholder source that always fails.
             copy[StandbySection]!["restore_command"] = "exit 1";
         }
 
@@ -136,7 +140,8 @@ public static partial class CommandSettings
             return false;
         }
 
-        // The name of an extension's parameter does not show whether it is dangerous: plperl.on_init runs code.
+        // An extension's parameter may be dangerous whatever its name: plperl.on_init runs code. So allow only known
+        // extensions, booleans and numbers.
         return name.Split('.') is not [var extension, _]
             || HarmlessExtensions.Contains(extension, StringComparer.OrdinalIgnoreCase)
             || ValueParsers.ParseBool(value) is not null
@@ -144,8 +149,8 @@ public static partial class CommandSettings
     }
 
     /// <summary>
-    /// Whether the value cannot break out of its line or its quotes in postgresql.conf, whether HaAgent or Patroni
-    /// writes the file.
+    /// Returns whether the value is unable to break out of its line or its quotes in postgresql.conf, regardless of
+    /// whether HaAgent or Patroni writes the file.
     /// </summary>
     private static bool IsInert(JsonNode? value)
     {
@@ -157,7 +162,10 @@ public static partial class CommandSettings
         return ValueParsers.GetText(value) is { } text && !text.Any(c => c == '\'' || char.IsControl(c));
     }
 
-    /// <summary>PostgreSQL loads an output plugin as a shared library, from any path.</summary>
+    /// <summary>
+    /// Returns whether the path is the output plugin of a slot. A plugin runs code: PostgreSQL loads it as a shared
+    /// library, from any path.
+    /// </summary>
     private static bool IsSlotPlugin(ImmutableArray<string> path) =>
         path is [var section, _, "plugin"] && DynamicSchema.IsSlotSection(section);
 

@@ -10,8 +10,9 @@ namespace HaAgent.Core.Settings.Dynamic;
 
 /// <summary>Parses the JSON of the dynamic configuration into nodes that never throw when they are read.</summary>
 /// <remarks>
-/// The last of duplicate keys counts, as in Patroni. Invalid UTF-8 and lone surrogates become U+FFFD, which
-/// <see cref="CheckedConfig"/> rejects. A number that no <see cref="double"/> can hold becomes a string.
+/// If a key is repeated, the last occurrence wins, as in Patroni. Invalid UTF-8 and lone surrogates become U+FFFD,
+/// which <see cref="CheckedConfig"/> rejects. A number that is out of range for <paramref name="double"/> becomes a
+/// string.
 /// </remarks>
 public static partial class DynamicDocument
 {

@@ -43,7 +43,7 @@ internal static partial class DynamicSchema
 
     private static readonly SettingConstraint Parameters = Mapping(GetParameterRule);
 
-    /// <summary>The rule for a top-level key.</summary>
+    /// <summary>Returns the constraint for a top-level key.</summary>
     public static SettingConstraint GetRootRule(string name) =>
         name switch
         {

@@ -8,8 +8,10 @@ public interface IParameterCatalog
     /// <summary>Whether the server has a parameter of this name, ignoring case.</summary>
     bool Contains(string name);
 
-    /// <summary>Checks one parameter. Does no I/O.</summary>
+    /// <summary>Validates the value of one parameter. Does no I/O.</summary>
     /// <param name="value">A scalar or a list of scalars.</param>
-    /// <returns>What is allowed, such as <c>must be one of: on, off</c>; null if the value is valid.</returns>
+    /// <returns>
+    /// The requirement that the value violates, such as <c>must be one of: on, off</c>; null if the value is valid.
+    /// </returns>
     string? Check(string name, JsonNode value);
 }

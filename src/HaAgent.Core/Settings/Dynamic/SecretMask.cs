@@ -13,7 +13,9 @@ namespace HaAgent.Core.Settings.Dynamic;
 /// </remarks>
 public static partial class SecretMask
 {
-    /// <summary>The replacement text. It is a syntax error in a shell, so it can never run as a command.</summary>
+    /// <summary>
+    /// The mask that replaces a secret. This text is a syntax error in a shell, so it can never run as a command.
+    /// </summary>
     public const string Text = "<masked>";
 
     private const RegexOptions AnyCase = RegexOptions.IgnoreCase | RegexOptions.CultureInvariant;
@@ -26,7 +28,8 @@ public static partial class SecretMask
         MaskText(["postgresql", "parameters", name], value);
 
     /// <summary>
-    /// Returns the command if it consists only of executables, paths and well-known options; otherwise the mask.
+    /// Returns the command unchanged if it consists only of executables, paths and well-known options. Otherwise
+    /// returns the mask.
     /// </summary>
     public static string MaskCommand(string command)
     {
@@ -54,10 +57,10 @@ public static partial class SecretMask
     public static string MaskCredentials(string text) =>
         SecretAssignment().Replace(UrlCredentials().Replace(text, Text), "${key}" + Text);
 
-    /// <summary>Restores the stored values where a client has sent back their masked form.</summary>
+    /// <summary>Replaces the masked values that a client has sent back with the stored values.</summary>
     /// <param name="submitted">The new document, which is modified in place.</param>
     /// <param name="stored">The current document; may be null.</param>
-    /// <returns>Null on success, or the dotted path of a mask that matches no stored value.</returns>
+    /// <returns>Null on success, or the dotted path of a masked value that matches no stored value.</returns>
     public static string? Restore(JsonObject submitted, JsonObject? stored) => RestoreSection(submitted, stored, []);
 
     public static bool ContainsMask(JsonNode? node) =>
@@ -101,7 +104,10 @@ public static partial class SecretMask
         path is ["postgresql", "callbacks" or "pre_promote" or "before_stop", ..]
         || path[^1].EndsWith("command", StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>The keys in the section of a replica creation method become arguments of its command.</summary>
+    /// <summary>
+    /// Returns whether the path may be an option of a replica creation method. Such options become arguments of the
+    /// method's command.
+    /// </summary>
     private static bool IsMethodOption(ImmutableArray<string> path) =>
         path is ["postgresql", not ("recovery_conf" or "basebackup" or "rewind" or "bin_name") and var section, _, ..]
         && !DynamicSchema.IsParameterSection(section);
@@ -136,7 +142,10 @@ public static partial class SecretMask
         return null;
     }
 
-    /// <summary>Matches by content, not by index, so that lines can be inserted and removed.</summary>
+    /// <summary>
+    /// Restores the masked items of a list; returns false if one matches no stored item. Items are matched by content,
+    /// not by index, so that a client can insert and remove items.
+    /// </summary>
     private static bool RestoreItems(JsonArray submitted, JsonArray stored, ImmutableArray<string> path)
     {
         var unused = stored.Select(item => (Original: item, Shown: Mask(item, path))).ToList();

@@ -44,12 +44,14 @@ internal sealed record SettingConstraint(string Requirement, Func<JsonNode, bool
     public bool RejectsNull { get; init; }
 
     /// <summary>
-    /// Whether a value below the minimum stays in the document, for <see cref="TimingLimits"/> to raise.
+    /// Whether this is <c>ttl</c>, <c>loop_wait</c> or <c>retry_timeout</c>. A value below the minimum then stays in
+    /// the document, and <see cref="TimingLimits"/> raises it later.
     /// </summary>
     public bool IsTiming { get; init; }
 
     /// <summary>
-    /// Whether this is a PostgreSQL parameter. Its name then ignores case, and it is checked against the catalog.
+    /// Whether the setting is a PostgreSQL parameter. A parameter's name is case-insensitive, and its value is also
+    /// checked against the server's parameter catalog.
     /// </summary>
     public bool IsParameter { get; init; }
 
@@ -76,10 +78,14 @@ internal sealed record SettingConstraint(string Requirement, Func<JsonNode, bool
     public static SettingConstraint Mapping(Func<string, SettingConstraint> children) =>
         new("must be a mapping (name: value)", value => value is JsonObject) { Children = children };
 
-    /// <summary>Also accepts the empty string and false, which Patroni reads as "not set".</summary>
+    /// <summary>
+    /// Returns a constraint that also accepts the empty string and false, which Patroni reads as "not set".
+    /// </summary>
     public SettingConstraint OrBlank() => this with { Accepts = value => IsBlank(value) || Accepts(value) };
 
-    /// <summary>Also accepts zero and empty lists and mappings, besides what <see cref="OrBlank"/> accepts.</summary>
+    /// <summary>
+    /// Returns a constraint that also accepts the empty string, false, zero, and empty lists and mappings.
+    /// </summary>
     public SettingConstraint OrEmpty() =>
         this with
         {
