@@ -61,11 +61,12 @@ public sealed record ClusterState
     /// <summary>The keys that could not be read. The other properties hold safe substitutes for them.</summary>
     public ImmutableArray<UnreadableRecord> Unreadable { get; init; } = [];
 
+    /// <summary>The high-water mark of this snapshot, for detecting a DCS rollback.</summary>
     public DcsMark Mark { get; init; }
 
     /// <summary>
-    /// Changes when the DCS client finds that the DCS was replaced, for example by a lower Raft term. Values are
-    /// comparable only within one process.
+    /// A number that changes when the DCS client detects that the DCS was replaced, for example because the Raft term
+    /// decreased. Values are comparable only within one process.
     /// </summary>
     public long Epoch { get; init; }
 
@@ -129,8 +130,8 @@ public sealed record ClusterState
         History is { } lines && lines.Any(line => line.ParentTimeline == timeline);
 
     /// <summary>
-    /// Whether <c>/history</c> shows that the position is not part of the cluster's history: it is past the switch
-    /// point of its timeline, or the cluster skipped that timeline.
+    /// Whether <c>/history</c> shows that the position is not part of the cluster's history: the position is past the
+    /// switch point of its timeline, or the cluster skipped that timeline.
     /// </summary>
     /// <returns>
     /// False if the history or the position is unknown. Callers then compare LSNs only, as Patroni does.
@@ -145,8 +146,8 @@ public sealed record ClusterState
         );
 
     /// <summary>
-    /// Whether the timeline ID lies between two of the cluster's timelines. Such an ID was used by a server whose WAL
-    /// the cluster did not adopt.
+    /// Whether the cluster's history skips the timeline ID. Such an ID was used by a server whose WAL the cluster did
+    /// not adopt.
     /// </summary>
     private bool WasSkipped(Timeline timeline, ImmutableArray<HistoryLine> lines) =>
         !lines.IsEmpty
@@ -157,7 +158,7 @@ public sealed record ClusterState
 
 /// <summary>The leader key in the DCS.</summary>
 /// <param name="LeaseId">
-/// The lease that the key is attached to; 0 if it has none, for example if written by hand.
+/// The lease that the key is attached to; 0 if there is none, for example if the key was written by hand.
 /// </param>
 /// <param name="CreateRevision">
 /// The revision that created the key. It changes only if the key is deleted and created again.
@@ -196,7 +197,7 @@ public sealed record FailoverRequest(
     public static readonly FailoverRequest None = new(NodeName.None, NodeName.None, null, DcsVersion.Absent);
 
     /// <summary>
-    /// The operator accepts a candidate without copies of the logical slots (<c>allow_slot_loss</c>).
+    /// Whether the operator accepts a candidate without copies of the logical slots (<c>allow_slot_loss</c>).
     /// </summary>
     public bool AllowSlotLoss { get; init; }
 
@@ -209,8 +210,12 @@ public sealed record FailoverRequest(
 }
 
 /// <summary>
-/// The <c>/sync</c> key, which lists the synchronous standbys. It is inactive if it is absent or names no leader.
+/// The <c>/sync</c> key, which lists the synchronous standbys. The key is inactive if it is absent or names no leader.
 /// </summary>
+/// <param name="Quorum">
+/// How many other listed members a candidate must compare itself with; 0 if every listed standby has every commit.
+/// </param>
+/// <param name="Voters">The names of the synchronous standbys.</param>
 public sealed record SyncState(NodeName Leader, int Quorum, ImmutableArray<string> Voters, DcsVersion Version)
 {
     public static readonly SyncState Off = new(NodeName.None, 0, [], DcsVersion.Absent);
@@ -218,7 +223,8 @@ public sealed record SyncState(NodeName Leader, int Quorum, ImmutableArray<strin
     public bool IsActive => !Leader.IsNone;
 
     /// <summary>
-    /// Whether the key is unreadable. It then counts as active and names no member, so no member can win an election.
+    /// Whether the key is unreadable. An unreadable key counts as active and names no member, so no member can win an
+    /// election.
     /// </summary>
     public bool IsUnreadable => Leader == NodeName.Unreadable;
 
@@ -251,7 +257,7 @@ public sealed record ClusterStatus(
     public Timeline Timeline { get; init; }
 
     /// <summary>
-    /// By member name: the highest LSN on <see cref="Timeline"/> that the member is known to have flushed.
+    /// The highest LSN on <see cref="Timeline"/> that each member is known to have flushed, by member name.
     /// </summary>
     public ImmutableDictionary<string, Lsn> Flushed { get; init; } = ImmutableDictionary<string, Lsn>.Empty;
 

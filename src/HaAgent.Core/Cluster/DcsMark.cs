@@ -1,6 +1,8 @@
 namespace HaAgent.Core.Cluster;
 
-/// <summary>A high-water mark of the DCS. The mark never decreases unless the DCS loses data.</summary>
+/// <summary>
+/// A high-water mark of the DCS. The mark decreases only if the DCS loses data, so it reveals a rollback.
+/// </summary>
 /// <param name="ClusterId">Identifies the DCS cluster; 0 if unknown.</param>
 /// <param name="Revision">
 /// The highest version among the keys <c>initialize</c>, <c>config</c>, <c>status</c>, <c>sync</c>, <c>history</c> and

@@ -8,13 +8,14 @@ public abstract record DcsReading
     private DcsReading() { }
 
     /// <summary>
-    /// A consistent snapshot, from a linearizable read or from a cache that a watch has updated since such a read.
+    /// A consistent snapshot. It comes from a linearizable read, or from a cache that such a read filled and a watch
+    /// keeps current.
     /// </summary>
     /// <param name="AsOf">When the snapshot was last known to be current.</param>
     public sealed record Available(ClusterState Cluster, Instant AsOf) : DcsReading;
 
     /// <summary>
-    /// The DCS did not respond before the deadline. This proves nothing about the leader lock (S6 in
+    /// The DCS gave no usable response before the deadline. This proves nothing about the leader lock (S6 in
     /// docs/invariants.md).
     /// </summary>
     public sealed record Unavailable(DcsFailure Failure) : DcsReading;

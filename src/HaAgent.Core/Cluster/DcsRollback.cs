@@ -15,23 +15,28 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
     /// <summary>The versions of the leader key and of the leader's member key when the rollback was noticed.</summary>
     public (DcsVersion? Key, DcsVersion? Member) LeaderVersions { get; init; }
 
-    /// <summary>Whether the rollback happened while the agent was down, so that it may have missed changes.</summary>
+    /// <summary>
+    /// Whether the rollback happened while the agent was down. The agent may then have missed changes before the
+    /// rollback.
+    /// </summary>
     public bool WasMissed { get; init; }
 
-    /// <summary>The version of a <c>/config</c> that is older than the one seen before; otherwise null.</summary>
+    /// <summary>
+    /// The version of <c>/config</c> if the rollback restored an older configuration; otherwise null.
+    /// </summary>
     public DcsVersion? StaleConfig { get; init; }
 
     /// <summary>The version of a <c>/failover</c> request that the rollback restored; otherwise null.</summary>
     public DcsVersion? StaleRequest { get; init; }
 
-    /// <summary>The version of an active <c>/sync</c> when the rollback was noticed; otherwise null.</summary>
+    /// <summary>The version of <c>/sync</c> when the rollback was noticed; null if the key was inactive.</summary>
     public DcsVersion? StaleSync { get; init; }
 
     /// <summary>Detects a rollback by comparing two successive snapshots.</summary>
     /// <returns>Null if <paramref name="current"/> is a possible successor of <paramref name="previous"/>.</returns>
     internal static DcsRollback? Detect(ClusterState previous, ClusterState current, Instant at)
     {
-        // A failed bootstrap deletes its keys, and that is not a loss of data.
+        // Ignore a cluster that was not initialized: a failed bootstrap deletes its keys, and that is not a rollback.
         if (
             !previous.HasValidInitialize
             || (FindEvidence(previous.Mark, current.Mark) ?? FindEvidence(previous, current)) is not { } evidence
@@ -53,7 +58,8 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
     }
 
     /// <summary>
-    /// Detects a rollback by comparing the agent's first snapshot with the values that its previous run saved.
+    /// Detects a rollback by comparing the agent's first snapshot with the values that the previous agent process
+    /// saved.
     /// </summary>
     /// <returns>Null if <paramref name="current"/> is a possible successor of the saved values.</returns>
     internal static DcsRollback? DetectAtStartup(DcsMark mark, Timeline timeline, ClusterState current, Instant at)

@@ -15,13 +15,14 @@ public sealed record DcsState
     public Instant? LeaderActiveAt { get; private init; }
 
     /// <summary>
-    /// Since when the DCS has continuously been available and held this node's member key; otherwise null.
+    /// Since when the DCS has been continuously available and has held this node's member key; null if either is not
+    /// the case.
     /// </summary>
     public Instant? RegisteredSince { get; private init; }
 
     /// <summary>
-    /// Whether this node has seen an initialized cluster in the DCS or has been its leader. The first-contact checks
-    /// are then skipped.
+    /// Whether this node has seen an initialized cluster in the DCS or has been the leader. The checks for a node that
+    /// joins a cluster are then skipped.
     /// </summary>
     public bool HasJoined { get; private init; }
 
@@ -38,13 +39,13 @@ public sealed record DcsState
     public ShortTimingState ShortTiming { get; private init; } = ShortTimingState.Unknown;
 
     /// <summary>
-    /// Whether the last leader provably released the lock: the leader key is gone, but its lease still holds the
-    /// leader's member key. This test is stricter than <see cref="LeaderLoss.ByExpiry"/>, because a wrong answer could
-    /// allow two primaries.
+    /// Returns whether the last leader provably released the lock: the leader key is gone, but that leader's member key
+    /// is still attached to the same lease. This test is stricter than <see cref="LeaderLoss.ByExpiry"/>, because a
+    /// wrong result could allow two primaries.
     /// </summary>
     /// <remarks>
-    /// Another member may have been leader in between, unseen by this node, and may now run in failsafe mode. Such a
-    /// leader must have written <c>/failsafe</c> first, so that key must be unchanged.
+    /// Another member may have been leader in the meantime, unseen by this node, and may now run in failsafe mode. Such
+    /// a leader would have written <c>/failsafe</c> first, so the test also requires that key to be unchanged.
     /// </remarks>
     internal bool WasLockReleased(ClusterState cluster) =>
         cluster.Leader is null

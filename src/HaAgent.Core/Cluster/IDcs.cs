@@ -3,12 +3,14 @@ using HaAgent.Core.Model;
 namespace HaAgent.Core.Cluster;
 
 /// <summary>
-/// The distributed configuration store (DCS) of one cluster. It is implemented for etcd v3 and by the simulator.
+/// The distributed configuration store (DCS) of one cluster. There is an implementation for etcd v3 and one in the
+/// simulator.
 /// </summary>
 /// <remarks>
 /// Timeouts, network errors and rejected writes are returned as values, not thrown.
 /// <see cref="OperationCanceledException"/> is thrown only if the caller's token is canceled. Every call completes by
-/// its deadline, which is on the monotonic clock. The caller makes at most one call about the lease at a time.
+/// its deadline, which is on the monotonic clock. The caller must not run two calls that concern the lease
+/// concurrently.
 /// </remarks>
 public interface IDcs : IAsyncDisposable
 {
@@ -53,8 +55,9 @@ public interface IDcs : IAsyncDisposable
     Task<LeaseResult> RenewAsync(bool mayCreate, Instant deadline, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Reclaims the leader lock after a DCS rollback: overwrites the leader key, whichever member it names, if it still
-    /// has the version <paramref name="expected"/>. A lease that the DCS no longer knows is replaced.
+    /// Reclaims the leader lock after a DCS rollback. If the leader key still has the version
+    /// <paramref name="expected"/>, the key is overwritten, whichever member it names. If the DCS no longer knows this
+    /// agent's lease, a new lease is granted.
     /// </summary>
     /// <param name="expected">
     /// The expected version of the leader key; <see cref="DcsVersion.Absent"/> if there is no key.
@@ -127,7 +130,9 @@ public interface IDcs : IAsyncDisposable
     /// </summary>
     void Configure(TimeSpan ttl, TimeSpan loopWait, TimeSpan retryTimeout);
 
-    /// <summary>Warnings about this DCS to log once, for example about an unsupported version. May be empty.</summary>
+    /// <summary>
+    /// Warnings about this DCS, for example about an unsupported version. The caller logs each one once. May be empty.
+    /// </summary>
     IReadOnlyList<string> Notices { get; }
 }
 
@@ -193,7 +198,9 @@ public sealed record LeaseResult(LeaseOutcome Outcome, Instant SentAt, TimeSpan 
     /// </summary>
     public long LeaseId { get; init; }
 
-    /// <summary>With <see cref="LeaseOutcome.NotHeld"/>: whether no other member holds the lock either.</summary>
+    /// <summary>
+    /// Whether no other member holds the lock either. Meaningful only with <see cref="LeaseOutcome.NotHeld"/>.
+    /// </summary>
     public bool IsFree { get; init; }
 
     public static LeaseResult NotHeld(string detail) => new(LeaseOutcome.NotHeld, default, default, detail);

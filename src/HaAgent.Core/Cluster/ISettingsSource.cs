@@ -12,7 +12,8 @@ public interface ISettingsSource
     HaSettings Current { get; }
 
     /// <summary>
-    /// The dynamic configuration in effect, as compact JSON. The leader writes it if <c>/config</c> is missing.
+    /// The dynamic configuration in effect, as compact JSON. The leader writes this value to <c>/config</c> if that key
+    /// is missing.
     /// </summary>
     string DynamicJson { get; }
 

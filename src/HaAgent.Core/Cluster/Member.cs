@@ -51,17 +51,20 @@ public sealed record Member
     public bool SupportsShortTiming { get; init; }
 
     /// <summary>
-    /// The <c>ttl</c> of the member's lease if it uses timing settings below Patroni's minimums; otherwise null.
+    /// The <c>ttl</c> of the member's lease if the member uses timing settings below Patroni's minimums; otherwise
+    /// null.
     /// </summary>
     public TimeSpan? ShortTtl { get; init; }
 
     /// <summary>
-    /// The logical slots of which the member has a usable copy (<c>haagent.logical_slots</c>); null for a Patroni
-    /// member, which does not report them.
+    /// The logical slots of which the member has a usable copy (<c>haagent.logical_slots</c>). Null for a Patroni
+    /// member, because Patroni does not report its copies.
     /// </summary>
     public ImmutableArray<string>? UsableLogicalSlots { get; init; }
 
-    /// <summary>Whether the member has detected a DCS rollback and has not yet seen a leader repair it.</summary>
+    /// <summary>
+    /// Whether the member has detected a DCS rollback that, to its knowledge, no leader has repaired yet.
+    /// </summary>
     public bool ReportsDcsRollback { get; init; }
 
     /// <summary>The timeline of the last leader known to the member; published only after a DCS rollback.</summary>

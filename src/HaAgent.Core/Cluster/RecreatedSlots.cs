@@ -10,7 +10,9 @@ namespace HaAgent.Core.Cluster;
 /// <param name="At">When the primary found the slot missing, in ISO 8601 format.</param>
 public sealed record RecreatedSlot(string Name, NodeName Member, string At);
 
-/// <summary>The key <c>haagent/recreated_slots</c>: the losses that no operator has acknowledged yet.</summary>
+/// <summary>
+/// The key <c>haagent/recreated_slots</c>, which lists the lost logical slots that no operator has acknowledged yet.
+/// </summary>
 public sealed record RecreatedSlots(ImmutableArray<RecreatedSlot> Slots, DcsVersion Version)
 {
     public static readonly RecreatedSlots None = new([], DcsVersion.Absent);

@@ -11,7 +11,10 @@ namespace HaAgent.Core.Cluster;
 /// <param name="names">The names of the slots.</param>
 public sealed class RequiredSlots(ClusterState cluster, ImmutableArray<string> names)
 {
-    /// <summary>The configured logical slots whose position the last leader has published in <c>/status</c>.</summary>
+    /// <summary>
+    /// Creates the set from the configured logical slots whose position the last leader has published in
+    /// <c>/status</c>.
+    /// </summary>
     public static RequiredSlots FromStatus(ClusterState cluster, HaSettings settings)
     {
         ArgumentNullException.ThrowIfNull(cluster);
@@ -26,13 +29,17 @@ public sealed class RequiredSlots(ClusterState cluster, ImmutableArray<string> n
         return new(cluster, [.. logical.Except(memberSlots).Where(cluster.Status.Slots.ContainsKey)]);
     }
 
-    /// <summary>The slots that a member is known to lack. Empty for a member that does not report its copies.</summary>
+    /// <summary>
+    /// Returns the slots that a member is known to lack. The result is empty for a member that does not report its
+    /// copies.
+    /// </summary>
     public ImmutableArray<string> GetMissingSlots(NodeName member) =>
         cluster.FindMember(member)?.UsableLogicalSlots is { } usable ? names.RemoveRange(usable) : [];
 
     /// <summary>Ranks a candidate by its slot copies; lower is better.</summary>
     /// <returns>
-    /// 0 if it has all copies, 1 if that is unknown (Patroni), otherwise 1 plus the number of missing copies.
+    /// 0 if the candidate has all copies, 1 if it does not report its copies (Patroni), otherwise 1 plus the number of
+    /// missing copies.
     /// </returns>
     public int Rank(NodeName member)
     {
@@ -41,7 +48,7 @@ public sealed class RequiredSlots(ClusterState cluster, ImmutableArray<string> n
         return missing > 0 || isUnknown ? 1 + missing : 0;
     }
 
-    /// <summary>Checks whether a switchover to any one of the candidates keeps all slots.</summary>
+    /// <summary>Checks that at least one of the switchover candidates has all slots.</summary>
     /// <returns>The error message for the operator; null if a candidate qualifies or the list is empty.</returns>
     public string? CheckSwitchover(IReadOnlyCollection<NodeName> candidates)
     {

@@ -14,9 +14,9 @@ namespace HaAgent.Core.Cluster;
 /// </param>
 /// <param name="IsActive">Whether this node currently uses short timing.</param>
 /// <remarks>
-/// Every member seen in the last hour must have declared its support; an unreadable record declares nothing. Patroni
-/// silently raises short values to its minimums, so the members would otherwise disagree about the length of a lease.
-/// See docs/adr/0012-short-ttls.md.
+/// Every member seen in the last hour must have declared support in its member key; an unreadable key does not count as
+/// support. Patroni silently raises short values to its minimums, so the members would otherwise disagree about the
+/// length of a lease. See docs/adr/0012-short-ttls.md.
 /// </remarks>
 public sealed record ShortTimingState(
     ImmutableSortedDictionary<string, MemberSighting> Others,
@@ -24,12 +24,14 @@ public sealed record ShortTimingState(
     bool IsActive
 )
 {
-    /// <summary>How long a member is remembered after its key has disappeared, because it may return.</summary>
+    /// <summary>
+    /// How long a member is remembered after its key has disappeared. The member may return during that time.
+    /// </summary>
     public static readonly TimeSpan MemberRetention = TimeSpan.FromHours(1);
 
     /// <summary>
-    /// The leader switches to short timing after all members have supported it for this many times the longer
-    /// <c>ttl</c>.
+    /// How long all members must have supported short timing before the leader switches to it, as a multiple of the
+    /// longer <c>ttl</c>.
     /// </summary>
     public const int WaitingPeriodInTtls = 10;
 
@@ -72,8 +74,8 @@ public sealed record ShortTimingState(
         ArgumentNullException.ThrowIfNull(settings);
         if (cluster is null)
         {
-            // Keep the timing that is in effect. A waiting period restarts, because support must be observed
-            // throughout.
+            // Keep the timing that is in effect. If short timing is not active yet, restart the waiting period, because
+            // support must be observed without interruption.
             return IsActive ? this : this with { SupportedSince = null };
         }
 
@@ -89,8 +91,8 @@ public sealed record ShortTimingState(
 
     /// <summary>
     /// Decides whether to use short timing, given that all members support it. The leader switches after the waiting
-    /// period. A replica follows the leader, so that it never assumes a shorter lease than the leader has. Without a
-    /// leader, nothing changes.
+    /// period. A replica switches only after the leader has, so that the replica never assumes a shorter lease than the
+    /// leader holds. Without a leader, nothing changes.
     /// </summary>
     private bool ShouldBeActive(ClusterState cluster, HaSettings settings, NodeName self, Instant now) =>
         cluster.LeaderMember switch

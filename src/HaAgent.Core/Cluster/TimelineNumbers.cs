@@ -29,12 +29,12 @@ public sealed record TimelineNumbers(
     public static readonly TimelineNumbers None = new(default, default, NodeName.None, default, DcsVersion.Absent);
 
     /// <summary>
-    /// Whether this record describes the timeline that starts at the last line of <c>/history</c>. It does not if a
-    /// Patroni member has been promoted since.
+    /// Returns whether this record describes the timeline that starts at the last line of <c>/history</c>. The result
+    /// is false if a Patroni member was promoted after this record was written.
     /// </summary>
     public bool Continues(HistoryLine last) =>
         Current > Parent.Timeline
         && Parent == new WalPosition(last.ParentTimeline, last.SwitchPoint)
-        // two members may be promoted at the same LSN
+        // Also compare the leader, because two members may be promoted at the same LSN.
         && (last.NewLeader is null || last.NewLeader == Leader.Value);
 }

@@ -5,5 +5,7 @@ namespace HaAgent.Core.Cluster;
 /// <param name="Problem">What is wrong, for example <c>quorum is not a number from 0 to 1</c>. Safe to print.</param>
 /// <param name="ValueHash">Distinguishes two values with the same problem, within one process.</param>
 /// <param name="Record">The kind of key; null for the leader key, the member keys and <c>optime/leader</c>.</param>
-/// <remarks>docs/adr/0032-unreadable-records.md lists the substitute for each record.</remarks>
+/// <remarks>
+/// docs/adr/0032-unreadable-records.md lists the safe value that the agent assumes for each unreadable key.
+/// </remarks>
 public sealed record UnreadableRecord(string Key, string Problem, int ValueHash, DcsRecord? Record = null);

@@ -24,7 +24,7 @@ public abstract record Decision
 
     /// <summary>Renew the lease and confirm that this node holds the leader lock.</summary>
     /// <param name="MayCreate">
-    /// Whether to create a missing leader key. This is never allowed after the loss of a confirmed lease.
+    /// Whether to create a missing leader key. Must be false after the loss of a confirmed lease.
     /// </param>
     public sealed record RenewLease(bool MayCreate, Reason Reason) : Decision(Reason);
 
@@ -35,7 +35,7 @@ public abstract record Decision
         public LockOrigin Origin { get; init; }
     }
 
-    /// <summary>After a rollback of the DCS: overwrite the leader key if it still has this version.</summary>
+    /// <summary>Overwrite the leader key after a DCS rollback, if the key still has the expected version.</summary>
     public sealed record ReclaimLock(DcsVersion ExpectedVersion, Reason Reason) : Decision(Reason);
 
     /// <summary>Create the first leader key of a cluster that this node has bootstrapped.</summary>
@@ -106,7 +106,8 @@ public abstract record Decision
     public sealed record SetSwitchoverCandidate(NodeName Candidate, Reason Reason) : Decision(Reason);
 
     /// <summary>
-    /// Remove the scheduled restart, and start it if <see cref="Decision.ResolveScheduledRestart.Restart"/> is true.
+    /// Remove the scheduled restart. If <see cref="Decision.ResolveScheduledRestart.Restart"/> is true, also begin the
+    /// restart.
     /// </summary>
     public sealed record ResolveScheduledRestart(bool Restart, Reason Reason) : Decision(Reason);
 
@@ -122,5 +123,5 @@ public abstract record Decision
     public sealed record Exit(int Code, bool StopFirst, Reason Reason) : Decision(Reason);
 }
 
-/// <summary>A decision with the id of the rule that made it.</summary>
+/// <summary>A decision with the ID of the rule that made it.</summary>
 public readonly record struct RuleDecision(string RuleId, Decision Decision);

@@ -3,9 +3,11 @@ using HaAgent.Core.Node;
 
 namespace HaAgent.Core.Decisions;
 
-/// <summary>One step of the decision algorithm: it recognizes a situation and returns the decision for it.</summary>
+/// <summary>
+/// One step of the decision algorithm. A rule recognizes a situation and returns the decision for that situation.
+/// </summary>
 /// <param name="Id">
-/// The stable id that appears in the log, such as <c>F60</c>. An id is never reused for another rule.
+/// The stable ID that appears in the log, such as <c>F60</c>. An ID is never reused for another rule.
 /// </param>
 /// <param name="Description">One sentence for operators, printed in docs/decisions.md.</param>
 /// <param name="Method">

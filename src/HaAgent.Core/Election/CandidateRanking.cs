@@ -3,7 +3,7 @@ using HaAgent.Core.Model;
 namespace HaAgent.Core.Election;
 
 /// <summary>
-/// Compares this node with the other members to decide whether it may try to acquire the leader lock.
+/// Compares this node with the other members to decide whether this node may try to acquire the leader lock.
 /// </summary>
 internal static class CandidateRanking
 {
@@ -12,13 +12,17 @@ internal static class CandidateRanking
         Healthiest,
         AnotherIsPrimary,
         AnotherIsAhead,
+
+        /// <summary>
+        /// Another member is at the same LSN and is replaying WAL, while replay is paused on this node.
+        /// </summary>
         AnotherIsReplaying,
         AnotherHasPriority,
     }
 
     /// <summary>
-    /// Whether WAL replay is paused on this node. A paused node needs longer to promote, because it must first replay
-    /// the WAL that it has received.
+    /// Whether WAL replay is paused on this node. A node with paused replay takes longer to promote, because it must
+    /// first replay the WAL that it has received.
     /// </summary>
     public enum ReplayState
     {
@@ -28,7 +32,8 @@ internal static class CandidateRanking
         Paused,
 
         /// <summary>
-        /// Replay is paused, but the other members had time to acquire the lock and did not. The pause is ignored.
+        /// Replay is paused, but the other members had time to acquire the lock and did not. This node therefore no
+        /// longer yields because of the pause.
         /// </summary>
         PausedAfterWaiting,
     }
@@ -116,9 +121,9 @@ internal static class CandidateRanking
         return new RankingResult(RankingVerdict.Healthiest, NodeName.None, Lsn.Unknown);
     }
 
-    /// <summary>Whether a member's response shows that it can become leader.</summary>
+    /// <summary>Returns whether a member's response shows that the member can become leader.</summary>
     /// <param name="target">
-    /// The old primary's final LSN, which the member must have reached. If it is unknown, the member's lag behind
+    /// The old primary's final LSN, which the member must have reached. If this LSN is unknown, the member's lag behind
     /// <paramref name="optime"/> must not exceed <paramref name="maximumLag"/>.
     /// </param>
     /// <param name="clusterTimeline">Known only if <c>check_timeline</c> is on.</param>

@@ -17,10 +17,11 @@ public interface IPeers
     );
 
     /// <summary>
-    /// Sends <c>POST /failsafe</c> to all given members in parallel, requesting a failsafe promise from each.
+    /// Sends <c>POST /failsafe</c> to all given members in parallel, asking each to promise not to become leader for a
+    /// time.
     /// </summary>
     /// <param name="body">The request body, in JSON.</param>
-    /// <returns>One reading per member, in the given order.</returns>
+    /// <returns>One response per member, in the given order.</returns>
     Task<ImmutableArray<FailsafeResponse>> RequestFailsafeAsync(
         ImmutableArray<PeerAddress> peers,
         string body,
@@ -40,12 +41,12 @@ public interface IPeers
 public readonly record struct FailsafeResponse(NodeName Name, TimeSpan? PromisedFor, string Detail)
 {
     /// <summary>
-    /// The assumed duration of a Patroni member's promise. Patroni promises for <c>ttl</c> without reporting the value,
-    /// and this is its minimum <c>ttl</c>.
+    /// The assumed duration of a Patroni member's promise. Patroni promises for <c>ttl</c> but does not report the
+    /// value, so the smallest <c>ttl</c> that Patroni allows is assumed.
     /// </summary>
     public static readonly TimeSpan PatroniMinimumTtl = TimeSpan.FromSeconds(20);
 
-    /// <summary>The LSN up to which the member has received WAL; unknown if it is not reported.</summary>
+    /// <summary>The LSN up to which the member has received WAL; unknown if the member does not report it.</summary>
     public Lsn Position { get; init; }
 }
 

@@ -11,8 +11,8 @@ public sealed record PeerPollState
         ImmutableDictionary<NodeName, PeerReading>.Empty;
 
     /// <summary>
-    /// When a member was first found alive but impossible to query since the cluster last had a leader; otherwise null.
-    /// The timeout for such members starts here.
+    /// When a TLS handshake with a member first failed after the loss of the leader; null if none has. Such a member is
+    /// alive but cannot be queried, and the election waits for it for a limited time from this instant.
     /// </summary>
     public Instant? TlsFailedSince { get; private init; }
 

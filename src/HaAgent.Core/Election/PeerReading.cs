@@ -6,7 +6,7 @@ namespace HaAgent.Core.Election;
 /// <summary>The result of polling one member with <c>GET /patroni</c>.</summary>
 public sealed record PeerReading(NodeName Name, Instant PolledAt, PeerResponse Response);
 
-/// <summary>A member's status, or the reason why it is unavailable.</summary>
+/// <summary>A member's status, or the reason why the status is unavailable.</summary>
 public abstract record PeerResponse
 {
     private PeerResponse() { }
@@ -31,8 +31,8 @@ public abstract record PeerResponse
         public bool ReplayPaused { get; init; }
 
         /// <summary>
-        /// Whether the member is still replaying the WAL that it had at startup, and so has more than
-        /// <see cref="Position"/>. Always false for Patroni.
+        /// Whether the member is still replaying the WAL that it had at startup, and so has more WAL than
+        /// <see cref="Position"/> shows. Always false for Patroni.
         /// </summary>
         public bool IsReplayingLocalWal { get; init; }
 

@@ -10,14 +10,19 @@ public sealed record FailsafeRequestSent(Instant At) : NodeEvent;
 
 /// <summary>All members have responded to the failsafe request or timed out.</summary>
 /// <param name="SentAt">The time just before the first request was sent.</param>
-/// <param name="PromisedFor">The duration of the shortest promise; null if any member did not acknowledge.</param>
+/// <param name="PromisedFor">
+/// The shortest time for which a member promised not to become leader; null if any member did not acknowledge the
+/// request.
+/// </param>
 public sealed record FailsafeResponsesReceived(Instant SentAt, TimeSpan? PromisedFor, Instant At) : NodeEvent;
 
 /// <summary>Slot positions were exchanged through the failsafe requests during a DCS outage.</summary>
 /// <param name="Positions">The LSN before which each slot's consumer needs no WAL, by slot name.</param>
 public sealed record SlotPositionsReceived(ImmutableDictionary<string, Lsn> Positions) : NodeEvent;
 
-/// <summary>This node has given a failsafe promise, or found a saved one at startup.</summary>
+/// <summary>
+/// This node has given a failsafe promise (not to become leader for a time), or has found a saved promise at startup.
+/// </summary>
 public sealed record PromiseGiven(FailsafePromise Promise) : NodeEvent;
 
 /// <summary>

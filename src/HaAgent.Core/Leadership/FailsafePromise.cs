@@ -3,18 +3,18 @@ using HaAgent.Core.Model;
 namespace HaAgent.Core.Leadership;
 
 /// <summary>
-/// A failsafe promise: this node has assured a leader that cannot reach the DCS that it will not become leader before
-/// <see cref="Until"/>.
+/// A failsafe promise: this node will not become leader before <see cref="Until"/>. The promise lets a leader that
+/// cannot reach the DCS stay primary.
 /// </summary>
 /// <param name="To">The leader that requested the promise. The promise also protects any later leader.</param>
-/// <param name="GivenAt">A time after the request arrived.</param>
+/// <param name="GivenAt">When the promise was given, which is after the request arrived.</param>
 public sealed record FailsafePromise(NodeName To, Instant GivenAt, Instant Until)
 {
     /// <summary>Whether a DCS snapshot taken after the promise has shown a leader key.</summary>
     public bool HasSeenLeaderKey { get; init; }
 
     /// <summary>
-    /// Merges this promise with an earlier one. The later end applies, so a promise is never shortened.
+    /// Merges this promise with an earlier one. The later expiry applies, so a promise is never shortened.
     /// </summary>
     internal FailsafePromise MergeWith(FailsafePromise? earlier) =>
         earlier is null ? this : this with { Until = Instant.Max(Until, earlier.Until) };

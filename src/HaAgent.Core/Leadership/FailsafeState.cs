@@ -5,14 +5,15 @@ using HaAgent.Core.Model;
 namespace HaAgent.Core.Leadership;
 
 /// <summary>
-/// The state of <c>failsafe_mode</c> on this node: the members that it must contact as leader, and the promise that it
-/// has given as a replica.
+/// The state of <c>failsafe_mode</c> on this node. As leader, the node tracks the members that it must contact during a
+/// DCS outage. As a replica, it tracks its promise not to become leader.
 /// </summary>
 /// <remarks>docs/adr/0022-failsafe-mode.md shows why there can never be two primaries.</remarks>
 public sealed record FailsafeState
 {
     /// <summary>
-    /// The delay after a failed round. It is short because a restarting agent is back within seconds.
+    /// The delay after a failed round of failsafe requests. The delay is short because a restarting agent is back
+    /// within seconds.
     /// </summary>
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
@@ -25,7 +26,7 @@ public sealed record FailsafeState
     /// <summary>When the current round of failsafe requests was sent; null if none is in progress.</summary>
     public Instant? RequestSentAt { get; private init; }
 
-    /// <summary>The earliest time for the next round.</summary>
+    /// <summary>The earliest time for the next round of failsafe requests.</summary>
     public Instant NextRequestAt { get; private init; }
 
     /// <summary>The last promise that this node gave, which may have expired.</summary>
@@ -33,7 +34,7 @@ public sealed record FailsafeState
 
     /// <summary>
     /// Whether there is no leader key and this node may be missing from <c>/failsafe</c>. The last leader may then
-    /// still be primary without this node's acknowledgement.
+    /// still be primary without this node's acknowledgement, so this node must not become leader.
     /// </summary>
     public bool IsUnlisted { get; private init; }
 
@@ -46,13 +47,14 @@ public sealed record FailsafeState
     private bool IsWritingList { get; init; }
 
     /// <summary>
-    /// Whether failsafe mode was ever on under the last leader, which may not know that it was turned off.
+    /// Whether failsafe mode was on at any time under the last leader. A leader without DCS access may not know that
+    /// the mode has been turned off.
     /// </summary>
     private bool LeaderMayUseFailsafe { get; init; }
 
     private long LeaderKeyRevision { get; init; }
 
-    /// <summary>The last <c>/failsafe</c> that was seen. It still applies if the DCS loses the key.</summary>
+    /// <summary>The last <c>/failsafe</c> that was seen. This list still applies if the DCS loses the key.</summary>
     private ImmutableSortedDictionary<string, string>? LastList { get; init; }
 
     internal FailsafeState WithRequestSent(Instant at) => this with { RequestSentAt = at };
@@ -79,7 +81,7 @@ public sealed record FailsafeState
 
     /// <summary>
     /// Records the end of a write of <c>/failsafe</c>. A write that began under an earlier write authority is ignored,
-    /// because another leader may have overwritten the key since.
+    /// because another leader may have overwritten the key in the meantime.
     /// </summary>
     internal FailsafeState WithListWritten(ImmutableSortedDictionary<string, string>? members) =>
         this with

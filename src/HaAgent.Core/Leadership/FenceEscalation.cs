@@ -12,8 +12,8 @@ namespace HaAgent.Core.Leadership;
 /// <param name="clock">A clock whose timers fire even if the thread pool is exhausted.</param>
 /// <remarks>
 /// The escalation has three steps: a fast shutdown, an immediate shutdown after half of the remaining time, and SIGKILL
-/// at the deadline. The server is fenced once no client backend is left and none can start. A slow checkpoint or
-/// archiver cannot acknowledge commits.
+/// at the deadline. The server is fenced once no client backend is left and none can start. A checkpoint or the
+/// archiver may keep running, because neither can acknowledge a commit.
 /// </remarks>
 internal sealed class FenceEscalation(IPostgresServer postgres, ILeaseGuard guard, TimeProvider clock, ILogger logger)
 {
@@ -46,7 +46,7 @@ internal sealed class FenceEscalation(IPostgresServer postgres, ILeaseGuard guar
         {
             LeadershipLog.Fenced(logger, StopMode.Fast, Instant.Now(clock) - startedAt);
 
-            // No client backend can start any more, so the rest of the shutdown needs no deadline.
+            // No client backend can start any more, so the rest of the shutdown does not need the lease guard.
             guard.TryDisarm(onlyIfNothingRuns: false);
             if (await HasExitedByAsync(Instant.Now(clock) + ShutdownCheckpointTimeout, cancellationToken))
             {
@@ -60,7 +60,7 @@ internal sealed class FenceEscalation(IPostgresServer postgres, ILeaseGuard guar
         {
             LeadershipLog.Fenced(logger, StopMode.Immediate, Instant.Now(clock) - startedAt);
 
-            // Disarm here, because on a busy host the deadline may pass before the loop's next iteration.
+            // Disarm the lease guard now. On a busy host, its deadline may pass before the loop's next iteration.
             guard.TryDisarm(onlyIfNothingRuns: true);
             return;
         }
@@ -80,8 +80,8 @@ internal sealed class FenceEscalation(IPostgresServer postgres, ILeaseGuard guar
     /// Returns the result of <paramref name="wait"/>, or false if <paramref name="limit"/> passes first.
     /// </summary>
     /// <remarks>
-    /// The server's wait methods enforce their deadlines through the thread pool. Fencing must work even if the pool is
-    /// exhausted.
+    /// This method uses its own timer. The server's wait methods enforce their deadlines through the thread pool, but
+    /// fencing must work even if the pool is exhausted.
     /// </remarks>
     private async Task<bool> WaitUntilAsync(Instant limit, Func<Instant, Task<bool>> wait)
     {

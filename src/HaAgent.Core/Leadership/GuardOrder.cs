@@ -2,7 +2,9 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Leadership;
 
-/// <summary>A command for the lease guard.</summary>
+/// <summary>
+/// A command for the lease guard, the separate process that stops PostgreSQL if the agent misses its deadline.
+/// </summary>
 public abstract record GuardOrder
 {
     private GuardOrder() { }
@@ -22,7 +24,7 @@ public abstract record GuardOrder
 
     /// <summary>Sends this command to the guard.</summary>
     /// <returns>
-    /// False if the guard has fired or rejected the command. After a firing, this node has no write authority.
+    /// False if the guard has fired or rejected the command. If the guard has fired, this node has no write authority.
     /// </returns>
     public bool ApplyTo(ILeaseGuard guard)
     {

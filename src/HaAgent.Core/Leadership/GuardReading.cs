@@ -2,9 +2,12 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Leadership;
 
-/// <summary>The state of the lease guard and the watchdog device.</summary>
+/// <summary>
+/// The state of the watchdog device and of the lease guard, the separate process that stops PostgreSQL if the agent
+/// misses its deadline.
+/// </summary>
 /// <param name="HasFired">
-/// Whether the guard has stopped the server or is stopping it. This voids any write authority.
+/// Whether the guard has stopped the server or is stopping it. Any write authority is then void.
 /// </param>
 /// <param name="IsServerGone">Whether no server process is left. Checked only after the guard has fired.</param>
 /// <param name="MissingSince">
@@ -16,8 +19,8 @@ public sealed record GuardReading(bool HasFired, bool IsServerGone, Instant? Mis
     public bool IsOff { get; init; }
 
     /// <summary>
-    /// Whether the guard fired before this agent started. The server was then a primary, although this agent never saw
-    /// it as one.
+    /// Whether the guard fired before this agent started. If so, the server was a primary, although this agent never
+    /// saw it in that role.
     /// </summary>
     public bool FiredBeforeStartup { get; init; }
 

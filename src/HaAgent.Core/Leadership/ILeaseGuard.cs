@@ -7,12 +7,14 @@ namespace HaAgent.Core.Leadership;
 /// passes, even if the agent has crashed or hangs.
 /// </summary>
 /// <remarks>
-/// The deadline is stored in shared memory. It survives a restart of the agent, but not a reboot. No member blocks.
+/// The deadline is stored in shared memory. It survives a restart of the agent, but not a reboot. No method or property
+/// blocks.
 /// </remarks>
 public interface ILeaseGuard
 {
     /// <summary>
-    /// The deadline that a previous agent process left for this data directory since the last boot; otherwise null.
+    /// The deadline that a previous agent process set for this data directory since the last boot; null if there is
+    /// none.
     /// </summary>
     Instant? InheritedDeadline { get; }
 
@@ -27,11 +29,11 @@ public interface ILeaseGuard
     /// </summary>
     /// <param name="deadline">The time after which no client backend may exist.</param>
     /// <param name="leaseEnd">
-    /// When the lease expires. The guard has from the deadline until then to stop the server.
+    /// When the lease expires. The guard must stop the server between the deadline and this time.
     /// </param>
     /// <returns>
-    /// False if the guard has fired, which voids even a lease that was just renewed, or if a required watchdog device
-    /// is unusable.
+    /// False if the guard has fired or a required watchdog device is unusable. A guard that has fired voids even a
+    /// lease that was just renewed.
     /// </returns>
     bool TryArm(Instant deadline, Instant leaseEnd, long leaseId);
 

@@ -1,10 +1,12 @@
 namespace HaAgent.Core.Leadership;
 
-/// <summary>Persists the failsafe promise across agent restarts and reboots.</summary>
+/// <summary>
+/// Persists this node's failsafe promise (not to become leader for a time) across agent restarts and reboots.
+/// </summary>
 public interface IPromiseFile
 {
     /// <summary>
-    /// Reads the last promise. If it is unreadable or from an earlier boot, its duration restarts now.
+    /// Reads the last promise. If the promise is unreadable or from an earlier boot, its duration restarts now.
     /// </summary>
     /// <returns>Null if no promise is saved.</returns>
     FailsafePromise? Read();
@@ -14,7 +16,8 @@ public interface IPromiseFile
     Task<bool> SaveAsync(FailsafePromise promise, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Deletes a promise that has ended, so that it does not delay the node after a reboot. A later promise is kept.
+    /// Deletes a promise that has ended, so that it does not keep the node out of elections after a reboot. A later
+    /// promise is kept.
     /// </summary>
     Task DeleteAsync(FailsafePromise promise, CancellationToken cancellationToken);
 }

@@ -17,15 +17,17 @@ public enum DcsRequest
     WritingRecord,
 }
 
-/// <summary>A request about the leader lock was sent.</summary>
+/// <summary>A request to acquire or renew the leader lock was sent.</summary>
 public sealed record LeaseRequestSent(DcsRequest Request) : NodeEvent;
 
-/// <summary>A request about the leader lock has completed or timed out.</summary>
+/// <summary>A request to acquire or renew the leader lock has completed or timed out.</summary>
 /// <param name="Timing">The timing settings in effect when the request was sent.</param>
 public sealed record LeaseRequestCompleted(DcsRequest Request, LeaseResult Result, Timing Timing, Instant At)
     : NodeEvent;
 
-/// <summary>A compare-and-set of another key has completed or timed out. The next snapshot shows its result.</summary>
+/// <summary>
+/// A compare-and-set of a key other than the leader key has completed or timed out. The next snapshot shows the result.
+/// </summary>
 public sealed record RecordWriteCompleted : NodeEvent;
 
 /// <summary>
@@ -44,9 +46,10 @@ public sealed record LockReleased(bool IsConfirmed, TimeSpan AbstainFor, TimeSpa
 public sealed record BootstrapClaimed : NodeEvent;
 
 /// <summary>
-/// The first leader key is about to be written. From now on, other members can copy this primary and succeed it.
+/// The first leader key of a new cluster is about to be written. From now on, other members can take a base backup of
+/// this primary and later take over from it.
 /// </summary>
-/// <param name="WritableUntil">When write authority ends if the write is not confirmed.</param>
+/// <param name="WritableUntil">When write authority ends if the write of the key is not confirmed.</param>
 public sealed record FirstLockRequested(Instant WritableUntil) : NodeEvent;
 
 /// <summary>The request to reserve the next timeline ID has completed or timed out.</summary>

@@ -4,7 +4,10 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Leadership;
 
-/// <summary>This node's write authority and the state of its requests about the leader lock.</summary>
+/// <summary>
+/// Tracks this node's requests for the leader lock and its write authority, which is the permission to accept writes
+/// until a deadline.
+/// </summary>
 /// <remarks>Only the methods in this file grant or revoke write authority.</remarks>
 public sealed record LeadershipState
 {
@@ -19,7 +22,7 @@ public sealed record LeadershipState
     /// <summary>The DCS ID of the last confirmed lease; 0 if there was none.</summary>
     public long LeaseId { get; private init; }
 
-    /// <summary>The timing settings of the DCS client; null until the loop has configured it.</summary>
+    /// <summary>The timing settings of the DCS client; null until the loop has configured the client.</summary>
     public Timing? DcsTiming { get; private init; }
 
     /// <summary>When the next renewal is due; zero means immediately.</summary>
@@ -41,16 +44,17 @@ public sealed record LeadershipState
     public Instant? ReclaimUntil { get; private init; }
 
     /// <summary>
-    /// The deadline of a lease whose renewal was just refused. It is kept because the cause may turn out to be a DCS
-    /// rollback.
+    /// The guard deadline of a lease whose renewal was just refused. The deadline is kept because the refusal may turn
+    /// out to come from a DCS rollback, in which case the lock can be reclaimed until then.
     /// </summary>
     private Instant? RefusedDeadline { get; init; }
 
     internal LeadershipState WithOrigin(LockOrigin origin) => this with { Origin = origin };
 
     /// <summary>
-    /// Handles a DCS rollback while the server may be writable. The existing deadline remains safe, because the other
-    /// members wait for a full <c>ttl</c> after they detect the rollback.
+    /// Handles a DCS rollback while the server may be writable, by allowing this node to reclaim the lock until its
+    /// existing deadline. That deadline remains safe, because the other members wait for a full <c>ttl</c> after they
+    /// detect the rollback.
     /// </summary>
     internal LeadershipState AfterDcsRollback(Instant at)
     {
@@ -67,10 +71,13 @@ public sealed record LeadershipState
         };
 
     /// <summary>
-    /// Moves the next renewal forward when the loop wakes up, so that the leader's other DCS writes closely follow a
-    /// renewal. This is skipped while the DCS is unavailable: each failed attempt wakes the loop, and the retry delay
-    /// must still apply.
+    /// Makes the next renewal due now, because the loop is awake anyway. The leader's other DCS writes then closely
+    /// follow a renewal.
     /// </summary>
+    /// <remarks>
+    /// This is skipped after an unconfirmed renewal: each failed attempt wakes the loop, and the retry delay must still
+    /// apply.
+    /// </remarks>
     internal LeadershipState AfterWakeUp(Instant at) =>
         Authority is WriteAuthority.Lease lease && !IsRenewalUnconfirmed && at - lease.Times.SentAt >= EarlyRenewalAge
             ? this with
@@ -86,7 +93,10 @@ public sealed record LeadershipState
             Authority = new WriteAuthority.Provisional(until),
         };
 
-    /// <summary>Gives a primary without a lease one attempt to obtain one when a pause ends.</summary>
+    /// <summary>
+    /// Handles the end of a pause for a primary that has no lease. The node gets provisional authority for long enough
+    /// to make one attempt to obtain a lease.
+    /// </summary>
     internal LeadershipState AfterPauseEnded(Instant at, TimeSpan timeout) =>
         WithProvisionalAuthority(at + timeout) with
         {
@@ -97,7 +107,7 @@ public sealed record LeadershipState
     internal LeadershipState WithoutAuthority() => WithoutLock() with { RenewAt = default };
 
     /// <summary>
-    /// Grants write authority to the bootstrapping node. No other member can have a copy of its data yet.
+    /// Grants write authority to the bootstrapping node. No other member can have a copy of the new cluster's data yet.
     /// </summary>
     internal LeadershipState WithBootstrapAuthority() => this with { Authority = new WriteAuthority.Bootstrap() };
 
@@ -180,8 +190,8 @@ public sealed record LeadershipState
     }
 
     /// <summary>
-    /// Whether the other members have continuously respected this node's authority, through a lease or failsafe
-    /// promises.
+    /// Whether the write authority rests on a confirmed lease or on failsafe promises, so that no other member can have
+    /// become leader while it was valid.
     /// </summary>
     internal bool HasConfirmedAuthority => Authority is WriteAuthority.Lease or WriteAuthority.FailsafePromises;
 
@@ -198,7 +208,8 @@ public sealed record LeadershipState
             : this;
 
     /// <summary>
-    /// Revokes write authority after fencing, unless the lease was only close to expiry and is still valid.
+    /// Revokes write authority after fencing. A lease that is still valid is kept if the only cause of the fencing was
+    /// that the lease was about to expire.
     /// </summary>
     internal LeadershipState AfterFence(bool mayKeepLease, Instant at) =>
         mayKeepLease && Authority is WriteAuthority.Lease && !Authority.HasExpired(at)

@@ -12,8 +12,8 @@ namespace HaAgent.Core.Leadership;
 /// bound.
 /// </param>
 /// <remarks>
-/// With a TTL of 30 s, fencing starts at 23.5 s and the guard fires at 28.5 s. With 5 s, the times are 3.7 s and 4.5 s.
-/// The proof is in docs/safety.md.
+/// With a TTL of 30 s, fencing starts at 23.5 s and the guard fires at 28.5 s. With a TTL of 5 s, the times are 3.7 s
+/// and 4.5 s. The proof is in docs/safety.md.
 /// </remarks>
 public readonly record struct LeaseTimes(Instant SentAt, Instant FenceAt, Instant GuardAt, Instant LeaseEnd)
 {

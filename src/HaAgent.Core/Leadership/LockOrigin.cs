@@ -3,23 +3,27 @@ using HaAgent.Core.Model;
 namespace HaAgent.Core.Leadership;
 
 /// <summary>
-/// How this node obtained the leader lock. The origin determines which checks the write gate must still run.
+/// How this node obtained the leader lock. The origin determines which checks must still run before the server may
+/// accept writes (the write gate).
 /// </summary>
 public enum LockOrigin
 {
     /// <summary>
-    /// The leader key had this node's name: it was left by an earlier agent, restored, or written by hand.
+    /// The leader key already had this node's name. An earlier agent process wrote the key, a DCS restore brought it
+    /// back, or an operator wrote it by hand.
     /// </summary>
     Inherited,
 
     /// <summary>This node compared itself with the other members and won.</summary>
     Election,
 
-    /// <summary>The previous leader confirmed that this node has all of its WAL, and released the lock.</summary>
+    /// <summary>
+    /// The previous leader confirmed that this node has received all WAL, and then released the lock.
+    /// </summary>
     Switchover,
 
     /// <summary>
-    /// An operator named this node in a manual failover, and so accepted the loss of any WAL that it lacks.
+    /// An operator named this node in a manual failover, and so accepted the loss of any WAL that this node lacks.
     /// </summary>
     ManualFailover,
 

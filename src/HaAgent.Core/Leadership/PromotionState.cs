@@ -15,8 +15,8 @@ public sealed record PromotionState
     public Instant? DeniedSince { get; private init; }
 
     /// <summary>
-    /// Whether the DCS has denied the reservation for a full <c>loop_wait</c>. The promotion then proceeds without it,
-    /// so that the cluster gets a primary.
+    /// Whether the DCS has denied the reservation for a full <c>loop_wait</c>. The promotion then proceeds without a
+    /// reservation, so that the cluster gets a primary.
     /// </summary>
     public bool CanSkipReservation { get; private init; }
 

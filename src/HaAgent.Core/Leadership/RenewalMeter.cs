@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Core.Leadership;
 
 /// <summary>
-/// Measures the delay and the latency of lease renewals, which show whether other work stalls the loop.
+/// Measures the delay and the latency of lease renewals. These metrics show whether other work blocks the loop.
 /// </summary>
 internal sealed class RenewalMeter(ILogger logger)
 {

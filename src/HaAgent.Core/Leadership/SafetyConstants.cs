@@ -6,13 +6,17 @@ namespace HaAgent.Core.Leadership;
 /// <summary>
 /// The constants that the proof in docs/safety.md depends on, as input for <see cref="SafetyProof"/>.
 /// </summary>
-/// <remarks>The required properties are defined outside the core, so the host process supplies them.</remarks>
+/// <remarks>
+/// The values of the <c>required</c> properties are defined outside HaAgent.Core, so the host process supplies them.
+/// </remarks>
 public sealed record SafetyConstants
 {
     /// <summary>Computes the lease deadlines from the send time of a renewal and the guaranteed TTL.</summary>
     public Func<Instant, TimeSpan, LeaseTimes> ComputeLeaseTimes { get; init; } = LeaseTimes.From;
 
-    /// <summary>The time reserved for a fast shutdown before provisional authority expires.</summary>
+    /// <summary>
+    /// The time reserved for a fast shutdown of a primary whose lease could not be verified after an agent restart.
+    /// </summary>
     public TimeSpan ProvisionalMargin { get; init; } = WriteAuthority.Provisional.Margin;
 
     /// <summary>A fast shutdown is attempted only if more than this time remains.</summary>
@@ -30,7 +34,10 @@ public sealed record SafetyConstants
     /// <summary>The longest time from the decision to kill until every server process has been sent SIGKILL.</summary>
     public required TimeSpan MaxKillLatency { get; init; }
 
-    /// <summary>The guard divides its margin by this number to get the timeout of an immediate shutdown.</summary>
+    /// <summary>
+    /// The lease guard's timeout for an immediate shutdown is its margin divided by this number. The margin is the time
+    /// from the guard's deadline to the end of the lease.
+    /// </summary>
     public required int GuardShutdownDivisor { get; init; }
 
     /// <summary>The smallest margin that the guard assumes between its deadline and the end of the lease.</summary>

@@ -8,8 +8,8 @@ namespace HaAgent.Core.Leadership;
 /// derived from the remaining lease time at each keepalive.
 /// <para>
 /// When the process that has the device open is killed, the kernel sends one more keepalive with the last timeout.
-/// Keepalives are frequent and their timeouts decrease, so this adds at most <see cref="KeepaliveInterval"/>. The proof
-/// is in docs/safety.md.
+/// Keepalives are frequent and their timeouts decrease, so that extra keepalive delays the reset by at most
+/// <see cref="KeepaliveInterval"/>. The proof is in docs/safety.md.
 /// </para>
 /// </remarks>
 public static class WatchdogTimes
@@ -22,7 +22,8 @@ public static class WatchdogTimes
     private static readonly TimeSpan Reserve = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// An agent that cannot renew its lease starts to use the safety margin this long before the reset.
+    /// The shortest timeout that still keeps the full safety margin. Below this value, an agent that cannot renew its
+    /// lease uses up the margin instead, which gives it time to shut PostgreSQL down before the reset.
     /// </summary>
     private static readonly TimeSpan MinPreferredTimeout = TimeSpan.FromSeconds(2);
 
@@ -42,7 +43,10 @@ public static class WatchdogTimes
             Math.Floor((preferred < MinPreferredTimeout || preferred > longest ? longest : preferred).TotalSeconds);
     }
 
-    /// <summary>Whether a timeout is safe. Used for devices that support only certain timeout values.</summary>
+    /// <summary>
+    /// Returns whether the timeout resets the host early enough. Used for devices that support only certain timeout
+    /// values.
+    /// </summary>
     public static bool IsSafeTimeout(int seconds, TimeSpan remaining) =>
         TimeSpan.FromSeconds(seconds) <= remaining - Reserve;
 }

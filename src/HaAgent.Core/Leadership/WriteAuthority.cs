@@ -19,8 +19,8 @@ public abstract record WriteAuthority
     public bool HasExpired(Instant at) => at >= Until;
 
     /// <summary>
-    /// Caps an authority that depends on a lease at the deadlines of <paramref name="newLease"/>. Other kinds are
-    /// unchanged.
+    /// Caps an authority that depends on a lease at the deadlines of <paramref name="newLease"/>. Other kinds of
+    /// authority are returned unchanged.
     /// </summary>
     /// <remarks>
     /// Called before a request that may move the leader key to a shorter lease. The response may be lost, so the node
@@ -41,8 +41,8 @@ public abstract record WriteAuthority
     }
 
     /// <summary>
-    /// Replaces the lease during a DCS outage in <c>failsafe_mode</c>: every other member has promised not to become
-    /// leader. The deadlines count from just before the requests were sent.
+    /// The authority that replaces the lease during a DCS outage in <c>failsafe_mode</c>: every other member has
+    /// promised not to become leader. The deadlines count from just before the failsafe requests were sent.
     /// </summary>
     public sealed record FailsafePromises(LeaseTimes Times) : WriteAuthority
     {
@@ -73,9 +73,13 @@ public abstract record WriteAuthority
         public override Instant GuardAt => Instant.Never;
     }
 
-    /// <summary>The agent found a running primary whose lease is not verified yet and may still be valid.</summary>
+    /// <summary>
+    /// The server may be a primary whose lease is not verified yet but may still be valid, for example after a restart
+    /// of the agent.
+    /// </summary>
     /// <param name="Deadline">
-    /// The deadline left by the previous agent process, or else <c>retry_timeout</c> after the primary was found.
+    /// The last known deadline, such as the one inherited from the previous agent process. If there is none,
+    /// <c>retry_timeout</c> after the primary was found.
     /// </param>
     public sealed record Provisional(Instant Deadline) : WriteAuthority
     {

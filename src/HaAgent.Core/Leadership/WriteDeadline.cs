@@ -4,7 +4,8 @@ namespace HaAgent.Core.Leadership;
 
 /// <summary>The final deadline check before an action that could make the server writable.</summary>
 /// <remarks>
-/// Call it in the statement immediately before the action. The lease guard covers any delay between the two.
+/// Call <see cref="HasPassed"/> immediately before the action. If the agent freezes between the check and the action,
+/// the lease guard still stops the server in time.
 /// </remarks>
 public static class WriteDeadline
 {

@@ -43,6 +43,9 @@ internal sealed class Cycle(
     public bool IsUnsettled { get; private set; }
 
     /// <summary>Runs iterations until the decision is to wait.</summary>
+    /// <param name="isTick">
+    /// Whether this cycle is a tick, the regular run that occurs once per <c>loop_wait</c>.
+    /// </param>
     /// <returns>When to run again even if nothing changes; null for the next tick.</returns>
     public Instant? Run(bool isTick, Instant nextTick)
     {
@@ -116,8 +119,9 @@ internal sealed class Cycle(
     }
 
     /// <summary>
-    /// Applies short timing if it is active, and adds the tags that reflect this node's state. A node that cannot
-    /// become leader publishes <c>nofailover</c>, so that other candidates do not wait for it.
+    /// Applies short timing (timing settings below Patroni's minimums) if it is active, and adds the tags that reflect
+    /// this node's state. A node that cannot become leader publishes <c>nofailover</c>, so that other candidates do not
+    /// wait for it.
     /// </summary>
     private HaSettings GetEffectiveSettings(HaSettings settings)
     {
@@ -158,7 +162,7 @@ internal sealed class Cycle(
 
     private void StartHousekeeping(NodeView view)
     {
-        // Publish positions after the tick's renewal has completed, not concurrently with it.
+        // Housekeeping publishes WAL positions, so start it only after a pending lease renewal has completed.
         if (
             view.State.Leadership.Pending == DcsRequest.None
             && housekeepers.Runner.Start(

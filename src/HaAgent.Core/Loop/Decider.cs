@@ -16,7 +16,7 @@ namespace HaAgent.Core.Loop;
 /// </summary>
 public static class Decider
 {
-    /// <summary>The rule id that is reported when a rule has thrown an exception.</summary>
+    /// <summary>The rule ID that is reported when a rule has thrown an exception.</summary>
     private const string FailedRuleId = "E10";
 
     /// <summary>The rule sets in evaluation order. The first decision wins.</summary>
@@ -184,8 +184,8 @@ public static class Decider
         {
             RuleFailure.Skip => true,
 
-            // Waiting must not ignore a request to exit, or hold the lock for a server that is not acting as the
-            // leader.
+            // Do not wait if the agent was asked to exit, or if waiting would keep the lock for a server that is not
+            // acting as the leader.
             RuleFailure.Wait => !view.State.IsShutdownRequested && (!view.HasLeaderKey() || RunsAsLeader(view)),
             _ => false,
         };

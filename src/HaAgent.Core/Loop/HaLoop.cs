@@ -12,8 +12,8 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Core.Loop;
 
 /// <summary>
-/// The HA loop of one node. It runs a cycle at every <c>loop_wait</c> tick, after every wake-up, and at each deadline
-/// of its write authority.
+/// The HA loop of one node. It runs a cycle at every tick (once per <c>loop_wait</c>), after every wake-up, and at each
+/// deadline of the node's write authority.
 /// </summary>
 public sealed class HaLoop : IDisposable
 {
@@ -24,14 +24,14 @@ public sealed class HaLoop : IDisposable
     private static readonly TimeSpan MinimumSleep = TimeSpan.FromMilliseconds(5);
 
     /// <summary>
-    /// The delay after a cycle that did not settle. Such a cycle wakes the loop itself and would starve timers and
-    /// responses.
+    /// The delay after a cycle that reached the iteration limit. Such a cycle wakes the loop again, and without a delay
+    /// would starve timers and responses.
     /// </summary>
     private static readonly TimeSpan UnsettledBackoff = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// How often to probe a replica whose upstream server has changed. There is no notification when it starts to
-    /// stream.
+    /// How often to probe a replica whose upstream server has changed. Polling is needed because PostgreSQL sends no
+    /// notification when the replica starts to stream.
     /// </summary>
     private static readonly TimeSpan UpstreamChangeProbeInterval = TimeSpan.FromSeconds(1);
 
@@ -142,7 +142,8 @@ public sealed class HaLoop : IDisposable
         }
         catch (Exception exception)
         {
-            // All other work runs behind the fault barrier, so the lease or fencing has failed: writes must stop.
+            // All other work runs behind the fault barrier, which catches exceptions. So this exception comes from the
+            // lease or fencing code, and writes must stop.
             LoopLog.FatalError(_logger, exception);
             await FenceBeforeExitAsync();
             throw;
@@ -206,7 +207,8 @@ public sealed class HaLoop : IDisposable
     }
 
     /// <summary>
-    /// Takes over from the previous agent process. A server that is still running keeps the deadline that was set then.
+    /// Takes over from the previous agent process. A server that is still running keeps the deadline that the previous
+    /// process set.
     /// </summary>
     private async Task AdoptAsync()
     {
@@ -327,14 +329,14 @@ public sealed class HaLoop : IDisposable
             : Instant.Never;
         return Instant.Min(Instant.Min(renewal, failsafe), Instant.Min(fence, unguarded));
 
-        // The last iteration handled all deadlines up to its own time. Later deadlines still count, even if they have
-        // passed.
+        // The last iteration handled all deadlines up to the time of its view. A later deadline is still unhandled,
+        // even if it has passed by now.
         Instant IfUpcoming(Instant at) => at > lastView.At ? at : Instant.Never;
     }
 
     /// <summary>
-    /// Returns the time of a scheduled restart that is not due yet. Each cycle recomputes it, because the wall clock
-    /// may be adjusted.
+    /// Returns the time of a scheduled restart that is not due yet. Each cycle recomputes the time, because the wall
+    /// clock may be adjusted.
     /// </summary>
     private Instant GetScheduledRestartTime() =>
         _cycle.LastView is { } lastView && _node.State.ScheduledRestart is { } plan && plan.At > lastView.Utc
@@ -356,8 +358,8 @@ public sealed class HaLoop : IDisposable
     }
 
     /// <summary>
-    /// Moves the next tick forward if it was planned with a longer <c>loop_wait</c>, so that the member key does not
-    /// expire.
+    /// Makes the next tick due now if it was planned with a much longer <c>loop_wait</c> than the current one.
+    /// Otherwise the member key could expire before that tick.
     /// </summary>
     private void ApplyLoweredLoopWait()
     {
@@ -394,14 +396,15 @@ public sealed class HaLoop : IDisposable
 
         var view = _cycle.BuildView();
 
-        // A snapshot that shows the lock as lost is newer than the response.
+        // If the snapshot shows the lock as lost, the snapshot is newer than the renewal's response. Do not extend the
+        // deadline then.
         if (!view.HasOtherLeader() && !view.IsLeaderless() && GuardPolicy.GetCommand(view) is GuardOrder.Arm order)
         {
             _lastOrder = order.ApplyTo(_dependencies.Guard) ? order : null;
         }
     }
 
-    /// <summary>Sends the lease guard its command if the command has changed.</summary>
+    /// <summary>Sends the current command to the lease guard, unless the same command was sent last time.</summary>
     private void UpdateGuard()
     {
         if (_cycle.LastView is not { } view)

@@ -37,7 +37,7 @@ public sealed record HaLoopDependencies
     /// <remarks>Timer callbacks must return quickly.</remarks>
     public required TimeProvider AlarmClock { get; init; }
 
-    /// <summary>Seeded by the host, which logs the seed.</summary>
+    /// <summary>The random number generator. The host seeds it and logs the seed.</summary>
     public required Random Random { get; init; }
     public required ILoggerFactory Loggers { get; init; }
 }

@@ -9,7 +9,8 @@ using HaAgent.Core.Status;
 namespace HaAgent.Core.Loop;
 
 /// <summary>
-/// Measures the phases of a leader change, on the old or the new leader, from the views and decisions.
+/// Measures how long each phase of a leader change takes on this node, which may be the old or the new leader. The
+/// phases are derived from each iteration's view and decision.
 /// </summary>
 internal sealed class HandoverMeter
 {

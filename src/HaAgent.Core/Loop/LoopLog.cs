@@ -11,7 +11,7 @@ namespace HaAgent.Core.Loop;
 /// </remarks>
 internal static partial class LoopLog
 {
-    /// <summary>The category of the status lines that are written at each tick.</summary>
+    /// <summary>The log category of the status lines that are written once per <c>loop_wait</c>.</summary>
     public const string HeartbeatCategory = "HaAgent.Heartbeat";
 
     [LoggerMessage(EventId = 1001, Level = LogLevel.Information, Message = "{CycleText}")]

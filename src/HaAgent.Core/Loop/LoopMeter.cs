@@ -4,7 +4,9 @@ using HaAgent.Core.Status;
 
 namespace HaAgent.Core.Loop;
 
-/// <summary>Collects metrics about decisions, cycles and leader changes. No decision depends on them.</summary>
+/// <summary>
+/// Collects metrics about decisions, cycles and leader changes. No decision depends on these metrics.
+/// </summary>
 internal sealed class LoopMeter
 {
     private readonly HandoverMeter _handover = new();

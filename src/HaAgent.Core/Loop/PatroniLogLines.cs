@@ -11,8 +11,8 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Core.Loop;
 
 /// <summary>
-/// Writes the log lines that Patroni writes in addition to its per-cycle status, with the same text and on the same
-/// occasions, because monitoring tools match them.
+/// Reproduces the lines that Patroni logs besides its per-cycle status. Monitoring tools match these lines, so the text
+/// and the occasions are the same as in Patroni.
 /// </summary>
 internal sealed class PatroniLogLines(ILogger logger)
 {

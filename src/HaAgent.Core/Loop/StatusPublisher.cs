@@ -82,7 +82,10 @@ internal sealed class StatusPublisher(
         );
     }
 
-    /// <summary>Health checks depend on the status, so it is published even if a description cannot be made.</summary>
+    /// <summary>
+    /// Builds a description, or returns null if that throws. Health checks depend on the status, so a failed
+    /// description must not prevent its publication.
+    /// </summary>
     private string? Describe(Func<string?> describe) =>
         faults.Evaluate("a status description", describe, fallback: null);
 
@@ -90,7 +93,8 @@ internal sealed class StatusPublisher(
         Disqualification.Find(view) is { } reason ? ReasonText.Render(view.Self, reason, isPaused: false) : null;
 
     /// <summary>
-    /// Returns the last known replication state of the running postmaster. A restart or a promotion invalidates it.
+    /// Returns the last known replication state of the running postmaster. A restart or a promotion invalidates that
+    /// state.
     /// </summary>
     private string? GetLastReplicationState(NodeView view)
     {

@@ -10,14 +10,14 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Core.Loop;
 
 /// <summary>
-/// Applies changed timing settings to the write authority, the lease guard and the DCS client in a safe order, and logs
-/// whether short timing is in use.
+/// Applies changed timing settings to the write authority, the lease guard and the DCS client in a safe order. Also
+/// logs whether short timing (settings below Patroni's minimums) is in use.
 /// </summary>
 internal sealed class TimingUpdater(HaLoopDependencies dependencies, NodeContext node, ILogger logger)
 {
     private (Timing? Short, NodeName? Because) _lastLogged;
 
-    /// <summary>Applies any change. Called before each decision.</summary>
+    /// <summary>Applies the timing settings if they have changed. Called before each decision.</summary>
     /// <returns>The view, updated with the new deadlines.</returns>
     public NodeView Update(NodeView view)
     {
@@ -91,8 +91,8 @@ internal sealed class TimingUpdater(HaLoopDependencies dependencies, NodeContext
     }
 
     /// <summary>
-    /// Whether fencing or a job is using a deadline from the longer lease. The key must stay on that lease until it
-    /// ends.
+    /// Returns whether fencing or a job is using a deadline from the longer lease. The leader key must stay on that
+    /// lease until the fencing or the job ends.
     /// </summary>
     private static bool MustKeepLongerLease(NodeView view) =>
         view.State.Server.IsBeingFenced || view.Job is { Spec: JobSpec.StartPrimary or JobSpec.Promote };

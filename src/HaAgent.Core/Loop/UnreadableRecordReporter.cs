@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Loop;
 
-/// <summary>Logs each unreadable DCS record once for each value, and once more when it is repaired.</summary>
+/// <summary>Logs a warning for each new unreadable value in the DCS, and logs again when the key is repaired.</summary>
 internal sealed partial class UnreadableRecordReporter(ILogger logger)
 {
     private ImmutableArray<UnreadableRecord> _reported = [];

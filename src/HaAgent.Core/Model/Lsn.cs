@@ -18,8 +18,9 @@ public readonly record struct Lsn(ulong Value) : IComparable<Lsn>
     public bool IsKnown => Value != 0;
 
     /// <summary>
-    /// Whether a flush position is certain to be the end of a record. PostgreSQL flushes and sends either whole records
-    /// or whole pages, and replay after a crash stops before an incomplete record.
+    /// Whether this LSN, taken as a flush position, is certain to be the end of a WAL record. PostgreSQL flushes and
+    /// sends either whole records or whole pages, so only a page boundary can lie inside a record. The distinction
+    /// matters because replay after a crash stops before an incomplete record.
     /// </summary>
     public bool IsRecordEnd => Value % PageSize != 0;
 

@@ -1,7 +1,8 @@
 namespace HaAgent.Core.Model;
 
 /// <summary>
-/// The name of a member: its <c>name</c> setting, its member key in the DCS and its <c>application_name</c>.
+/// The name of a member. The same value is the member's <c>name</c> setting, the name of its member key in the DCS, and
+/// its <c>application_name</c>.
 /// </summary>
 /// <remarks>Names are case-sensitive, except in the <c>/sync</c> key. The empty name means no member.</remarks>
 public readonly record struct NodeName(string Value)
@@ -11,8 +12,12 @@ public readonly record struct NodeName(string Value)
 
     public static readonly NodeName None = new("");
 
-    /// <summary>The placeholder for the name in an unreadable record. It is not empty and matches no member.</summary>
-    /// <remarks>A member's name is one segment of its DCS key, so it cannot contain a slash.</remarks>
+    /// <summary>
+    /// The placeholder for the name in an unreadable DCS record. The placeholder is not empty and matches no member.
+    /// </summary>
+    /// <remarks>
+    /// It contains a slash, which a member's name cannot, because that name is one segment of a DCS key.
+    /// </remarks>
     public static readonly NodeName Unreadable = new("n/a (unreadable)");
 
     public bool IsNone => string.IsNullOrEmpty(Value);

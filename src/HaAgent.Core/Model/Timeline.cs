@@ -46,7 +46,9 @@ public readonly record struct WalPosition(Timeline Timeline, Lsn Lsn)
 {
     public static readonly WalPosition Unknown;
 
-    /// <summary>The position on the newer timeline or, on the same timeline, the higher LSN.</summary>
+    /// <summary>
+    /// Returns the position on the newer timeline or, on the same timeline, the one with the higher LSN.
+    /// </summary>
     public static WalPosition Max(WalPosition a, WalPosition b) =>
         a.Timeline > b.Timeline || (a.Timeline == b.Timeline && a.Lsn >= b.Lsn) ? a : b;
 

@@ -10,6 +10,9 @@ namespace HaAgent.Core.Node;
 /// </param>
 public sealed record CallbackState(PostgresRole Role, int Pid, bool IsRestarting = false)
 {
-    /// <summary>A primary that a previous agent process reported, and whose stop has not been reported yet.</summary>
+    /// <summary>
+    /// The state of a server that a previous agent process reported as primary, and whose stop has not been reported
+    /// yet.
+    /// </summary>
     internal static readonly CallbackState FromPreviousAgent = new(PostgresRole.Primary, Pid: -1);
 }

@@ -9,19 +9,19 @@ namespace HaAgent.Core.Node;
 /// <param name="Json">The value that was sent.</param>
 /// <param name="IsWritten">Whether the DCS confirmed the write.</param>
 /// <param name="DcsTiming">
-/// The timing settings of the DCS client at the time. If they have changed since, the key may be attached to a lease
-/// that is no longer renewed.
+/// The DCS client's timing settings when the write was sent. If they have changed in the meantime, the key may be
+/// attached to a lease that is no longer renewed.
 /// </param>
 /// <param name="At">When the write ended.</param>
 public sealed record MemberRecordWritten(string Json, bool IsWritten, Timing? DcsTiming, Instant At) : NodeEvent;
 
-/// <summary>An attempt to renew the member's session has ended.</summary>
+/// <summary>An attempt to renew the lease of the member key has ended, successfully or not.</summary>
 public sealed record SessionRenewed(Instant At) : NodeEvent;
 
-/// <summary>An attempt to write <c>/status</c> has ended.</summary>
+/// <summary>An attempt to write <c>/status</c> has ended, successfully or not.</summary>
 public sealed record StatusWritten(Instant At) : NodeEvent;
 
-/// <summary>An attempt to create, advance or drop replication slots has ended.</summary>
+/// <summary>An attempt to create, advance or drop replication slots has ended, successfully or not.</summary>
 public sealed record SlotsChanged(Instant At) : NodeEvent;
 
 /// <summary>The set of slots that are kept for absent members has changed.</summary>
@@ -32,11 +32,12 @@ public sealed record SlotsRetained(ImmutableSortedDictionary<string, Instant> Sl
 /// <param name="ToCopy">The slots whose copies would be usable.</param>
 public sealed record SlotsCompared(ImmutableArray<string> ToCopy) : NodeEvent;
 
-/// <summary>These logical slots could not be created or copied in the last attempt.</summary>
+/// <summary>The last attempt to create or copy these logical slots has failed.</summary>
 public sealed record SlotCreationFailed(ImmutableArray<string> Names) : NodeEvent;
 
-/// <summary>The local copies of logical slots that a consumer could continue from after a promotion.</summary>
+/// <summary>The local copies of the logical slots have been checked.</summary>
 /// <param name="Pid">The postmaster that was checked. A restart voids the result.</param>
+/// <param name="Names">The copies from which a consumer could continue after a promotion.</param>
 public sealed record SlotCopiesVerified(int Pid, ImmutableArray<string> Names) : NodeEvent
 {
     /// <summary>The copies whose WAL could not be fetched at the last attempt.</summary>
@@ -52,7 +53,7 @@ public sealed record SlotsMeasured(string? OversizedSlot) : NodeEvent;
 public sealed record StandbysCounted(string? Shortfall) : NodeEvent;
 
 /// <summary>
-/// The checkpoint after a promotion has started. Other members cannot run pg_rewind before it completes.
+/// The checkpoint after a promotion has started. Other members cannot run pg_rewind until the checkpoint completes.
 /// </summary>
 public sealed record CheckpointStarted : NodeEvent;
 
@@ -61,7 +62,7 @@ public sealed record CheckpointStarted : NodeEvent;
 public sealed record CheckpointEnded(bool IsDone) : NodeEvent;
 
 /// <summary>Connections to the other members have been opened in preparation for an election.</summary>
-/// <param name="Request">The version of the switchover request that prompted this.</param>
+/// <param name="Request">The version of the <c>/failover</c> key that announced the leader change.</param>
 public sealed record ConnectionsOpened(DcsVersion Request) : NodeEvent;
 
 /// <summary>The state of the server has been reported to the callback scripts.</summary>

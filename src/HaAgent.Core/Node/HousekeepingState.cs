@@ -5,7 +5,8 @@ using HaAgent.Core.Model;
 namespace HaAgent.Core.Node;
 
 /// <summary>
-/// The results and times of the housekeeping tasks, from which the loop determines when each is due again.
+/// Records when each housekeeping task last ran and with what result. The loop uses this to determine which tasks are
+/// due.
 /// </summary>
 public sealed record HousekeepingState
 {
@@ -15,7 +16,8 @@ public sealed record HousekeepingState
     public CallbackState? Callbacks { get; private init; }
 
     /// <summary>
-    /// The progress of the checkpoint after a promotion, which other members need before they can run pg_rewind.
+    /// The progress of the checkpoint after a promotion. Other members cannot run pg_rewind until that checkpoint
+    /// completes.
     /// </summary>
     public CheckpointState Checkpoint { get; private init; }
 
@@ -27,8 +29,8 @@ public sealed record HousekeepingState
     public ImmutableArray<string> SlotsToCopy { get; private init; } = [];
 
     /// <summary>
-    /// The logical slots of the last failed attempt to create or copy slots. If there are several, some of them may
-    /// exist.
+    /// The logical slots that the last failed attempt tried to create or copy. If the attempt covered several slots,
+    /// some of them may exist.
     /// </summary>
     public ImmutableArray<string> FailedSlots { get; private init; } = [];
 
@@ -41,21 +43,24 @@ public sealed record HousekeepingState
     /// <summary>A warning that too few members can be synchronous standbys, or null.</summary>
     public string? StandbyShortfall { get; private init; }
 
-    /// <summary>When replication slots were last created, advanced or dropped.</summary>
+    /// <summary>When the agent last tried to create, advance or drop replication slots.</summary>
     public Instant? SlotsChangedAt { get; private init; }
 
-    /// <summary>The value this node last wrote to its own member key.</summary>
+    /// <summary>The JSON that this node last wrote to its member key; null if the key must be written again.</summary>
     public string? MemberWritten { get; private init; }
 
     public Instant? MemberWrittenAt { get; private init; }
 
-    /// <summary>When <c>/status</c> was last written.</summary>
+    /// <summary>When this node last tried to write <c>/status</c>.</summary>
     public Instant? StatusWrittenAt { get; private init; }
 
-    /// <summary>When the member's session was last renewed.</summary>
+    /// <summary>When this node last tried to renew the lease of its member key.</summary>
     public Instant? SessionRenewedAt { get; private init; }
 
-    /// <summary>The request for which connections to the peers were opened ahead of an election.</summary>
+    /// <summary>
+    /// The version of the <c>/failover</c> key for which connections to the other members were opened ahead of an
+    /// election.
+    /// </summary>
     public DcsVersion ConnectionsOpenedFor { get; private init; }
 
     internal HousekeepingState WithCallbackState(CallbackState? role) => this with { Callbacks = role };
@@ -98,11 +103,13 @@ public sealed record HousekeepingState
             ConnectionsOpenedFor = request,
         };
 
-    /// <summary>Forces a rewrite of the member key, which would otherwise expire with the old lease.</summary>
+    /// <summary>
+    /// Forces a rewrite of the member key, because the key may have an old value or be attached to an old lease.
+    /// </summary>
     internal HousekeepingState WithMemberKeyOutdated() => this with { MemberWritten = null };
 
     /// <summary>
-    /// Forces a new session and a rewrite of the member key, because the current lease is no longer renewed.
+    /// Forces a new lease and a rewrite of the member key, because the current lease is no longer renewed.
     /// </summary>
     internal HousekeepingState WithLeaseAbandoned() => this with { MemberWritten = null, SessionRenewedAt = null };
 }

@@ -31,7 +31,9 @@ internal sealed class NodeContext(NodeIdentity identity, WakeUp wake)
         EventApplied?.Invoke(nodeEvent, State);
     }
 
-    /// <summary>Applies an event from outside an iteration, such as a completed request, and wakes the loop.</summary>
+    /// <summary>
+    /// Applies an event that occurs between iterations, such as a completed request, and wakes the loop.
+    /// </summary>
     public void ApplyAndWake(NodeEvent nodeEvent)
     {
         Apply(nodeEvent);

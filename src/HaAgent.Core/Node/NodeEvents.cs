@@ -4,12 +4,12 @@ using HaAgent.Core.Requests;
 
 namespace HaAgent.Core.Node;
 
-/// <summary>The agent has inspected the local server for the first time since it started.</summary>
+/// <summary>The agent has inspected the local server for the first time since the agent started.</summary>
 /// <param name="View">The readings. Their <see cref="NodeView.State"/> is ignored.</param>
-/// <param name="Deadline">The lease guard deadline that the previous agent process left behind, or null.</param>
+/// <param name="Deadline">The lease guard deadline inherited from the previous agent process, or null.</param>
 public sealed record ServerAdopted(NodeView View, Instant? Deadline) : NodeEvent;
 
-/// <summary>The node record that the previous agent process saved has been read.</summary>
+/// <summary>The agent has loaded the node record that the previous agent process saved.</summary>
 public sealed record RecordLoaded(Server.NodeRecord Record) : NodeEvent;
 
 /// <summary>The readings of an iteration have been taken, and the rules are about to be evaluated.</summary>

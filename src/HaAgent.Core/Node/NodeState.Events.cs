@@ -7,7 +7,7 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Node;
 
-/// <summary>The state transitions. Each event is dispatched to the parts of the state that it affects.</summary>
+/// <summary>Applies events to the state. Each event is dispatched to the parts of the state that it affects.</summary>
 public sealed partial record NodeState
 {
     /// <summary>Returns the state after an event. This is a pure function.</summary>
@@ -108,7 +108,8 @@ public sealed partial record NodeState
             Failsafe = Leadership.HasConfirmedAuthority ? Failsafe : Failsafe.WithNewAuthority(),
             Server = Server.AsLeader(),
 
-            // A new lease voids the reserved timeline ID: another leader may have used it in the meantime.
+            // A newly acquired lock voids the reserved timeline ID, because another leader may have used the ID in the
+            // meantime.
             Promotion = completed.Request == DcsRequest.Renewing ? Promotion : PromotionState.None,
         };
     }

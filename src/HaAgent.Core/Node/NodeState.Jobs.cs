@@ -6,7 +6,7 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Node;
 
-/// <summary>The state transitions at the end of a job.</summary>
+/// <summary>Updates the state when a job ends.</summary>
 public sealed partial record NodeState
 {
     private NodeState AfterJob(JobEnded ended) =>
@@ -27,14 +27,14 @@ public sealed partial record NodeState
             },
             JobSpec.StopForHandover stop => this with { Server = Server.Stopped(), AttemptedRequest = stop.Request },
 
-            // The next comparison of slots shows whether any are still missing.
+            // Clear the list even after a failure. The next query of the leader's slots shows which are still missing.
             JobSpec.CopySlots => this with
             {
                 Server = ended.Result is JobResult.Done ? Server.Stopped() : Server.Stopped().RepairFailed(ended.At),
                 Housekeeping = Housekeeping.WithSlotsToCopy([]),
             },
 
-            // The remote primary may have diverged from this server.
+            // This server will follow the remote primary, whose history may differ, so check for divergence.
             JobSpec.StopForDemotion => this with { Server = Server.Stopped(), Divergence = Divergence.WithCheckDue() },
             JobSpec.Stop or JobSpec.StopForRestart => this with { Server = Server.Stopped() },
             _ => this,

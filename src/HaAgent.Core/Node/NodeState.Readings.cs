@@ -6,10 +6,12 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Node;
 
-/// <summary>The state transitions that the readings of an iteration cause before the rules are evaluated.</summary>
+/// <summary>Updates the state from each iteration's readings, before the rules are evaluated.</summary>
 public sealed partial record NodeState
 {
-    /// <summary>Applies all readings. The state of <paramref name="view"/> must be this state.</summary>
+    /// <summary>
+    /// Returns the state after all readings. The state in <paramref name="view"/> must be this instance.
+    /// </summary>
     private NodeState AfterReadings(NodeView view)
     {
         var state = AfterDirectory(view)
@@ -44,12 +46,13 @@ public sealed partial record NodeState
 
     /// <summary>Initializes the state from the server that the agent finds at startup.</summary>
     /// <param name="view">The first readings.</param>
-    /// <param name="deadline">The lease guard deadline that the previous agent process left behind, or null.</param>
+    /// <param name="deadline">The lease guard deadline inherited from the previous agent process, or null.</param>
     private NodeState AfterAdoption(NodeView view, Instant? deadline)
     {
         if (!view.IsRunning())
         {
-            // The cluster may have moved to a new timeline since, or a pg_rewind may have been interrupted.
+            // While the server was down, the cluster may have moved to a new timeline, or pg_rewind may have been
+            // interrupted. So check existing data for divergence.
             return this with
             {
                 Server = Server.FoundStopped(),
@@ -57,8 +60,8 @@ public sealed partial record NodeState
             };
         }
 
-        // A deadline is left only for a server that was primary or was about to become one. A server that looks like a
-        // standby may therefore still complete its promotion.
+        // The previous agent process set a deadline only if the server was primary or about to become primary. If there
+        // is a deadline, a server that looks like a standby may therefore still complete its promotion.
         var state = this with
         {
             Server = Server.FoundRunning(mayBePromoting: deadline is not null && view.Postgres.InRecovery != false),
@@ -74,9 +77,7 @@ public sealed partial record NodeState
         };
     }
 
-    /// <summary>
-    /// Detects a data directory that is damaged, or that is not the one that the server last ran from.
-    /// </summary>
+    /// <summary>Detects a data directory that is damaged, or that was replaced since the server last ran.</summary>
     private NodeState AfterDirectory(NodeView view)
     {
         var lineage =
@@ -116,14 +117,15 @@ public sealed partial record NodeState
                 Promotion = Promotion.WithoutReservation(),
                 Housekeeping = Housekeeping.WithCheckpoint(CheckpointState.NotNeeded),
 
-                // If data appears in the empty directory without a job creating it, its history is unknown.
+                // Data that later appears in the empty directory has an unknown history unless a job created it, so
+                // schedule a divergence check.
                 Divergence = view.Postgres.Directory is DataDirectory.Empty ? Divergence.WithCheckDue() : Divergence,
             };
         }
 
         if (view.IsShuttingDown())
         {
-            return this; // A probe from before the shutdown must not be taken as a sign that the server is up.
+            return this; // The probe may predate the shutdown, so it does not show that the server is up.
         }
 
         if (view.Sql() is not { } sql)
@@ -162,7 +164,8 @@ public sealed partial record NodeState
                 };
 
             case null when !view.IsRunning() && view.Directory() is { } directory && WasPrimary(directory):
-                // After a promotion, the control file shows the previous timeline until the first checkpoint.
+                // After a promotion, pg_control shows the previous timeline until the first checkpoint. So keep the
+                // recorded timeline if that is higher.
                 return this with
                 {
                     Divergence = Divergence.WithPrimaryTimeline(
@@ -184,10 +187,14 @@ public sealed partial record NodeState
                 State: not (ControlState.ShutDownInRecovery or ControlState.InArchiveRecovery)
             };
 
-    /// <summary>Schedules another divergence check for a replica that fails to stream.</summary>
+    /// <summary>
+    /// Tracks a replica that fails to stream or receives no WAL. A lasting failure to stream schedules another
+    /// divergence check.
+    /// </summary>
     /// <remarks>
-    /// A standby can turn out to have diverged only after it has replayed its local WAL. While it is not streaming, the
-    /// timeline that it reports is not reliable either.
+    /// One check at startup is not enough: a divergence may become visible only after the standby has replayed its
+    /// local WAL. Comparing timeline IDs does not help, because a standby that is not streaming may report an outdated
+    /// timeline.
     /// </remarks>
     private NodeState AfterStreaming(NodeView view)
     {
@@ -215,10 +222,13 @@ public sealed partial record NodeState
         return followsPrimary && (sql.ReplicationState != "streaming" || IsStreamingWithoutReplay(sql));
     }
 
-    /// <summary>Tracks whether WAL arrives.</summary>
+    /// <summary>
+    /// Tracks whether a replica receives WAL. In a standby cluster, new WAL schedules another divergence check for a
+    /// server that was considered diverged.
+    /// </summary>
     /// <remarks>
-    /// A remote primary does not publish its timeline. Arriving WAL is therefore the only sign that the server at its
-    /// address has changed since the last divergence check.
+    /// The remote primary does not publish its timeline. Arriving WAL is therefore the only sign that the server at the
+    /// remote address has changed since the last divergence check.
     /// </remarks>
     private NodeState AfterWalMovement(NodeView view)
     {
@@ -239,8 +249,8 @@ public sealed partial record NodeState
     }
 
     /// <summary>
-    /// Returns whether the replica has reconnected but replays nothing. This happens when the upstream has a different
-    /// timeline with the same ID: PostgreSQL receives its WAL, fails to apply it, and disconnects again.
+    /// Returns whether the replica has reconnected but replays nothing. This happens when the upstream server has a
+    /// different timeline with the same ID: the replica receives WAL, fails to replay it, and disconnects again.
     /// </summary>
     private bool IsStreamingWithoutReplay(SqlReading.Answered sql) =>
         Divergence.NotStreamingSince is not null && !sql.ReplayPaused && IsReplayStalled(sql);
@@ -260,6 +270,10 @@ public sealed partial record NodeState
             _ => this with { Replication = Replication.Reset() },
         };
 
+    /// <summary>
+    /// Returns <paramref name="progress"/> with an updated set of distrusted standbys: the names whose acknowledgements
+    /// the primary must not count.
+    /// </summary>
     private StandbyProgress WithDistrusted(StandbyProgress progress, NodeView view, SqlReading.Answered sql)
     {
         if (sql.InRecovery)
@@ -274,8 +288,8 @@ public sealed partial record NodeState
     }
 
     /// <summary>
-    /// Tracks the initialize key of this node's failed bootstrap. A key with a different version belongs to another
-    /// node and must not be deleted.
+    /// Tracks the initialize key of this node's failed bootstrap, so that the rules can delete the key. If the key's
+    /// version changes, the key belongs to another node and must not be deleted.
     /// </summary>
     private NodeState AfterInitializeKey(ClusterState? cluster)
     {
@@ -298,7 +312,8 @@ public sealed partial record NodeState
     }
 
     /// <summary>
-    /// Handles a change of the remote primary, which invalidates the result of the last divergence check.
+    /// Tracks the remote primary of a standby cluster. A change of the remote primary invalidates the result of the
+    /// last divergence check.
     /// </summary>
     private NodeState AfterRemote(NodeView view)
     {
@@ -320,6 +335,10 @@ public sealed partial record NodeState
         };
     }
 
+    /// <summary>
+    /// Handles the start and the end of a pause. When a pause ends, a server that is not writable is checked for
+    /// divergence, and a primary without a valid lease gets one attempt to obtain a lease.
+    /// </summary>
     private NodeState AfterPause(NodeView view)
     {
         if (view.IsPaused() == WasPaused)
@@ -389,21 +408,25 @@ public sealed partial record NodeState
     }
 
     /// <summary>
-    /// A standby that does not accept connections after this time may be waiting for WAL that its leader never had. The
-    /// divergence check reads only its control file, so it does no harm if the standby just has a lot of WAL to replay.
+    /// Returns whether a standby has rejected connections for longer than <c>loop_wait</c> plus <c>retry_timeout</c>.
     /// </summary>
+    /// <remarks>
+    /// Such a standby may be waiting for WAL that its leader never had, so it needs a divergence check. The check reads
+    /// only the standby's control file, and is harmless if the standby just has a lot of WAL to replay.
+    /// </remarks>
     private static bool IsStartupOverdue(NodeView view) =>
         view.IsStartingStandby()
         && view.State.Server.StartingSince is { } since
         && view.At >= since + view.Settings.LoopWait + view.Settings.RetryTimeout;
 
     /// <summary>
-    /// Removes the write authority if the guard has fired, or if the server is not writable and the authority is no
+    /// Revokes write authority if the lease guard has fired, or if the server is not writable and the authority is no
     /// longer valid.
     /// </summary>
     private NodeState AfterAuthorityCheck(NodeView view)
     {
-        // The guard has killed the server, regardless of what the DCS shows. Its last WAL may not have been replicated.
+        // If the guard has fired, it has killed the server, whatever the DCS shows. The server's last WAL may not have
+        // been replicated, so a divergence check is due.
         var state = view.Guard.HasFired
             ? WithoutAuthority() with
             {
@@ -418,7 +441,7 @@ public sealed partial record NodeState
         var isLost = state.Leadership.Authority switch
         {
             WriteAuthority.Lease lease => lease.HasExpired(view.At) || view.HasOtherLeader() || view.IsLeaderless(),
-            // Both apply only to a running primary.
+            // These two kinds of authority apply only to a running primary.
             WriteAuthority.Provisional or WriteAuthority.FailsafePromises => true,
             _ => false,
         };

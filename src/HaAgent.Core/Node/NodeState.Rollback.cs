@@ -11,9 +11,10 @@ namespace HaAgent.Core.Node;
 public sealed partial record NodeState
 {
     /// <summary>
-    /// Returns whether this <c>/config</c> was brought back by a rollback and is older than the one in use.
+    /// Returns whether the snapshot's <c>/config</c> was brought back by a DCS rollback and is older than the
+    /// configuration in use.
     /// </summary>
-    /// <remarks>The HA loop calls this before it applies the reading to the state.</remarks>
+    /// <remarks>The HA loop calls this method before it applies the snapshot to the state.</remarks>
     internal bool RejectsConfigOf(ClusterState cluster, NodeName self, Instant at) =>
         (DetectRollback(cluster, self, at) ?? Dcs.Rollback)?.StaleConfig == cluster.ConfigVersion;
 
@@ -27,7 +28,7 @@ public sealed partial record NodeState
             return null;
         }
 
-        // One restore can show in two successive readings.
+        // One restore can be detected in two successive snapshots, so keep the findings of the earlier detection.
         var earlier = Dcs.Rollback;
         return rollback with
         {
@@ -82,7 +83,8 @@ public sealed partial record NodeState
             return Leadership is { Origin: LockOrigin.Incumbent, ReclaimUntil: null } && rollback.IsRepairedIn(cluster);
         }
 
-        // Restored keys look like live ones until they are written again or their lease has had time to expire.
+        // A restored key looks like a live one. Trust the leader's keys only after one of them has been rewritten, or
+        // after a restored lease would have expired.
         var isLive =
             (key.Version, leader.KeyVersion) != rollback.LeaderVersions
             || view.At >= rollback.NoticedAt + (2 * view.Settings.Ttl);
@@ -130,8 +132,9 @@ public sealed partial record NodeState
     }
 
     /// <summary>
-    /// Creates the node record when this node has none for the cluster. A running server and the last leader are
-    /// trusted, as Patroni trusts them. A stopped standby is not, because it may be a backup restored on a new host.
+    /// Creates the node record when this node has none for the cluster. The data of a running server and of the last
+    /// leader is trusted, as in Patroni. The data of a stopped standby is marked as unverified, because it may be a
+    /// backup that was restored on a new host.
     /// </summary>
     private NodeState WithFirstRecord(NodeView view, DataDirectory.Initialized directory, ClusterState cluster)
     {
@@ -142,7 +145,8 @@ public sealed partial record NodeState
             IsUnverified = !view.IsRunning() && cluster.Sync.Leader != view.Self,
         };
 
-        // If the old record belongs to another cluster, the apparent rollback was the removal of that cluster.
+        // If the old record belongs to another cluster, the apparent DCS rollback was the removal of that cluster, so
+        // forget the rollback.
         var isAnotherCluster = Data.Record.SystemIdentifier.Length > 0;
         var state = this with
         {
@@ -157,7 +161,8 @@ public sealed partial record NodeState
     /// </summary>
     private WalPosition GetFlushedFromStatus(NodeView view, DataDirectory.Initialized directory, ClusterStatus status)
     {
-        // The optime may be inside a record, so only the WAL files of a stopped server can be compared with it.
+        // The optime may lie inside a WAL record. It is therefore comparable only with the end of a stopped server's
+        // WAL files, which includes an incomplete record.
         var isStoppedLeader = view.HasLeaderKey() && !view.IsRunning() && !directory.HasStandbySignal;
         if (isStoppedLeader && directory.WalEnd is { Lsn.IsKnown: true } end && end.Lsn < status.Optime)
         {
@@ -228,11 +233,14 @@ public sealed partial record NodeState
         return IsStreamingWithoutDivergence(view) ? Timeline.Unknown : record.ClusterTimeline;
     }
 
-    /// <summary>Returns whether the data directory remains unverified.</summary>
+    /// <summary>
+    /// Returns whether the data directory remains unverified, which means that it may lack commits that were
+    /// acknowledged under this node's name.
+    /// </summary>
     /// <remarks>
-    /// A leader adds a standby to <c>/sync</c> only after it has caught up. Once this node's name has been absent, a
-    /// later entry therefore refers to the current directory. A leader without standbys cannot be verified that way and
-    /// is judged by its WAL position alone.
+    /// A leader adds a standby to <c>/sync</c> only after the standby has caught up. Once this node's name has been
+    /// absent from <c>/sync</c>, any later entry therefore refers to the current directory. A leader without standbys
+    /// cannot be verified that way and is judged by its WAL position alone.
     /// </remarks>
     private static bool MustStayUnverified(NodeView view, DataEvidence data, SyncState sync)
     {
@@ -259,7 +267,10 @@ public sealed partial record NodeState
     private bool IsStreamingWithoutDivergence(NodeView view) =>
         view.Sql() is { ReplicationState: "streaming" } && Divergence.State is (RewindState.Idle or RewindState.Done);
 
-    /// <summary>Records whether a divergence check found local history that is newer than the leader's.</summary>
+    /// <summary>
+    /// Returns <see cref="Data"/>, updated with whether a divergence check found local history that may be newer than
+    /// the leader's.
+    /// </summary>
     /// <param name="facts">The result of the check.</param>
     /// <param name="hasTimelineCollision">
     /// Whether the leader's history has a different timeline with the same ID as the local one.
@@ -273,7 +284,7 @@ public sealed partial record NodeState
         }
 
         // An operator who turns a cluster into a standby cluster has decided to discard the cluster's own timeline.
-        // A restored configuration is no such decision.
+        // That does not apply if a DCS rollback may have brought back the standby_cluster setting.
         var isDiscardedByOperator =
             Remote is not null && !Dcs.HasRolledBack && facts.Local.Timeline == record.ClusterTimeline;
         var isNewer = (hasTimelineCollision || facts.Local.Timeline > facts.LeaderTimeline) && !isDiscardedByOperator;

@@ -10,14 +10,16 @@ using HaAgent.Core.Server;
 namespace HaAgent.Core.Node;
 
 /// <summary>
-/// What a node remembers between iterations of the HA loop. It is immutable; <see cref="After"/> returns the state
-/// after an event.
+/// What a node remembers between iterations of the HA loop. The state is immutable; <see cref="After"/> returns a new
+/// state for each event.
 /// </summary>
 public sealed partial record NodeState
 {
     public DcsState Dcs { get; private init; } = new();
     public ServerState Server { get; private init; } = new();
     public DivergenceState Divergence { get; private init; } = new();
+
+    /// <summary>The evidence for detecting a data directory that was restored to an older state.</summary>
     public DataEvidence Data { get; private init; } = new();
 
     public LeadershipState Leadership { get; private init; } = new();
@@ -30,12 +32,14 @@ public sealed partial record NodeState
     public WalMovement? Wal { get; private init; }
 
     /// <summary>
-    /// Since when the WAL position has not changed. Null unless the local server is a replica that has responded to a
-    /// probe.
+    /// The replica's WAL position, and when that position was first seen. Null unless the local server is a replica
+    /// that has responded to a probe.
     /// </summary>
     public WalStandstill? Standstill { get; private init; }
 
-    /// <summary>Null unless the local server is a replica that should be streaming but is missing WAL.</summary>
+    /// <summary>
+    /// Set while the local server is a replica that should be streaming and is behind the leader; otherwise null.
+    /// </summary>
     public ReplicationStall? ReplicationStall { get; private init; }
 
     public PeerPollState Peers { get; private init; } = new();
@@ -49,32 +53,35 @@ public sealed partial record NodeState
     public Operation? LastOperation { get; private init; }
 
     /// <summary>
-    /// The version of the request for which a switchover was last attempted. The same request is not attempted twice.
+    /// The version of the <c>/failover</c> key for which a switchover was last attempted. The same request is not
+    /// attempted twice.
     /// </summary>
     public DcsVersion AttemptedRequest { get; private init; }
 
     /// <summary>
-    /// Whether this agent has removed a data directory that it failed to create, so that its initialize key is
-    /// obsolete.
+    /// Whether this agent has removed a data directory that it failed to create. If that was a bootstrap, the
+    /// initialize key that this node created is obsolete.
     /// </summary>
     public bool HasAbandonedBootstrap { get; private init; }
 
     /// <summary>
-    /// The version of that obsolete initialize key, or <see cref="DcsVersion.Absent"/> if it has not been read yet.
+    /// The version of the initialize key of the abandoned bootstrap, or <see cref="DcsVersion.Absent"/> if the key has
+    /// not been read yet.
     /// </summary>
     public DcsVersion AbandonedInitializeVersion { get; private init; }
 
     /// <summary>The scheduled restart, or null.</summary>
     public ScheduledRestart? ScheduledRestart { get; private init; }
 
+    /// <summary>Whether the cluster was paused at the last reading.</summary>
     public bool WasPaused { get; private init; }
 
     /// <summary>The remote primary, or null if this is not a standby cluster.</summary>
     public Upstream? Remote { get; private init; }
 
     /// <summary>
-    /// The remote primary of a cluster that has just stopped being a standby cluster. It may have commits that have not
-    /// arrived yet. Null if there is nothing left to receive.
+    /// The former remote primary, if this cluster has just stopped being a standby cluster. That server may have
+    /// commits that have not arrived yet. Null if there is nothing left to receive.
     /// </summary>
     public Upstream? FormerRemote { get; private init; }
 

@@ -33,8 +33,8 @@ public sealed record NodeView(
 )
 {
     /// <summary>
-    /// Whether a <c>loop_wait</c> interval has elapsed whose housekeeping has not started yet. Positions are published
-    /// once per interval.
+    /// Whether the periodic housekeeping is due. A tick occurs once per <c>loop_wait</c>, and this flag stays set until
+    /// the tick's housekeeping has started. WAL positions are published once per tick.
     /// </summary>
     public bool IsTick { get; init; }
 
@@ -44,7 +44,7 @@ public sealed record NodeView(
     public GuardReading Guard { get; init; } = GuardReading.Watching;
 
     /// <summary>
-    /// The current write authority. During a pause it has no deadline, because the operator is in control.
+    /// The current write authority. During a pause the authority has no deadline, because the operator is in control.
     /// </summary>
     public WriteAuthority Authority =>
         Settings.Pause && State.Leadership.Authority is not WriteAuthority.Bootstrap

@@ -19,7 +19,7 @@ internal static class NodeViewExtensions
     public static bool IsDcsUnavailable(this NodeView view) => view.Dcs is DcsReading.Unavailable;
 
     /// <summary>
-    /// Returns whether the leader key contains this node's name, whether or not its lease is confirmed.
+    /// Returns whether the leader key contains this node's name, even if the lease has not been confirmed.
     /// </summary>
     public static bool HasLeaderKey(this NodeView view) =>
         view.Cluster is { Leader: { } leader } && leader.Name == view.Self;
@@ -47,7 +47,7 @@ internal static class NodeViewExtensions
         && !lease.HasExpired(view.At)
         && !view.Guard.HasFired;
 
-    /// <summary>Returns whether the leader key contains this node's name and its lease is valid.</summary>
+    /// <summary>Returns whether the leader key contains this node's name and this node has a valid lease.</summary>
     public static bool HoldsLock(this NodeView view) => view.HasLeaderKey() && view.HasLease();
 
     /// <summary>
@@ -59,7 +59,8 @@ internal static class NodeViewExtensions
         && !view.Guard.HasFired;
 
     /// <summary>
-    /// Returns whether all members have had time to register again. Member keys expire during a DCS outage.
+    /// Returns whether the DCS has been available for long enough that every member has registered again. Member keys
+    /// expire during a DCS outage.
     /// </summary>
     public static bool IsMemberListComplete(this NodeView view) =>
         view.State.Dcs.RegisteredSince is { } since && view.At >= since + view.Settings.Ttl;
@@ -78,7 +79,7 @@ internal static class NodeViewExtensions
         view.Postgres.Directory as DataDirectory.Initialized;
 
     /// <summary>
-    /// Returns whether the server runs as primary. If it cannot be queried, its last known role is used.
+    /// Returns whether the server runs as primary. If the server cannot be queried, its last known role is used.
     /// </summary>
     public static bool IsPrimary(this NodeView view) =>
         view.IsRunning() && (view.Sql() is { } sql ? !sql.InRecovery : view.State.Server.Role == LocalRole.Primary);
@@ -116,24 +117,23 @@ internal static class NodeViewExtensions
         && since < downAt;
 
     /// <summary>
-    /// The job has written <c>standby.signal</c>, but the last reading of the directory may not show it yet.
+    /// Returns whether a job is starting the server as a standby. Such a job writes <c>standby.signal</c> first, but
+    /// the last reading of the directory may not show the file yet.
     /// </summary>
     private static bool IsBeingStartedAsReplica(this NodeView view) =>
         view.Job is { Spec: JobSpec.StartReplica or JobSpec.BaseBackup };
 
-    /// <summary>
-    /// Returns whether no server is running and no job or fencing is in progress that could start one.
-    /// </summary>
+    /// <summary>Returns whether no server is running, and neither a job nor fencing is in progress.</summary>
     public static bool IsStoppedAndIdle(this NodeView view) =>
         !view.IsRunning() && view.Job is null && !view.State.Server.IsBeingFenced;
 
     /// <summary>
-    /// Returns the identity of the data directory that the server last ran from. Only that directory may be started as
-    /// the leader's.
+    /// Returns the identity of the data directory that the server last ran from. The leader may start its server only
+    /// from that directory.
     /// </summary>
     /// <remarks>
-    /// The current reading is only a fallback, because a mount can stop the server and replace the directory at the
-    /// same time.
+    /// The current reading is only a fallback, because mounting another file system can stop the server and replace the
+    /// directory at the same time.
     /// </remarks>
     public static FileIdentity GetExpectedDirectory(this NodeView view) =>
         view.State.Server.LastPostmaster.Directory.IsKnown
@@ -197,8 +197,8 @@ internal static class NodeViewExtensions
     public static Timeline Timeline(this NodeView view) => view.Sql()?.Timeline ?? Model.Timeline.Unknown;
 
     /// <summary>
-    /// Returns the switchover or failover request in the DCS, or null if there is none, it is scheduled, or a rollback
-    /// has brought it back.
+    /// Returns the switchover or failover request in the DCS. Returns null if there is no request, if the request is
+    /// scheduled for later, or if a DCS rollback has brought it back.
     /// </summary>
     public static FailoverRequest? GetFailoverRequest(this NodeView view) =>
         view.Cluster is { Failover: { IsPresent: true, IsScheduled: false } request } && !view.HasStaleRequest()
@@ -213,7 +213,7 @@ internal static class NodeViewExtensions
         view.GetFailoverRequest() is { } request && request.Candidate == view.Self;
 
     /// <summary>
-    /// Returns the connection to the leader, or null if no other member leads or the leader publishes no
+    /// Returns the leader as an upstream server, or null if no other member leads or the leader publishes no
     /// <c>conn_url</c>.
     /// </summary>
     public static Upstream? GetLeaderUpstream(this NodeView view) =>
@@ -241,9 +241,11 @@ internal static class NodeViewExtensions
     public static bool IsStandbyLeader(this NodeView view) =>
         view.Settings.Standby is not null && (view.HasLeaderKey() || (view.IsDcsUnavailable() && view.HasLease()));
 
-    /// <summary>Returns the server that this replica should stream from, or null if it should not stream.</summary>
+    /// <summary>
+    /// Returns the server that this replica should stream from, or null if the replica should not stream.
+    /// </summary>
     /// <remarks>
-    /// After a collision of timeline IDs the server must not stream, because the leader's WAL would overwrite the
+    /// After a collision of timeline IDs the replica must not stream, because the leader's WAL would overwrite the
     /// records that show the divergence.
     /// </remarks>
     public static Upstream? GetUpstream(this NodeView view)
@@ -277,13 +279,10 @@ internal static class NodeViewExtensions
         view.HasOtherLeader()
         && view.Cluster?.LeaderMember is { IsRunning: true, IsPrimaryByRole: true, ConnUrl: not null };
 
-    /// <summary>
-    /// Returns the primary against which the local timeline is checked and from which it is repaired, or null if there
-    /// is none.
-    /// </summary>
+    /// <summary>Returns the primary to use for a divergence check or a repair, or null if there is none.</summary>
     /// <remarks>
-    /// In a standby cluster this is the remote primary. It publishes no state, so every job that changes or removes
-    /// data must query it first (invariant S5 of docs/invariants.md).
+    /// In a standby cluster this is the remote primary. The remote primary publishes no state, so a job must query it
+    /// before changing or removing data (invariant S5 of docs/invariants.md).
     /// </remarks>
     public static Upstream? GetRunningPrimary(this NodeView view)
     {
@@ -303,7 +302,8 @@ internal static class NodeViewExtensions
         view.State.Divergence.State is RewindState.Needed or RewindState.Failed;
 
     /// <summary>
-    /// Returns the newest timeline on which the data directory has a checkpoint or, if the server is stopped, WAL.
+    /// Returns the newest timeline in the data directory: that of the last checkpoint or, for a stopped server, that of
+    /// the last WAL record.
     /// </summary>
     public static Timeline GetDirectoryTimeline(this NodeView view) =>
         view.Directory() is { } directory
@@ -328,7 +328,7 @@ internal static class NodeViewExtensions
     }
 
     /// <summary>
-    /// Returns whether the local timeline and one of the leader's have the same ID but different WAL.
+    /// Returns whether the local timeline and a timeline in the leader's history have the same ID but different WAL.
     /// </summary>
     public static bool HasTimelineCollision(this NodeView view) =>
         view.State is { Divergence.State: RewindState.Failed, Divergence.HasTimelineCollision: true };
@@ -349,7 +349,8 @@ internal static class NodeViewExtensions
     /// <summary>Returns whether the settings require an election to respect <c>/sync</c>.</summary>
     public static bool MustRespectSyncKey(this NodeView view)
     {
-        // If synchronous_mode is invalid, this node's last valid value may be older than the one that the leader used.
+        // If synchronous_mode is invalid, this node's last valid value may be older than the value that the leader
+        // used. So assume that the mode is on.
         var isModeInvalid = view.Settings.InvalidSettings.Any(setting => setting.Path is ["synchronous_mode"]);
         return view.Settings.Sync.IsOn || view.Settings.Standby is not null || isModeInvalid;
     }

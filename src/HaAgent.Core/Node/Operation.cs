@@ -7,17 +7,19 @@ namespace HaAgent.Core.Node;
 /// </summary>
 public abstract record Operation
 {
-    /// <summary>The name in the "already in progress" response to a conflicting request.</summary>
+    /// <summary>
+    /// The name of the operation, as shown in the "already in progress" response to a conflicting request.
+    /// </summary>
     public abstract string Label { get; }
 
     /// <summary>
-    /// Whether the operation has finished. It is then kept in <see cref="NodeState.LastOperation"/>.
+    /// Whether the operation has finished. A finished operation is kept in <see cref="NodeState.LastOperation"/>.
     /// </summary>
     public virtual bool IsFinished => false;
 
     /// <summary>
-    /// Whether an operator has requested this operation for the local server, which resets the backoff after earlier
-    /// failures.
+    /// Whether an operator has requested this operation for the local server. Starting such an operation clears the
+    /// backoff after earlier failures.
     /// </summary>
     public virtual bool IsOperatorRequested => false;
 
@@ -39,8 +41,11 @@ public abstract record Operation
     /// <summary>Returns the role to publish during the operation, or null to publish the observed role.</summary>
     public virtual PostgresRole? GetPublishedRole(NodeView view) => null;
 
-    /// <summary>Returns the operation after an event, or null if it has ended without a result to keep.</summary>
+    /// <summary>Applies an event to the operation.</summary>
     /// <param name="nodeEvent">The event.</param>
-    /// <param name="state">The node's state after the event, except for this operation.</param>
+    /// <param name="state">
+    /// The node's state, in which the event has been applied to everything but this operation.
+    /// </param>
+    /// <returns>The updated operation, or null if it has ended without a result to keep.</returns>
     internal abstract Operation? After(NodeEvent nodeEvent, NodeState state);
 }

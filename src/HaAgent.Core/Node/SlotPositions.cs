@@ -7,8 +7,8 @@ namespace HaAgent.Core.Node;
 internal static class SlotPositions
 {
     /// <summary>
-    /// Returns the positions that the leader publishes in <c>/status</c>, by slot name. The leader's own slot name is
-    /// included with its current position.
+    /// Returns the positions that the leader publishes in <c>/status</c>, by slot name. The result includes the
+    /// leader's current WAL position under the leader's own slot name.
     /// </summary>
     public static IEnumerable<KeyValuePair<string, Lsn>> GetPublished(NodeView view, SqlReading.Answered sql)
     {
@@ -26,8 +26,8 @@ internal static class SlotPositions
     }
 
     /// <summary>
-    /// Keeps the last published position of a missing logical slot, because it is the only evidence that the slot was
-    /// lost rather than never created.
+    /// Returns the last published position of each missing logical slot. That position must stay published, because it
+    /// is the only evidence that the slot was lost rather than never created.
     /// </summary>
     private static IEnumerable<KeyValuePair<string, Lsn>> GetLostLogicalSlots(NodeView view, SqlReading.Answered sql) =>
         from wanted in view.Settings.PermanentSlots

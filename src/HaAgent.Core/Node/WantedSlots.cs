@@ -9,8 +9,8 @@ namespace HaAgent.Core.Node;
 
 /// <summary>A physical replication slot that this node should have.</summary>
 /// <param name="IsUsedHere">
-/// Whether the slot's consumer streams from this node, or should. PostgreSQL then advances the slot, and the agent does
-/// not.
+/// Whether the slot's consumer streams, or should stream, from this node. PostgreSQL then advances the slot, so the
+/// agent leaves it alone.
 /// </param>
 /// <param name="ConsumedLsn">The LSN before which the consumer needs no WAL from this node.</param>
 internal sealed record WantedSlot(bool IsUsedHere, Lsn ConsumedLsn);
@@ -56,8 +56,8 @@ internal static class WantedSlots
     }
 
     /// <summary>
-    /// Returns the logical slots, which exist on the primary and on every replica that may become leader. A standby
-    /// cluster has none.
+    /// Returns the logical slots that this node should have. They exist on the primary and on every replica that may
+    /// become leader, but not in a standby cluster.
     /// </summary>
     public static IEnumerable<PermanentSlot> GetLogical(NodeView view, SqlReading.Answered sql, ClusterState cluster) =>
         view.Settings.Standby is not null || (sql.InRecovery && FindSlotOnPrimary(view, cluster) is null)
@@ -108,7 +108,9 @@ internal static class WantedSlots
             .Settings.PermanentSlots.Where(slot => !slot.IsPhysical && ConflictsWithMemberSlot(slot, view, cluster))
             .Select(slot => slot.Name);
 
-    /// <summary>Returns whether the slot's name is that of a current or recently absent member's slot.</summary>
+    /// <summary>
+    /// Returns whether the slot has the same name as the slot of a member, including a member that has recently left.
+    /// </summary>
     public static bool ConflictsWithMemberSlot(PermanentSlot slot, NodeView view, ClusterState cluster) =>
         cluster.Members.Any(member => member.Name.ToSlotName() == slot.Name)
         || cluster.Status.RetainSlots.Contains(slot.Name)
@@ -151,18 +153,19 @@ internal static class WantedSlots
     }
 
     /// <summary>
-    /// A replica with <c>nofailover</c> has no permanent slots. A replica that is only temporarily ineligible keeps
-    /// them, and so does the primary regardless of its tags.
+    /// Returns the permanent slots that this node should have. A replica with the <c>nofailover</c> tag gets none. A
+    /// replica that is only temporarily ineligible keeps its slots, and so does the primary regardless of its tags.
     /// </summary>
     private static IEnumerable<PermanentSlot> GetPermanent(NodeView view, SqlReading.Answered sql) =>
         sql.InRecovery && Disqualification.Find(view)?.Id == ReasonId.NoFailoverTag ? [] : view.Settings.PermanentSlots;
 
     /// <summary>
-    /// Keeps replicas from restarting at the same time. Each has its own recurring wall-clock window, and waits while
-    /// another replica is restarting.
+    /// Returns whether this replica may restart now to copy slots. To keep replicas from restarting at the same time,
+    /// each has its own recurring wall-clock window and waits while another replica is restarting.
     /// </summary>
     /// <remarks>
-    /// A window is longer than the time that a synchronous standby waits to be removed from <c>/sync</c>.
+    /// A window lasts longer than a synchronous standby waits for its removal from <c>/sync</c>, so the restart can
+    /// begin within the window.
     /// </remarks>
     private static bool IsInRestartWindow(NodeView view)
     {
@@ -183,12 +186,13 @@ internal static class WantedSlots
     }
 
     /// <summary>
-    /// A node that may become leader keeps a slot for every member, so that it has the WAL they need after a failover.
+    /// Returns whether this node keeps a slot for every member. A node that may become leader does so, to have the WAL
+    /// that the members need after a failover.
     /// </summary>
     private static bool KeepsSlotsForAllMembers(NodeView view) =>
         view.Settings.MemberSlotsTtl > TimeSpan.Zero && !view.Settings.Tags.NoFailover;
 
-    /// <summary>Returns whether the member streams from this node, or should.</summary>
+    /// <summary>Returns whether the member streams, or should stream, from this node.</summary>
     private static bool IsDownstream(NodeView view, SqlReading.Answered sql, ClusterState cluster, Member member)
     {
         var cascades = !member.Tags.ReplicateFrom.IsNone && cluster.FindMember(member.Tags.ReplicateFrom) is not null;
@@ -202,8 +206,8 @@ internal static class WantedSlots
         !sql.InRecovery || view.IsStandbyLeader();
 
     /// <summary>
-    /// The leader publishes the positions of the members that stream from it. For cascading replicas, or if the leader
-    /// publishes none, the position in the member key is used too.
+    /// Returns the LSN before which the member needs no WAL. The value comes from <c>/status</c>. For a cascading
+    /// replica, or if <c>/status</c> has no value, the position in the member key also counts.
     /// </summary>
     private static Lsn GetConsumedLsn(SqlReading.Answered sql, ClusterState cluster, Member member)
     {

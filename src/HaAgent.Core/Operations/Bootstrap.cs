@@ -6,8 +6,8 @@ using HaAgent.Core.Server;
 namespace HaAgent.Core.Operations;
 
 /// <summary>
-/// The creation of a new cluster by the node that holds the initialize key. It lasts from initdb to the first leader
-/// key.
+/// The operation in which the node that holds the initialize key creates a new cluster. The operation lasts from initdb
+/// until the first leader key is written.
 /// </summary>
 /// <remarks>
 /// The first member of a standby cluster takes a base backup of the remote primary instead of running initdb.
@@ -49,8 +49,8 @@ public sealed record Bootstrap : Operation
                 or { Job: JobSpec.BaseBackup, Result: JobResult.Started { Outcome: not StartOutcome.Failed } };
 
     /// <summary>
-    /// Another leader or system identifier in the DCS belongs to an existing cluster, whose keys must not be
-    /// overwritten.
+    /// Returns whether the bootstrap must be aborted, because the server has stopped or the DCS shows an existing
+    /// cluster. The keys of an existing cluster must not be overwritten.
     /// </summary>
     private static bool MustAbort(NodeView view) =>
         !view.IsRunning() || view.HasOtherLeader() || view.HasSystemIdMismatch();

@@ -11,8 +11,10 @@ namespace HaAgent.Core.Operations;
 /// </summary>
 internal static class FailsafePromiseCheck
 {
-    /// <summary>Admits the request only if this node has no write authority and is not about to obtain it.</summary>
-    /// <remarks>Rule L05 delays this check while a request for the leader lock is pending.</remarks>
+    /// <summary>Admits the request only if this node has no write authority and is not about to obtain any.</summary>
+    /// <remarks>
+    /// While a request for the leader lock is pending, rule L05 (see docs/decisions.md) delays this check.
+    /// </remarks>
     public static AdmissionResult Evaluate(NodeView view, NodeName requester)
     {
         if (!view.Settings.Failsafe)

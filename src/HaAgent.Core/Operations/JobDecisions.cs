@@ -13,8 +13,8 @@ namespace HaAgent.Core.Operations;
 internal static class JobDecisions
 {
     /// <summary>
-    /// Starts the stopped server as primary if the lease lasts long enough, the lease guard runs, and the write gate
-    /// agrees. During a pause no guard is required.
+    /// Returns the decision to start the stopped server as primary. The lease must last long enough, the lease guard
+    /// must be running (except during a pause), and the checks of <see cref="WriteGate"/> must pass.
     /// </summary>
     /// <param name="view">The current view.</param>
     /// <param name="timeout">How long the start may take.</param>
@@ -58,8 +58,10 @@ internal static class JobDecisions
         );
     }
 
-    /// <summary>Checks that a server that became writable now would not have to be fenced immediately.</summary>
-    /// <returns>A wait for the next renewal of the lease, or null if enough time is left.</returns>
+    /// <summary>
+    /// Checks that the lease lasts long enough, so that the server would not be fenced as soon as it became writable.
+    /// </summary>
+    /// <returns>A decision to wait for the next renewal of the lease, or null if enough time is left.</returns>
     public static Decision? WaitIfLeaseEndsSoon(NodeView view)
     {
         var authority = view.State.Leadership.Authority;

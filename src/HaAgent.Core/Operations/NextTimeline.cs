@@ -18,13 +18,13 @@ namespace HaAgent.Core.Operations;
 internal static class NextTimeline
 {
     /// <summary>
-    /// Returns whether an ID must be reserved in the DCS, because this node has none or a higher one has been reserved
-    /// since.
+    /// Returns whether an ID must be reserved in the DCS, because this node has no reservation or a higher ID has been
+    /// reserved in the meantime.
     /// </summary>
     /// <remarks>
-    /// If the DCS denies the write, for example because its user may write only Patroni's keys, the reservation is
-    /// skipped after one <c>loop_wait</c> so that the cluster gets a primary. It is not skipped if the DCS is
-    /// unavailable, because another member could then become leader before the ID is recorded.
+    /// If the DCS denies the write, for example because the agent's DCS user may write only Patroni's keys, the
+    /// reservation is skipped after one <c>loop_wait</c> so that the cluster gets a primary. The reservation is not
+    /// skipped if the DCS is unavailable, because another member could then become leader before the ID is recorded.
     /// </remarks>
     public static bool MustBeReserved(NodeView view) => !IsReserved(view) && !view.State.Promotion.CanSkipReservation;
 
@@ -45,11 +45,14 @@ internal static class NextTimeline
         view.State.Promotion.ReservedTimeline.IsKnown
         && view.Cluster?.Timelines.Highest == view.State.Promotion.ReservedTimeline;
 
-    // An ID above the limit could not be read back from the DCS, so its reservation would never complete.
     private static Timeline GetFirstUnused(NodeView view) =>
+        // Cap the ID: one above the limit could not be read back from the DCS, so its reservation would never complete.
         new(Math.Min(GetHighestKnown(view).Value, Timeline.MaxId - 1) + 1);
 
-    /// <summary>Includes members that have left, because a leader that died can return with its timeline.</summary>
+    /// <summary>
+    /// Returns the highest timeline ID that this node knows of. Members that have left also count, because a leader
+    /// that died can return with its timeline.
+    /// </summary>
     private static Timeline GetHighestKnown(NodeView view)
     {
         var highest = Timeline.Max(

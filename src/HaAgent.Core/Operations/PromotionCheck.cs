@@ -15,7 +15,8 @@ internal static class PromotionCheck
             return new AdmissionResult.Rejected(503, $"{view.Self} is not a running standby leader");
         }
 
-        // While the source is down, timeline comparisons run back to back and each one times out.
+        // While the remote primary is down, divergence checks run back to back and each one times out. Cancel the
+        // running check, or this request would never be admitted.
         if (view.Job is { IsCancelRequested: false, Spec: JobSpec.CheckDivergence })
         {
             return new AdmissionResult.CancelJobFirst();

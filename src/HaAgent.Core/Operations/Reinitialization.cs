@@ -19,7 +19,8 @@ public sealed record Reinitialization(bool FromLeader) : Operation
     public override bool ReplacesData => true;
 
     /// <summary>
-    /// The state is published before the server stops, so that the leader removes this member from <c>/sync</c>.
+    /// Returns <c>creating replica</c> even before the server stops, so that the leader removes this member from
+    /// <c>/sync</c>.
     /// </summary>
     public override PostgresState? GetPublishedState(NodeView view) => PostgresState.CreatingReplica;
 
@@ -46,7 +47,8 @@ public sealed record Reinitialization(bool FromLeader) : Operation
         {
             Observed { View: var view } => MustAbort(view with { State = state }) ? null : this,
 
-            // The replica exists now. A failure to start it is handled like any other failed start.
+            // The replica exists now, so the operation ends. A failure to start the replica is handled like any other
+            // failed start.
             JobEnded { Job: JobSpec.BaseBackup, Result: JobResult.Started } => null,
             JobEnded
             {
@@ -85,7 +87,8 @@ public sealed record Reinitialization(bool FromLeader) : Operation
     }
 
     /// <summary>
-    /// If the leader is lost before the data has been removed, this server may be needed to replace it.
+    /// Returns whether the reinitialization must be aborted, because this node is the leader or may be needed as the
+    /// next leader. The latter applies if the leader is lost before the data has been removed.
     /// </summary>
     private static bool MustAbort(NodeView view)
     {

@@ -35,7 +35,8 @@ internal static class ReplicaPlanner
             return null;
         }
 
-        // A standby cluster that stays without a leader has probably lost all its data directories.
+        // A standby cluster that stays without a leader has probably lost all its data directories, so copy the remote
+        // primary.
         if (
             view.GetRemotePrimary() is { HasAddress: true } remote
             && view.IsLeaderlessForTtl()

@@ -28,10 +28,10 @@ internal static class RequestAdmission
     /// <summary>Checks whether a job, fencing, or an operation is in progress on the local server.</summary>
     /// <param name="view">The current view.</param>
     /// <param name="force">
-    /// True for a forced reinitialization, which replaces an earlier one or a restart that has already stopped the
-    /// server.
+    /// True for a forced reinitialization, which may replace an earlier reinitialization or a restart that has already
+    /// stopped the server.
     /// </param>
-    /// <returns>The verdict for a request that must not run concurrently, or null if the server is idle.</returns>
+    /// <returns>A rejection or a deferral if the server is busy, or null if the server is idle.</returns>
     public static AdmissionResult? CheckBusy(NodeView view, bool force = false)
     {
         if (view.Job is { IsCancelRequested: true })

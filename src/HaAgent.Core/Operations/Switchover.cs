@@ -47,7 +47,8 @@ public sealed record Switchover(NodeName Candidate, bool ForShutdown) : Operatio
     public override Instant? ShutdownCompletedAt => ShutDownAt;
 
     /// <summary>
-    /// The role stays <c>primary</c> while this node holds the lock, so that monitoring tools see a leader.
+    /// Returns <c>primary</c> while this node holds the lock after the shutdown, so that monitoring tools still see a
+    /// leader.
     /// </summary>
     public override PostgresRole? GetPublishedRole(NodeView view) =>
         Step == SwitchoverStep.Confirming ? PostgresRole.Primary : null;
@@ -76,7 +77,8 @@ public sealed record Switchover(NodeName Candidate, bool ForShutdown) : Operatio
             } => null,
             LockReleaseStarted when Step != SwitchoverStep.Stopping => AfterRelease(),
 
-            // The server is an ordinary primary again. The earlier shutdown must not exempt it from fencing.
+            // The server is becoming an ordinary primary again. End the operation, so that the earlier shutdown does
+            // not exempt the server from fencing.
             AboutToBecomeWritable => null,
             Observed { View: var view } => AfterObservation(view with { State = state }),
             _ => this,
@@ -98,7 +100,10 @@ public sealed record Switchover(NodeName Candidate, bool ForShutdown) : Operatio
         return view.State.Leadership.Authority is WriteAuthority.None ? AfterRelease() : this;
     }
 
-    /// <summary>After an unclean shutdown the operation ends here, and the usual rules repair the server.</summary>
+    /// <summary>
+    /// Records that the lock was released. If the shutdown was not clean, the operation ends here and the usual rules
+    /// repair the server.
+    /// </summary>
     private Switchover? AfterRelease() =>
         Step == SwitchoverStep.StopFailed ? null : this with { Step = SwitchoverStep.Released };
 }

@@ -21,7 +21,7 @@ internal static class SwitchoverChecks
 
     public static AdmissionResult Evaluate(NodeView view, RequestView request)
     {
-        // A second request would change the candidate of the first one.
+        // Reject a second request, because it would change the candidate of the first one.
         if (GetActionInProgress(view) is { } action)
         {
             return new AdmissionResult.Rejected(503, $"{action} already in progress");
@@ -79,7 +79,10 @@ internal static class SwitchoverChecks
         return view.GetFailoverRequest()?.Action ?? SwitchoverAction;
     }
 
-    /// <summary>Such a request counts even if it has not been written to the DCS yet.</summary>
+    /// <summary>
+    /// Returns whether the request is an admitted, unscheduled switchover or failover. Such a request counts as in
+    /// progress even before it has been written to the DCS.
+    /// </summary>
     private static bool IsAdmittedAndImmediate(RequestView request) =>
         request is { IsAdmitted: true, Request: OperatorRequest.Switchover { At: null } or OperatorRequest.Failover };
 
@@ -116,7 +119,7 @@ internal static class SwitchoverChecks
             return new AdmissionResult.PollFirst(peers);
         }
 
-        // This node may be a candidate itself. It is checked locally instead of being polled.
+        // This node may be a candidate itself. In that case, its health is checked locally instead of by a poll.
         var isSelfCandidate = candidates.Length > peers.Length;
         var isSelfHealthy = view.Postgres.Sql is SqlReading.Answered && !view.Settings.Tags.NoFailover;
         return
@@ -169,8 +172,8 @@ internal static class SwitchoverChecks
     }
 
     /// <summary>
-    /// Rejects a switchover that would lose logical slots. The leader repeats this check (rule P71), but only this one
-    /// can report the reason to the operator.
+    /// Rejects a switchover that would lose logical slots. The leader repeats the check later (rule P71 in
+    /// docs/decisions.md), but by then the reason can no longer be returned to the operator.
     /// </summary>
     private static AdmissionResult EvaluateSlots(NodeView view, RequestView request, ImmutableArray<PeerAddress> peers)
     {

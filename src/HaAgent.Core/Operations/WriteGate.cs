@@ -11,12 +11,16 @@ using static HaAgent.Core.Decisions.Decision;
 
 namespace HaAgent.Core.Operations;
 
-/// <summary>See docs/adr/0027-write-gate.md.</summary>
+/// <summary>
+/// The write gate: the checks before every promotion and every start as primary. They verify that the local data is not
+/// outdated and that no other member is a primary. A node that fails them releases the leader lock.
+/// </summary>
+/// <remarks>See docs/adr/0027-write-gate.md.</remarks>
 internal static class WriteGate
 {
     /// <summary>
-    /// The timeout for polling the members when their responses are only additional evidence and clients are waiting
-    /// for a primary.
+    /// The timeout for polling the members, unless this node merely found its name in the leader key. The responses are
+    /// only additional evidence, and clients are waiting for a primary.
     /// </summary>
     private static readonly TimeSpan ShortPollTimeout = TimeSpan.FromMilliseconds(100);
 
@@ -54,14 +58,15 @@ internal static class WriteGate
                 ?? PollMembers(view, since: default)
                 ?? ReleaseOnObjection(view, Eligibility.CheckOtherPrimaries(view) ?? CheckUnelectedReplica(view)),
 
-            // The election, or the previous leader, has just compared this node with the other members.
+            // The election or the previous leader has just compared this node with the other members, so no further
+            // poll is needed.
             _ => ReleaseOnObjection(view, Eligibility.CheckData(view) ?? Eligibility.CheckOtherPrimaries(view)),
         };
     }
 
     /// <summary>
-    /// Returns whether the primary has just shut down cleanly for a restart. Its shutdown checkpoint follows all WAL
-    /// that it sent, so no member can have more.
+    /// Returns whether the primary has just shut down cleanly for a restart. No member can then have more WAL, because
+    /// the shutdown checkpoint follows all WAL that the primary sent.
     /// </summary>
     private static bool IsPlannedRestart(NodeView view, Instant stoppedAt)
     {
@@ -80,8 +85,8 @@ internal static class WriteGate
 
         var abstainFor = reason.Id switch
         {
-            // A primary that was fenced because this node held the lock needs time to restart as a replica and join the
-            // election.
+            // The other primary is fenced because this node held the lock. Give that server time to restart as a
+            // replica and join the election.
             ReasonId.PeerIsPrimary => view.Settings.Ttl,
 
             // Nothing is wrong with this node, and the election has its own wait after a rollback.
@@ -106,7 +111,8 @@ internal static class WriteGate
     }
 
     /// <summary>
-    /// Includes members with <c>nofailover</c>: they cannot lead, but they may have WAL that this node lacks.
+    /// Returns the members to poll. Members with <c>nofailover</c> are included: they cannot lead, but they may have
+    /// WAL that this node lacks.
     /// </summary>
     private static ImmutableArray<PeerAddress> GetOtherMembers(NodeView view) =>
         [
@@ -121,7 +127,8 @@ internal static class WriteGate
             : null;
 
     /// <summary>
-    /// A start as primary continues the old timeline, which is wrong if another member has been promoted since.
+    /// Checks that the cluster has no newer timeline. A start as primary continues the local timeline, which is wrong
+    /// if another member has been promoted in the meantime.
     /// </summary>
     private static Reason? CheckTimeline(NodeView view) =>
         Eligibility.CheckTimeline(
@@ -130,7 +137,7 @@ internal static class WriteGate
         );
 
     /// <summary>
-    /// Checks that no member has more WAL on this timeline, or on a later one of the cluster's history.
+    /// Checks that no member has more WAL on the local timeline, or on a later timeline in the cluster's history.
     /// </summary>
     private static Reason? CheckMembers(NodeView view, WalPosition local)
     {
@@ -156,7 +163,8 @@ internal static class WriteGate
     }
 
     /// <summary>
-    /// Checks a replica that got the lock without an election. Unlike an elected replica, it may not lag at all.
+    /// Checks a replica that got the lock without an election. Unlike an elected replica, such a replica must have no
+    /// lag.
     /// </summary>
     private static Reason? CheckUnelectedReplica(NodeView view)
     {
@@ -177,11 +185,13 @@ internal static class WriteGate
     }
 
     /// <summary>
-    /// Starts the server as a standby, to be promoted to a new timeline, unless it is proven to have the most WAL.
+    /// Starts the server as a standby unless it is proven to have the most WAL. The server is then promoted, which
+    /// starts a new timeline.
     /// </summary>
     /// <remarks>
-    /// An unreachable member may have more WAL on the current timeline. PostgreSQL would let that member stream and
-    /// acknowledge commits that it never received. On a new timeline, its divergence is detected.
+    /// An unreachable member may have more WAL on the current timeline. If this server continued that timeline, the
+    /// member could stream from it and acknowledge commits that the member never received. On a new timeline, the
+    /// member's divergence is detected.
     /// </remarks>
     private static StartJob? RecoverFirstIfUnproven(NodeView view, WalPosition end)
     {

@@ -33,8 +33,8 @@ internal static class AbandonedBranch
     }
 
     /// <summary>
-    /// Returns whether this replica must omit its position from REST responses during an election. It will not take the
-    /// lock, so the other candidates must not yield to it.
+    /// Returns whether this replica must omit its position from REST responses during an election. Such a replica will
+    /// not acquire the lock, so the other candidates must not yield to it.
     /// </summary>
     public static bool MustWithholdPosition(NodeView view)
     {
@@ -48,8 +48,9 @@ internal static class AbandonedBranch
     }
 
     /// <summary>
-    /// Detects a promotion that is missing from <c>/history</c> because that leader stopped before it could record it.
-    /// The evidence is a peer on a newer timeline with a lower LSN than this node.
+    /// Returns whether this node missed a promotion that <c>/history</c> does not show, because the promoted leader
+    /// stopped before it could update the key. The evidence is a peer on a newer timeline with a lower LSN than this
+    /// node's.
     /// </summary>
     /// <remarks>
     /// The result is true for at most one <c>ttl</c> after the loss of the leader, because the peer may have been
@@ -76,8 +77,9 @@ internal static class AbandonedBranch
     }
 
     /// <summary>
-    /// True for a former primary that has not streamed since, for a server whose divergence check is still due, and for
-    /// every replica if the last leader was never seen as primary.
+    /// Returns whether this node could have missed a promotion. That applies to a former primary that has not streamed
+    /// yet, to a server whose divergence check is still due, and to every replica if the last leader was never seen as
+    /// primary.
     /// </summary>
     private static bool MayHaveMissedPromotion(NodeView view) =>
         view.State.Divergence.LastPrimaryTimeline.IsKnown
@@ -109,12 +111,12 @@ internal static class AbandonedBranch
     }
 
     /// <summary>
-    /// Returns whether the last leader acquired the lock as a replica and let it expire before publishing the primary
-    /// role. Any newer timeline is then assumed to come from its promotion.
+    /// Returns whether the last leader acquired the lock as a replica and let the lock expire before publishing the
+    /// primary role. Any newer timeline is then assumed to come from that leader's promotion.
     /// </summary>
     /// <remarks>
-    /// It cannot be known whether that leader accepted a write. If it released the lock instead, its agent was working,
-    /// and the usual comparison of positions applies.
+    /// There is no way to know whether that leader accepted a write. If it released the lock instead, its agent was
+    /// working, and the usual comparison of positions applies.
     /// </remarks>
     private static bool HasLeaderExpiredDuringPromotion(NodeView view) =>
         view.State.Dcs
@@ -123,8 +125,8 @@ internal static class AbandonedBranch
         && leader.Name != view.Self;
 
     /// <summary>
-    /// A server that is not streaming may report a timeline that it left minutes ago, so a newer timeline in its member
-    /// key takes precedence.
+    /// Returns the newer of the reported timeline and the timeline in the member key. A server that is not streaming
+    /// may report a timeline that it left minutes ago.
     /// </summary>
     private static Timeline GetNewestTimeline(NodeView view, NodeName name, Timeline reportedTimeline)
     {

@@ -22,7 +22,8 @@ internal static class Candidates
     public static readonly TimeSpan PollTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// The previous leader has probably failed, so an election waits less long for it than for the other members.
+    /// How long an election waits for the previous leader's response. This is shorter than <see cref="PollTimeout"/>,
+    /// because that leader has probably failed.
     /// </summary>
     private static readonly TimeSpan FormerLeaderTimeout = TimeSpan.FromSeconds(1);
 
@@ -68,8 +69,7 @@ internal static class Candidates
         GetFailoverTargets(view, NodeName.None);
 
     /// <summary>
-    /// Like <see cref="GetFailoverTargets"/>, but without the members that synchronous mode would not let become
-    /// leader.
+    /// Like <see cref="GetFailoverTargets"/>, but omits the members that synchronous mode excludes from an election.
     /// </summary>
     public static ImmutableArray<PeerAddress> GetSwitchoverTargets(NodeView view, NodeName requested = default) =>
         GetFailoverTargets(view, requested).RemoveAll(peer => SyncElection.MayLackCommits(view, peer.Name));
@@ -142,8 +142,8 @@ internal static class Candidates
         view.State.Peers.Readings.GetValueOrDefault(name);
 
     /// <summary>
-    /// Returns those of the <paramref name="peers"/> that are healthy and have reached the LSN
-    /// <paramref name="target"/>, if that is known.
+    /// Returns the <paramref name="peers"/> that can take over: they are healthy and, if <paramref name="target"/> is
+    /// known, have reached that LSN.
     /// </summary>
     public static ImmutableArray<NodeName> GetAbleToTakeOver(
         NodeView view,
@@ -186,14 +186,16 @@ internal static class Candidates
             return false;
         }
 
-        // A peer that responds but has no member key cannot reach the DCS. It gets one ttl to reconnect.
+        // A peer that responds but has no member key cannot reach the DCS, and so cannot acquire the lock. Ignore the
+        // peer once it has had one ttl to reconnect.
         return view.Cluster?.FindMember(reading.Name) is not null || !view.IsLeaderlessForTtl();
     }
 
     public static bool IsOtherCandidate(NodeView view, NodeName name) => GetOthers(view).Any(peer => peer.Name == name);
 
     /// <summary>
-    /// Skips members with <c>nofailover</c>, except for the previous leader, which may still be a primary.
+    /// Adds the snapshot's other members to <paramref name="candidates"/>. Members with <c>nofailover</c> are skipped,
+    /// except for the previous leader, which may still be a primary.
     /// </summary>
     private static void AddMembers(
         SortedDictionary<string, PeerAddress> candidates,

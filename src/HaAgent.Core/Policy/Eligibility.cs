@@ -8,17 +8,19 @@ using HaAgent.Core.Reasons;
 namespace HaAgent.Core.Policy;
 
 /// <summary>
-/// Checks for evidence that the local server must not become primary. The election and the write gate use the same
-/// checks, so that a node does not acquire a lock that it would have to release.
+/// Checks for evidence that the local server must not become primary. The same checks run in the election and again
+/// just before the server becomes writable (the write gate), so that a node does not acquire a lock that it would have
+/// to release.
 /// </summary>
 /// <remarks>
-/// Each <c>Check</c> method returns the reason for its objection, or null if it has none. See
+/// Each <c>Check</c> method returns the reason why the server must not become primary, or null if it finds none. See
 /// docs/adr/0027-write-gate.md.
 /// </remarks>
 internal static class Eligibility
 {
     /// <summary>
-    /// The longest time that the WAL position must stay unchanged before a connected primary is presumed dead.
+    /// A connected primary is presumed dead once no WAL has arrived for this time, or for a quarter of <c>ttl</c> if
+    /// that is shorter.
     /// </summary>
     private static readonly TimeSpan MaxWalIdleTime = TimeSpan.FromSeconds(5);
 
@@ -123,7 +125,8 @@ internal static class Eligibility
             return ReasonId.DataUnverified;
         }
 
-        // If the DCS knows the newest timeline, then /history, /sync and maximum_lag_on_failover decide instead.
+        // Object only to a timeline that the DCS does not know. For a known timeline, /history, /sync and
+        // maximum_lag_on_failover decide.
         var newest = GetNewestTimeline(view);
         return view.Timeline().IsKnown && newest > view.Cluster?.HighestTimeline
             ? CheckTimeline(view.Timeline(), newest)
@@ -132,14 +135,14 @@ internal static class Eligibility
 
     /// <summary>
     /// Returns whether this node must omit its position from REST responses, so that the other members neither wait for
-    /// it nor count it toward a quorum.
+    /// this node nor count it toward a quorum.
     /// </summary>
     public static bool MustWithholdPosition(NodeView view) =>
         !IsManualFailoverCandidate(view)
         && CheckData(view) is { } reason
         && (reason.Id == ReasonId.DataUnverified || !view.HasOtherLeader());
 
-    /// <summary>Checks that the local WAL reaches the highest position that this node is known to have had.</summary>
+    /// <summary>Checks that the local WAL reaches the highest position that this node has ever recorded.</summary>
     public static Reason? CheckPosition(NodeView view)
     {
         if (view.State.Data is not { BehindAt: { } end, Record.Reached: var reached })
@@ -219,8 +222,9 @@ internal static class Eligibility
         select (reading.Name, (PeerResponse.Answered)reading.Response);
 
     /// <summary>
-    /// Returns the cluster's timeline according to a member. Patroni reports only its own timeline, which may come from
-    /// a manual promotion, so that value is used only if the DCS or the lock is in doubt.
+    /// Returns the cluster's timeline according to a member. A Patroni member reports only its own timeline, which may
+    /// come from a manual promotion. That value is therefore used only if the DCS may have been rolled back, or if this
+    /// node found its name in the leader key without an election.
     /// </summary>
     private static Timeline GetReportedClusterTimeline(NodeView view, PeerResponse.Answered response)
     {
@@ -253,10 +257,11 @@ internal static class Eligibility
             || (loss.ByExpiry == false && isDown);
     }
 
-    /// <summary>
-    /// A <c>stopping</c> primary is harmless in a switchover, because it stops before the lock is released. If it was
-    /// running when it lost the lock, it is still being fenced and may accept writes.
-    /// </summary>
+    /// <summary>Returns whether the member key shows a primary that may accept writes.</summary>
+    /// <remarks>
+    /// A <c>stopping</c> primary is harmless in a switchover, because it stops before the lock is released. But a
+    /// primary that was running when it lost the lock may still accept writes while it is being fenced.
+    /// </remarks>
     private static bool MayAcceptWrites(NodeView view, Member member)
     {
         var wasRunning = view.State.Dcs.LastWithLeader?.FindMember(member.Name) is { IsRunning: true };
@@ -266,7 +271,8 @@ internal static class Eligibility
     }
 
     /// <summary>
-    /// If another member has more WAL on a timeline that this server wrote, then this server has lost WAL.
+    /// Checks that no other member has more WAL on a timeline that this server wrote as primary. Otherwise this server
+    /// has lost WAL.
     /// </summary>
     private static Reason? CheckOwnTimeline(NodeView view)
     {
@@ -305,10 +311,12 @@ internal static class Eligibility
             && sql.QueriedAt < standstill.Since + idleTime;
     }
 
-    /// <summary>Returns whether the agent of the last primary is down while its PostgreSQL still runs.</summary>
+    /// <summary>
+    /// Returns whether the agent of the last primary is down while that primary's PostgreSQL still runs.
+    /// </summary>
     /// <remarks>
     /// A refused connection to the agent shows that the host is up. That host would have closed the replication
-    /// connections if PostgreSQL had exited.
+    /// connections if PostgreSQL had exited, so a replica that still streams shows that PostgreSQL is running.
     /// </remarks>
     private static bool IsConnectedToPrimaryWithoutAgent(NodeView view)
     {

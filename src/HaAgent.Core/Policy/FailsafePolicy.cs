@@ -22,8 +22,8 @@ internal static class FailsafePolicy
         view.State.Failsafe.Promise is { } promise && view.At < promise.Until ? promise : null;
 
     /// <summary>
-    /// Returns whether positions come from failsafe requests, because this node or the leader cannot reach the DCS and
-    /// the values there are stale.
+    /// Returns whether WAL positions must come from the failsafe requests. That is the case when this node or the
+    /// leader cannot reach the DCS, so that the positions in the DCS are stale.
     /// </summary>
     public static bool UsesPositionsFromMembers(NodeView view) =>
         view.IsDcsUnavailable() || (view.IsLeaderless() && view.GetFailsafePromise() is not null);
@@ -45,8 +45,8 @@ internal static class FailsafePolicy
 
     /// <summary>Returns when to send the next failsafe request, or null if none is needed.</summary>
     /// <remarks>
-    /// With a lease, the request is sent halfway between the first missed renewal and the fencing deadline. A short DCS
-    /// outage then does not bind the members by a promise, and there is still time for a retry.
+    /// With a lease, the request is sent halfway between the first missed renewal and the fencing deadline. The members
+    /// then need not give a promise for a short DCS outage, and there is still time for a retry.
     /// </remarks>
     public static Instant? GetNextRequestTime(NodeView view)
     {
@@ -77,7 +77,8 @@ internal static class FailsafePolicy
     }
 
     /// <summary>
-    /// Returns the other members in <c>/failsafe</c>. A member that is not listed there does not become leader.
+    /// Returns the other members in <c>/failsafe</c>. A member that is not listed there abstains from elections, so its
+    /// promise is not needed.
     /// </summary>
     public static ImmutableArray<PeerAddress> GetOtherMembers(NodeView view) =>
         [

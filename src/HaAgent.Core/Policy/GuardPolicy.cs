@@ -36,7 +36,8 @@ internal static class GuardPolicy
         {
             WriteAuthority.Bootstrap => new GuardOrder.Disarm(),
 
-            // Without the DCS, the pause is known only from the cached configuration and may have ended long ago.
+            // Without the DCS, the pause is known only from the cached configuration and may have ended long ago. So
+            // disarm the guard only while the DCS is available.
             WriteAuthority.Pause => view.Cluster is not null ? new GuardOrder.Disarm() : new GuardOrder.NoChange(),
             WriteAuthority.None => new GuardOrder.NoChange(), // The previous deadline still applies.
             WriteAuthority.FailsafePromises consent => new GuardOrder.Arm(consent.GuardAt, consent.Until, LeaseId: 0),

@@ -9,9 +9,7 @@ namespace HaAgent.Core.Policy;
 /// <remarks>See docs/adr/0028-dcs-rollback.md.</remarks>
 internal static class LockReclaim
 {
-    /// <summary>
-    /// Returns whether this node may overwrite the leader key because its content was restored from an older state.
-    /// </summary>
+    /// <summary>Returns whether this node may overwrite a leader key that a DCS rollback has restored.</summary>
     public static bool IsAllowed(NodeView view)
     {
         var isInTime =
@@ -21,8 +19,8 @@ internal static class LockReclaim
     }
 
     /// <summary>
-    /// Waits for one <c>ttl</c> after a rollback. The DCS has lost the primary's lease, but the primary may rely on it
-    /// for that long.
+    /// Makes this node wait for one <c>ttl</c> after a DCS rollback. The DCS has lost the primary's lease, but the
+    /// primary may rely on that lease for up to one <c>ttl</c>.
     /// </summary>
     /// <returns>Null if there was no rollback, or if the time has passed.</returns>
     public static Decision.Wait? WaitForPrimary(NodeView view)
@@ -36,7 +34,7 @@ internal static class LockReclaim
         return new Decision.Wait(reason, Instant.Min(until, view.At + Candidates.MaxResponseAge));
     }
 
-    /// <summary>Returns whether the member in the leader key was promoted after this server.</summary>
+    /// <summary>Returns whether the member in the leader key may have been promoted later than this server.</summary>
     private static bool HasSuccessor(NodeView view)
     {
         if (

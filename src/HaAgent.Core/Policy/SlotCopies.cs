@@ -12,7 +12,10 @@ namespace HaAgent.Core.Policy;
 /// </summary>
 internal static class SlotCopies
 {
-    /// <summary>How long a better candidate has to acquire the lock. It needs one round of peer polls.</summary>
+    /// <summary>
+    /// How long this node waits for a better candidate to acquire the lock. That candidate needs time for one round of
+    /// peer polls.
+    /// </summary>
     private static readonly TimeSpan YieldTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Returns the names of the slot copies that this replica publishes as usable.</summary>
@@ -26,8 +29,8 @@ internal static class SlotCopies
             return names;
         }
 
-        // A slot that is ahead of this server would skip changes. Slots that PostgreSQL synchronizes itself need no
-        // verification by the agent.
+        // Omit a slot that is ahead of this server, because its consumer would skip changes. Slots that PostgreSQL
+        // synchronizes itself need no verification by the agent.
         return
         [
             .. from slot in sql.Slots
@@ -55,10 +58,13 @@ internal static class SlotCopies
         return new RequiredSlots(cluster, [.. present.Select(slot => slot.Name)]);
     }
 
-    /// <summary>Finds a candidate that is equal to this node in the election but has more slot copies.</summary>
-    /// <returns>The candidate and until when to yield to it, or null if there is none or the time is over.</returns>
+    /// <summary>Finds a candidate that ties with this node in the election but has more slot copies.</summary>
+    /// <returns>
+    /// The candidate and the time until which this node yields to it. Null if there is no such candidate, or if that
+    /// time has passed.
+    /// </returns>
     /// <remarks>
-    /// This criterion ranks below the WAL position, so it never loses a commit. It also ranks below
+    /// Slot copies rank below the WAL position, so preferring them never loses a commit. They also rank below
     /// <c>failover_priority</c>: Patroni yields by priority alone, and any other order could make the candidates wait
     /// for each other.
     /// </remarks>

@@ -12,29 +12,28 @@ namespace HaAgent.Core.Policy;
 internal static class SyncElection
 {
     /// <summary>
-    /// Returns whether every acknowledged commit is guaranteed to be on the standbys that <c>/sync</c> requires.
+    /// Returns whether an election can rely on <c>/sync</c>, because the standbys that the key requires are guaranteed
+    /// to have every acknowledged commit.
     /// </summary>
     /// <remarks>
-    /// This also holds in a cluster that has just become a standby cluster, until its leader deletes the key.
+    /// The guarantee also holds in a cluster that has just become a standby cluster, until its leader deletes the key.
     /// </remarks>
     public static bool IsSyncKeyBinding(NodeView view) =>
         view.MustRespectSyncKey() && view.Cluster is { Sync.IsActive: true } && !Eligibility.IsDcsInDoubt(view);
 
-    /// <summary>
-    /// Returns whether this node is an asynchronous standby while every synchronous standby has all commits.
-    /// </summary>
+    /// <summary>Returns whether this node cannot be elected because it is not a synchronous standby.</summary>
     public static bool MayLackCommits(NodeView view) => MayLackCommits(view, view.Self);
 
     /// <summary>
-    /// Returns whether a member is an asynchronous standby while every synchronous standby has all commits. Such a
-    /// member cannot be elected.
+    /// Returns whether a member cannot be elected because it is not a synchronous standby. This applies only if
+    /// <c>/sync</c> has a quorum of 0, which means that every listed standby has every commit.
     /// </summary>
     public static bool MayLackCommits(NodeView view, NodeName name) =>
         IsSyncKeyBinding(view) && view.Cluster is { Sync: { Quorum: 0 } sync } && !sync.Lists(name);
 
     /// <summary>
-    /// Returns whether the peer is the leader that wrote <c>/sync</c> and has not followed a later leader. If it has
-    /// followed one, its additional WAL may contain acknowledged commits.
+    /// Returns whether the peer is the leader that wrote <c>/sync</c> and has not followed a later leader. A peer that
+    /// has followed a later leader is excluded, because its additional WAL may contain acknowledged commits.
     /// </summary>
     public static bool IsFormerSyncLeader(NodeView view, PeerReading peer)
     {
@@ -49,12 +48,12 @@ internal static class SyncElection
     }
 
     /// <summary>
-    /// Returns whether, in quorum mode, the peer has a higher LSN but missed the timeline of the last elected leader,
-    /// which this node is on.
+    /// Returns whether the peer has a higher LSN than this node but is on an older timeline, while this node is on the
+    /// timeline of the last elected leader. Applies only in quorum mode.
     /// </summary>
     /// <remarks>
-    /// This node never counts toward the quorum of such a peer, so yielding to it could leave the cluster without a
-    /// leader. A timeline from a manual promotion does not qualify.
+    /// This node never counts toward the quorum of such a peer, so yielding to the peer could leave the cluster without
+    /// a leader. A timeline from a manual promotion does not qualify.
     /// </remarks>
     public static bool HasMissedLastLeader(NodeView view, PeerReading peer)
     {
@@ -78,11 +77,11 @@ internal static class SyncElection
     }
 
     /// <summary>
-    /// Returns how many more members of <c>/sync</c> must confirm that they are not ahead of this node.
+    /// Returns how many more votes this node needs. A vote is a member of <c>/sync</c> that has confirmed that it is
+    /// not ahead of this node.
     /// </summary>
     /// <remarks>
-    /// The required number is large enough that, for every acknowledged commit, at least one of the confirming members
-    /// has it.
+    /// The required number is large enough that every acknowledged commit is on at least one of the voting members.
     /// </remarks>
     public static int CountMissingVotes(NodeView view)
     {
@@ -108,10 +107,13 @@ internal static class SyncElection
     }
 
     /// <summary>
-    /// After a rollback of the DCS, all members are candidates. Only the last leader knows whether the <c>/sync</c>
-    /// that it remembers is newer than the one in the DCS, so the other members need a quorum in both. A node whose
-    /// agent was down may have missed further changes, and needs at least one vote.
+    /// Returns how many more votes this node needs after a DCS rollback, when all members are candidates.
     /// </summary>
+    /// <remarks>
+    /// Only the last leader knows whether the <c>/sync</c> that it remembers is newer than the one in the DCS, so every
+    /// other member needs a quorum under both. A node whose agent was down may have missed further changes, and needs
+    /// at least one vote.
+    /// </remarks>
     private static int CountMissingVotesAfterRollback(NodeView view)
     {
         var (remembered, rollback) = (view.State.Data.Record.Sync, view.State.Dcs.Rollback);
@@ -140,8 +142,9 @@ internal static class SyncElection
 
     /// <summary>Returns whether this node has all acknowledged commits that the peer has.</summary>
     /// <remarks>
-    /// LSNs are comparable only within one history. A peer on a newer timeline has the commits of a later leader and
-    /// all that were acknowledged before. WAL on an abandoned branch contains no commit that must be kept.
+    /// LSNs are comparable only within one history. A peer on a newer timeline has the commits of a later leader, as
+    /// well as all commits that were acknowledged earlier. WAL on an abandoned branch contains no commit that must be
+    /// kept.
     /// </remarks>
     private static bool IsNotAhead(NodeView view, NodeName name, PeerResponse.Answered peer)
     {
@@ -167,13 +170,16 @@ internal static class SyncElection
     }
 
     /// <summary>
-    /// Only then is the reported timeline that of the server's last record. A streaming server reports the timeline of
-    /// its upstream.
+    /// Returns whether the server has replayed all its WAL and is not streaming. Only then does it report the timeline
+    /// of its last WAL record; a streaming server reports the timeline of its upstream server.
     /// </summary>
     private static bool HasReplayedAllWal(SqlReading.Answered? sql) =>
         sql is { IsReplayingLocalWal: false, HasMoreToReplay: false, ReplicationState: not "streaming" };
 
-    /// <summary>The last leader may have failed before it could write its name to <c>/sync</c>.</summary>
+    /// <summary>
+    /// Returns whether this node was the last leader. Its name may be missing from <c>/sync</c>, because a leader can
+    /// fail before it updates that key.
+    /// </summary>
     private static bool WasLastLeader(NodeView view, SyncState sync)
     {
         var wasLastPrimary =
@@ -184,7 +190,8 @@ internal static class SyncElection
     }
 
     /// <summary>
-    /// A reserved timeline also counts, because that leader may have died before it could update <c>/sync</c>.
+    /// Returns whether the DCS shows a newer timeline than the local one. A timeline that is only reserved also counts,
+    /// because the leader that reserved it may have died before it could update <c>/sync</c>.
     /// </summary>
     private static bool HasAnotherMemberLedSince(NodeView view) =>
         view.Cluster is { } cluster

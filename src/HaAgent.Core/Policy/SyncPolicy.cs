@@ -8,8 +8,8 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Core.Policy;
 
 /// <summary>
-/// Connects <see cref="SyncPlan"/> to the local server: it translates between member names and the planner's sets, and
-/// returns the next change to make.
+/// Determines the next change to synchronous replication on the local server. <see cref="SyncPlan"/> does the planning;
+/// this class translates between member names and the planner's bit sets.
 /// </summary>
 /// <remarks>See docs/adr/0020-one-plan-for-synchronous-replication.md.</remarks>
 internal static class SyncPolicy
@@ -17,7 +17,7 @@ internal static class SyncPolicy
     private static readonly TimeSpan ProbeInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan FastProbeInterval = TimeSpan.FromMilliseconds(150);
 
-    /// <summary>How long after a change the server is probed at the fast interval, at most.</summary>
+    /// <summary>The longest time after a change for which the server is probed at the fast interval.</summary>
     private static readonly TimeSpan SettlingTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>One change to <c>/sync</c> or to <c>synchronous_standby_names</c>.</summary>
@@ -36,8 +36,8 @@ internal static class SyncPolicy
 
     /// <summary>Returns the next change, or null if none is needed or the last one has not been observed yet.</summary>
     /// <remarks>
-    /// Planning continues during the stop for a switchover or a restart, because clients keep writing during the
-    /// preceding checkpoint, which can take long.
+    /// Planning continues while a job stops the server for a switchover or a restart. Such a job begins with a
+    /// checkpoint, which can take a long time, and clients keep writing meanwhile.
     /// </remarks>
     public static SyncChange? GetNextChange(NodeView view)
     {
@@ -95,7 +95,8 @@ internal static class SyncPolicy
                 : null;
         }
 
-        // Commits after a promotion wait for standbys only if the checkpointer has already loaded a non-empty value.
+        // Commits after a promotion wait for standbys only if the checkpointer has already loaded a non-empty value. So
+        // give the standby a placeholder value in advance.
         return view.Settings.Sync.IsOn && sql.SynchronousStandbyNames.Length == 0
             ? new SyncChange.SetStandbyNames(SyncStandbyNamesSyntax.Placeholder)
             : null;
@@ -126,8 +127,8 @@ internal static class SyncPolicy
             && SyncPlan.QuorumsOverlap(situation.Election, situation.Commit)
         )
         {
-            // The configuration files may hold a different value, which any reload would activate. Resolve that before
-            // planning further.
+            // The configuration files may hold a different value than the server uses, and any reload would activate
+            // that value. Make the two agree before planning further.
             return new SyncChange.SetStandbyNames(state.NamesWritten ?? sql.SynchronousStandbyNames);
         }
 
@@ -148,7 +149,7 @@ internal static class SyncPolicy
         view.State.Replication.ParsedNames.Names.FirstOrDefault(view.State.Replication.HasStalled);
 
     /// <summary>
-    /// Returns whether commits are blocked because strict mode has no standby, or null if that is currently unknown.
+    /// Returns whether commits are blocked because strict mode has no standby; null if this cannot be determined now.
     /// </summary>
     public static bool? AreCommitsDelayed(NodeView view)
     {
@@ -163,8 +164,9 @@ internal static class SyncPolicy
     }
 
     /// <summary>
-    /// Returns whether commits after a promotion would wait for standbys wherever that is required. This is false only
-    /// briefly after synchronous mode is turned on, until the checkpointer has reloaded the configuration.
+    /// Returns whether the server can be promoted without skipping a required wait for synchronous standbys. The result
+    /// is false only briefly after synchronous mode is turned on, until the checkpointer has reloaded the
+    /// configuration.
     /// </summary>
     public static bool IsReadyForSyncCommits(NodeView view) =>
         view.State.Replication.CommitsWait || string.IsNullOrEmpty(GetInitialStandbyNames(view));
@@ -204,7 +206,7 @@ internal static class SyncPolicy
 
     /// <summary>
     /// Returns the <c>synchronous_standby_names</c> with which this node may start to accept writes, or null if
-    /// synchronous mode is off. The value ensures that any member that the current <c>/sync</c> lets win an election
+    /// synchronous mode is off. With this value, every member that can win an election under the current <c>/sync</c>
     /// has every commit.
     /// </summary>
     public static string? GetInitialStandbyNames(NodeView view)
@@ -235,9 +237,9 @@ internal static class SyncPolicy
         view.State.Replication.IsStepInProgress ? null : GetInitialStandbyNames(view);
 
     /// <summary>
-    /// Returns the standbys that can be synchronous. If the last one has just disconnected, it still counts for one
-    /// <c>loop_wait</c>, so that a short network interruption does not turn off synchronous replication. Strict mode
-    /// never turns it off and needs no such delay.
+    /// Returns the standbys that can be synchronous. If the last such standby has just disconnected, it still counts
+    /// for one <c>loop_wait</c>, so that a short network interruption does not turn off synchronous replication. Strict
+    /// mode needs no such delay, because it never falls back to asynchronous replication.
     /// </summary>
     private static ImmutableArray<string> GetActiveStandbys(
         NodeView view,
@@ -321,8 +323,8 @@ internal static class SyncPolicy
         }
 
         /// <summary>
-        /// Returns who may be elected after this node according to <c>/sync</c>. This node's own entry is ignored,
-        /// because it has every commit.
+        /// Returns the members that may be elected after this node according to <c>/sync</c>. This node's own entry is
+        /// ignored, because this node has every commit.
         /// </summary>
         public SyncElectionQuorum ToElectionQuorum(SyncState sync) =>
             sync is { IsActive: true, IsUnreadable: false }

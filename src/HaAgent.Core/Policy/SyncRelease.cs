@@ -14,13 +14,15 @@ namespace HaAgent.Core.Policy;
 internal static class SyncRelease
 {
     /// <summary>
-    /// Returns the wait for the leader to remove this standby from <c>/sync</c>, or null if it need not wait.
+    /// Returns a decision to wait until the leader has removed this standby from <c>/sync</c>, or null if no wait is
+    /// needed.
     /// </summary>
     public static Decision? WaitIfSynchronous(NodeView view) =>
         GetDeadline(view) is { } deadline ? new Decision.Wait(ReasonId.WaitingForSyncRelease, deadline) : null;
 
     /// <summary>
-    /// Returns until when this standby waits at most, or null if it need not wait or the time is over.
+    /// Returns when this standby stops waiting for its removal from <c>/sync</c>. Returns null if no wait is needed or
+    /// that time has passed.
     /// </summary>
     public static Instant? GetDeadline(NodeView view)
     {
@@ -43,8 +45,9 @@ internal static class SyncRelease
     }
 
     /// <summary>
-    /// Returns the settings to publish. They include <c>nosync</c> while this node is about to stop, or must leave
-    /// <c>/sync</c> to have its data verified.
+    /// Returns the settings to publish. They include <c>nosync</c> if this node is about to stop. They also do so if
+    /// the node's data may lack acknowledged commits, so that the leader lists the node again only after it has caught
+    /// up.
     /// </summary>
     public static HaSettings GetPublishedSettings(HaSettings settings, NodeState state)
     {

@@ -3,7 +3,7 @@ using HaAgent.Core.Model;
 namespace HaAgent.Core.Reasons;
 
 /// <summary>
-/// The reason for a decision: a stable id for logs, metrics and tests, and the values that the rule used.
+/// The reason for a decision: a stable ID for logs, metrics and tests, and the values that the rule used.
 /// </summary>
 /// <remarks><see cref="ReasonText"/> converts a reason to a message.</remarks>
 public readonly record struct Reason(ReasonId Id, Facts Facts = default)
@@ -49,7 +49,7 @@ public readonly record struct Facts
 }
 
 /// <summary>
-/// The ids of all reasons. Logs and metrics publish these names, so a name is never reused with another meaning.
+/// The IDs of all reasons. Logs and metrics publish these names, so a name is never reused with another meaning.
 /// </summary>
 public enum ReasonId
 {
@@ -206,7 +206,7 @@ public enum ReasonId
     AcquiringAsBestCandidate,
     AcquiringAsPrimary,
 
-    // Write gate
+    // Write gate (the checks before a server becomes writable)
     ReadingWalEnd,
     WriteGatePollingMembers,
     WriteGateRequiresPromotion,

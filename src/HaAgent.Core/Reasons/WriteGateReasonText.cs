@@ -1,6 +1,9 @@
 namespace HaAgent.Core.Reasons;
 
-/// <summary>The part of <see cref="ReasonText"/> that covers the write gate and a rollback of the DCS.</summary>
+/// <summary>
+/// The part of <see cref="ReasonText"/> that covers DCS rollbacks and the write gate, which runs the checks before a
+/// server becomes writable.
+/// </summary>
 internal static class WriteGateReasonText
 {
     /// <summary>Returns the text for a reason, or null if the reason belongs to another part.</summary>

@@ -7,7 +7,8 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Core.Replication;
 
 /// <summary>
-/// The names that a primary must not count as synchronous standbys. Names are compared ignoring case.
+/// The names that a primary must not count as synchronous standbys. A name is distrusted if another client may be
+/// connected under it, or if the member's data may lack acknowledged commits. Names are compared ignoring case.
 /// </summary>
 public sealed record DistrustedStandbys
 {
@@ -21,7 +22,8 @@ public sealed record DistrustedStandbys
     public string? Problem { get; private init; }
 
     /// <summary>
-    /// For each member whose record says that it is not streaming: since when a connection has streamed under its name.
+    /// By member name: since when a connection has streamed under that name although the member key shows that the
+    /// member is not streaming.
     /// </summary>
     private ImmutableDictionary<string, Instant> ContradictedSince { get; init; } =
         ImmutableDictionary.Create<string, Instant>(Comparer);
@@ -44,7 +46,8 @@ public sealed record DistrustedStandbys
             var problem = StandbyTrust.FindMismatch(sql, name, settings.UseSlots);
             if (problem is null && IsContradicted(sql, name, members))
             {
-                // A member publishes its state once per loop_wait, so its record may just be out of date.
+                // A member publishes its state once per loop_wait, so its member key may just be out of date. Allow
+                // time for an update.
                 var since = ContradictedSince.GetValueOrDefault(name, sql.QueriedAt);
                 next = next with { ContradictedSince = next.ContradictedSince.SetItem(name, since) };
                 problem =

@@ -6,9 +6,10 @@ using HaAgent.Core.Server;
 namespace HaAgent.Core.Replication;
 
 /// <summary>
-/// Tracks which <c>synchronous_standby_names</c> is in effect and which standbys have caught up under it.
+/// Tracks which value of <c>synchronous_standby_names</c> is in effect, and which standbys have caught up under that
+/// value.
 /// </summary>
-/// <remarks>On a standby, only the parameter and <see cref="CommitsWait"/> are tracked.</remarks>
+/// <remarks>If the local server is a standby, only the parameter and <see cref="CommitsWait"/> are tracked.</remarks>
 public sealed record StandbyProgress
 {
     /// <summary>
@@ -30,8 +31,8 @@ public sealed record StandbyProgress
     public Instant NamesSince { get; private init; }
 
     /// <summary>
-    /// The value that this agent last wrote for this primary; null if none. It may still take effect even if the write
-    /// was reported as failed.
+    /// The value that this agent last wrote for this primary; null if none. The value may still take effect even if the
+    /// write was reported as failed.
     /// </summary>
     public string? NamesWritten { get; private init; }
 
@@ -71,8 +72,8 @@ public sealed record StandbyProgress
     public bool IsStepInProgress { get; private init; }
 
     /// <summary>
-    /// The version of <c>/sync</c> that the last write replaces. While a snapshot shows this version, it predates the
-    /// write.
+    /// The version of <c>/sync</c> that this node's last write replaces. A snapshot that still shows this version
+    /// predates the write.
     /// </summary>
     public DcsVersion? OverwrittenVersion { get; private init; }
 
@@ -88,20 +89,22 @@ public sealed record StandbyProgress
         ImmutableHashSet<string>.Empty.WithComparer(StringComparer.OrdinalIgnoreCase);
 
     /// <summary>
-    /// The LSN that each standby has confirmed, and since when it has stayed there while behind the primary.
+    /// The LSN that each standby has confirmed, and since when the standby has been behind the primary without
+    /// advancing.
     /// </summary>
     private ImmutableDictionary<string, (Lsn At, Instant Since)> ConfirmedPositions { get; init; } =
         ImmutableDictionary<string, (Lsn At, Instant Since)>.Empty.WithComparers(StringComparer.OrdinalIgnoreCase);
 
     /// <summary>
-    /// Whether a connected standby has stopped confirming WAL although it is behind. Its host is down, or it hangs.
+    /// Returns whether a connected standby has stopped confirming WAL although it is behind. The standby's host is then
+    /// down, or the standby hangs.
     /// </summary>
     public bool HasStalled(string name) =>
         ConfirmedPositions.TryGetValue(name, out var position) && ProbedAt >= position.Since + StallTimeout;
 
     /// <summary>
-    /// Shorter than <c>wal_sender_timeout</c> (60 s by default), so that commits do not wait until PostgreSQL drops the
-    /// connection.
+    /// How long a standby may confirm no WAL before it counts as stalled. This is shorter than
+    /// <c>wal_sender_timeout</c> (60 s by default), so that commits do not wait until PostgreSQL drops the connection.
     /// </summary>
     private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(10);
 
@@ -182,8 +185,8 @@ public sealed record StandbyProgress
     }
 
     /// <summary>
-    /// Returns the standbys that count as streaming. Just after the server becomes primary, this includes all listed
-    /// standbys, which need time to connect.
+    /// Returns the standbys that count as streaming. Just after the server becomes primary, all listed standbys count,
+    /// because they need time to connect.
     /// </summary>
     private IEnumerable<string> GetStreamingNames(
         ImmutableDictionary<string, Lsn> confirmed,
@@ -202,8 +205,8 @@ public sealed record StandbyProgress
             : (confirmed, sql.QueriedAt);
 
     /// <summary>
-    /// Resets the state when synchronous mode is off or the server is down. A step in progress continues. The streaming
-    /// times are kept, so that standbys have time to reconnect after a crash.
+    /// Resets the state when synchronous mode is off or the server is down. A step in progress stays recorded.
+    /// <see cref="StreamedAt"/> is also kept, so that standbys have time to reconnect after a crash.
     /// </summary>
     internal StandbyProgress Reset() =>
         None with
@@ -215,7 +218,8 @@ public sealed record StandbyProgress
         };
 
     /// <summary>
-    /// Records a server start. The checkpointer reads the configuration first, so commits wait from the beginning.
+    /// Records a server start. The checkpointer loads the configuration at startup, so commits wait for standbys from
+    /// the beginning.
     /// </summary>
     internal StandbyProgress Started() => this with { CommitsWait = true };
 

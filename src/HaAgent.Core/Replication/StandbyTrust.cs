@@ -11,8 +11,8 @@ namespace HaAgent.Core.Replication;
 /// </summary>
 internal static class StandbyTrust
 {
-    /// <summary>The WAL senders that can acknowledge a commit under this name.</summary>
-    /// <remarks><c>SyncRepGetCandidateStandbys</c> in PostgreSQL's <c>syncrep.c</c>.</remarks>
+    /// <summary>Returns the WAL senders that can acknowledge a commit under this name.</summary>
+    /// <remarks>See <c>SyncRepGetCandidateStandbys</c> in PostgreSQL's <c>syncrep.c</c>.</remarks>
     public static ImmutableArray<WalSender> GetSenders(SqlReading.Answered sql, string name) =>
         sql.WalSenders.RemoveAll(sender =>
             !sender.CanAcknowledge || !string.Equals(sender.ApplicationName, name, StringComparison.OrdinalIgnoreCase)
@@ -20,7 +20,8 @@ internal static class StandbyTrust
 
     /// <summary>Checks that the replication connections under a member's name belong to that member.</summary>
     /// <returns>
-    /// A description of the problem for the operator; null if there is no connection or it is the member's own.
+    /// A description of the problem for the operator; null if there is no connection, or if the connection appears to
+    /// be the member's own.
     /// </returns>
     public static string? FindMismatch(SqlReading.Answered sql, string name, bool useSlots)
     {
@@ -48,8 +49,11 @@ internal static class StandbyTrust
             : null;
     }
 
-    /// <summary>Whether the member's own record contradicts a connection under its name.</summary>
-    /// <remarks>Older versions of Patroni publish no replication state.</remarks>
+    /// <summary>Returns whether the member key shows that the member is not streaming.</summary>
+    /// <remarks>
+    /// Older versions of Patroni publish no replication state, so the state of a running member is used only if it runs
+    /// HaAgent, which <c>SupportsShortTiming</c> indicates.
+    /// </remarks>
     public static bool DeniesStreaming(Member member) =>
         member
             is { State: "stopped" or "crashed" or "start failed" }

@@ -15,8 +15,8 @@ internal static class SyncCandidates
     private sealed record SyncCandidate(Member Member, WalSender Sender, Lsn ConfirmedLsn);
 
     /// <summary>
-    /// Returns the names of the standbys that should be synchronous, best first. In mode <c>on</c>, these are at most
-    /// <c>synchronous_node_count</c>.
+    /// Returns the names of the standbys that should be synchronous, best first. With <c>synchronous_mode: on</c>, at
+    /// most <c>synchronous_node_count</c> names are returned.
     /// </summary>
     /// <param name="hasStalled">Tests whether the member with the given name has stopped confirming WAL.</param>
     public static ImmutableArray<string> SelectStandbys(
@@ -42,9 +42,7 @@ internal static class SyncCandidates
         return [.. active.Select(candidate => candidate.Member.Name.Value)];
     }
 
-    /// <summary>
-    /// Whether the member's record shows that it is running and that its tags allow it to be synchronous.
-    /// </summary>
+    /// <summary>Returns whether the member is running and has tags that allow it to be synchronous.</summary>
     public static bool MayBeSynchronous(Member member) =>
         member is { IsRunning: true, Tags: { NoSync: false, SyncPriority: > 0 } };
 

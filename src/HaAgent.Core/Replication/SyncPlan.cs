@@ -1,8 +1,8 @@
 namespace HaAgent.Core.Replication;
 
 /// <summary>
-/// The content of <c>/sync</c>, which determines who may succeed this leader: any voter that finds <see cref="Quorum"/>
-/// other voters that are not ahead of it.
+/// The content of <c>/sync</c>, which determines which members may succeed this leader. A voter may do so if it finds
+/// <see cref="Quorum"/> other voters that are not ahead of it.
 /// </summary>
 /// <param name="Voters">The leader and the standbys listed in <c>/sync</c>, excluding this node.</param>
 public readonly record struct SyncElectionQuorum(MemberSet Voters, int Quorum)
@@ -68,8 +68,8 @@ public abstract record SyncStep
 public static class SyncPlan
 {
     /// <summary>
-    /// The safety condition: whether every set of members that can elect a leader includes a member that has any given
-    /// commit acknowledged under <paramref name="commit"/>.
+    /// Returns whether the safety condition holds: for each commit acknowledged under <paramref name="commit"/>, every
+    /// set of members that can elect a leader includes a member that has the commit.
     /// </summary>
     public static bool QuorumsOverlap(SyncElectionQuorum election, SyncCommitQuorum commit) =>
         election.Voters.IsEmpty || election.Quorum + commit.Confirmations >= (election.Voters | commit.Standbys).Count;
@@ -104,7 +104,8 @@ public static class SyncPlan
     {
         if (!QuorumsOverlap(state.Election, state.Commit))
         {
-            // /sync or the parameter was changed outside the agent.
+            // Something other than the agent changed /sync or the parameter. Fall back to the value that is always
+            // safe.
             return new SyncStep.WriteElectionQuorum(SyncElectionQuorum.OnlyThisNode);
         }
 
@@ -137,7 +138,10 @@ public static class SyncPlan
         return election != state.Election ? new SyncStep.WriteElectionQuorum(election) : null;
     }
 
-    /// <summary>Makes commits wait for the standbys in <c>/sync</c>, or for the placeholder if it lists none.</summary>
+    /// <summary>
+    /// Returns the next step in strict mode when no standby is available. Commits must wait for the standbys in
+    /// <c>/sync</c>, or for a placeholder name if <c>/sync</c> lists none.
+    /// </summary>
     private static SyncStep? PlanStrictWithoutStandbys(in SyncSituation state)
     {
         var blocking = new SyncCommitQuorum(
@@ -188,9 +192,9 @@ public static class SyncPlan
         var voters = state.Active;
         for (var departed = state.Election.Voters - state.Active; ; departed -= departed.First)
         {
-            // The quorum must cover commits under the current and the next parameter value ("later") and older commits
-            // ("earlier"). Older commits are covered if at most a quorum of voters lacks them, or if every set that can
-            // elect now could also elect before.
+            // The quorum must cover new commits, under both the current and the next parameter value, as well as old
+            // commits. Old commits are covered if at most a quorum of voters lacks them, or if every set that can elect
+            // a leader now could also do so before.
             var later = Math.Max(
                 (voters | state.Commit.Standbys).Count - state.Commit.Confirmations,
                 (voters | duringReload.Standbys).Count - duringReload.Confirmations

@@ -23,7 +23,7 @@ public sealed record SyncStandbyList(int RequiredCount, ImmutableArray<string> N
 /// </summary>
 public static partial class SyncStandbyNamesSyntax
 {
-    /// <summary>A name that no standby uses. Commits block while it is the only name in the list.</summary>
+    /// <summary>A name that no standby uses. Commits block while this is the only name in the list.</summary>
     public const string Placeholder = "__patroni_strict_sync_replica_placeholder__";
 
     /// <summary>

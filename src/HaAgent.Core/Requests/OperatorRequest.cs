@@ -21,14 +21,14 @@ public abstract record OperatorRequest
         bool AllowSlotLoss = false
     ) : OperatorRequest;
 
-    /// <summary>POST /failover to a candidate.</summary>
+    /// <summary><c>POST /failover</c> to a candidate.</summary>
     public sealed record Failover(NodeName Candidate) : OperatorRequest;
 
     /// <summary><c>POST /restart</c>.</summary>
     /// <param name="Timeout">How long the start may take; null means <c>primary_start_timeout</c>.</param>
     public sealed record Restart(RestartFilter Filter, TimeSpan? Timeout) : OperatorRequest;
 
-    /// <summary>POST /restart with a schedule.</summary>
+    /// <summary><c>POST /restart</c> with a schedule.</summary>
     public sealed record ScheduleRestart(ScheduledRestart Plan) : OperatorRequest;
 
     /// <summary><c>DELETE /restart</c>: cancel the scheduled restart.</summary>
@@ -48,15 +48,18 @@ public abstract record OperatorRequest
         public ImmutableDictionary<string, Lsn> Slots { get; init; } = ImmutableDictionary<string, Lsn>.Empty;
     }
 
-    /// <summary>POST /check-promotion: has this standby leader received every commit of its source?</summary>
+    /// <summary>
+    /// <c>POST /check-promotion</c>: check whether this standby leader has received every commit of the cluster that it
+    /// replicates from.
+    /// </summary>
     public sealed record CheckPromotion : OperatorRequest;
 
-    /// <summary>SIGHUP or POST /reload: read the local configuration again.</summary>
+    /// <summary>SIGHUP or <c>POST /reload</c>: read the local configuration again.</summary>
     public sealed record Reload : OperatorRequest;
 }
 
 /// <summary>
-/// The status of a request. It is first admitted or rejected, and an admitted request later finishes.
+/// The status of a request. A request is first admitted or rejected, and an admitted request later finishes.
 /// </summary>
 public abstract record RequestStatus
 {
@@ -71,7 +74,7 @@ public abstract record RequestStatus
     /// <param name="Text">The response text, which is Patroni's where Patroni has one.</param>
     public sealed record Rejected(int Code, string Text) : RequestStatus;
 
-    /// <summary>The client gave up before the request was evaluated, so it will not be carried out.</summary>
+    /// <summary>The client gave up before the request was evaluated, so the request will not be carried out.</summary>
     public sealed record Withdrawn : RequestStatus;
 
     /// <summary>The request has been carried out, successfully or not.</summary>
@@ -81,7 +84,8 @@ public abstract record RequestStatus
 }
 
 /// <summary>
-/// A queued request. The HA loop completes its tasks, and the REST handler awaits them with its own timeout.
+/// A queued request. The HA loop completes <see cref="Evaluated"/> and <see cref="Finished"/>, and the REST handler
+/// awaits them with a timeout.
 /// </summary>
 public sealed class PendingRequest(long id, OperatorRequest request, Instant receivedAt)
 {
@@ -105,11 +109,11 @@ public sealed class PendingRequest(long id, OperatorRequest request, Instant rec
     public bool IsAdmitted => _evaluated.Task is { IsCompletedSuccessfully: true, Result: RequestStatus.Admitted };
 
     /// <summary>Marks the request as admitted.</summary>
-    /// <returns>False if it has been withdrawn and must not be carried out.</returns>
+    /// <returns>False if the request has been withdrawn and must not be carried out.</returns>
     internal bool Admit() => _evaluated.TrySetResult(new RequestStatus.Admitted());
 
     /// <summary>Withdraws the request because the client no longer waits.</summary>
-    /// <returns>False if the HA loop has already admitted or rejected it.</returns>
+    /// <returns>False if the HA loop has already admitted or rejected the request.</returns>
     public bool Withdraw()
     {
         var withdrawn = new RequestStatus.Withdrawn();

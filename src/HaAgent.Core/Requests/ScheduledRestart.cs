@@ -10,7 +10,9 @@ namespace HaAgent.Core.Requests;
 /// <param name="RequiresPendingRestart">Whether to restart only if a parameter change requires it.</param>
 public readonly record struct RestartFilter(PostgresRole? Role, int OlderThan, bool RequiresPendingRestart);
 
-/// <summary>A restart at a wall-clock time. A node has at most one, which is lost when the agent restarts.</summary>
+/// <summary>
+/// A restart at a wall-clock time. A node has at most one scheduled restart, and forgets it when the agent restarts.
+/// </summary>
 /// <param name="At">When to restart.</param>
 /// <param name="Filter">The conditions for the restart.</param>
 /// <param name="Timeout">How long the start may take; null means <c>primary_start_timeout</c>.</param>
@@ -18,7 +20,7 @@ public readonly record struct RestartFilter(PostgresRole? Role, int OlderThan, b
 /// The JSON object for the member key and the REST status, with the fields of the request in their original order.
 /// </param>
 /// <param name="PostmasterStart">
-/// The start time of the postmaster when the restart was scheduled, or null if it was unknown.
+/// The start time of the postmaster when the restart was scheduled, or null if the start time was unknown.
 /// </param>
 public sealed record ScheduledRestart(
     DateTimeOffset At,

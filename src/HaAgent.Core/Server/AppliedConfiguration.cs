@@ -1,9 +1,10 @@
 namespace HaAgent.Core.Server;
 
 /// <summary>The configuration that was last applied to the running server.</summary>
+/// <param name="Follow">The server that a standby streams from; null for none.</param>
 /// <param name="SettingsSerial">A counter that increases with each change of the effective settings.</param>
 /// <param name="WasStarting">
-/// Whether the server did not accept connections yet, so that the parameters pending a restart are unknown.
+/// Whether the server was not yet accepting connections. The parameters that are pending a restart are then unknown.
 /// </param>
 public sealed record AppliedConfiguration(
     int Pid,
@@ -14,7 +15,8 @@ public sealed record AppliedConfiguration(
 )
 {
     /// <summary>
-    /// Whether a later attempt to apply a configuration was started and did not succeed, so that the files may differ.
+    /// Whether the configuration files may differ from this record, for example because a later attempt to change them
+    /// failed.
     /// </summary>
     public bool MayBeStale { get; init; }
 }

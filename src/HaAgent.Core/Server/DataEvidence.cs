@@ -2,7 +2,10 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Server;
 
-/// <summary>Detects whether the local data directory has less WAL than this node is known to have had.</summary>
+/// <summary>
+/// Detects whether the local data directory has less WAL than this node once had, for example after a restore from a
+/// backup.
+/// </summary>
 /// <remarks>See docs/adr/0027-write-gate.md.</remarks>
 public sealed record DataEvidence
 {
@@ -11,11 +14,12 @@ public sealed record DataEvidence
     /// </summary>
     public NodeRecord Record { get; private init; } = new();
 
-    /// <summary>The end of the local WAL if that is before <see cref="NodeRecord.Reached"/>; otherwise null.</summary>
+    /// <summary>Where the local WAL ends, if it ends before <see cref="NodeRecord.Reached"/>; otherwise null.</summary>
     public WalPosition? BehindAt { get; private init; }
 
     /// <summary>
-    /// When a position from the DCS last advanced <see cref="NodeRecord.Reached"/>. An older probe proves nothing.
+    /// When a position from the DCS last advanced <see cref="NodeRecord.Reached"/>. A probe from before that time
+    /// cannot prove that WAL is missing.
     /// </summary>
     private Instant RaisedAt { get; init; }
 
@@ -23,7 +27,10 @@ public sealed record DataEvidence
 
     internal DataEvidence With(NodeRecord record) => this with { Record = record };
 
-    /// <summary>Records which copy of the data is in the data directory.</summary>
+    /// <summary>
+    /// Records which copy of the data is in the data directory. A different copy, such as a restored backup, starts out
+    /// unverified.
+    /// </summary>
     internal DataEvidence WithCopy(string copyId)
     {
         if (copyId.Length == 0 || copyId == Record.CopyId)
@@ -31,7 +38,8 @@ public sealed record DataEvidence
             return this;
         }
 
-        // An operator who replaces a newer history has abandoned it, so the new data need not reach its position.
+        // If the old data was newer than the leader's, the operator has chosen to discard it. The new data then need
+        // not reach the recorded position.
         var kept = Record.HasNewerHistory ? With(Record with { ClusterTimeline = default }).WithoutPosition() : this;
         return kept.With(kept.Record with { CopyId = copyId, IsUnverified = true, HasNewerHistory = false });
     }
@@ -46,7 +54,7 @@ public sealed record DataEvidence
     /// <summary>Compares the end of the local WAL with the record.</summary>
     /// <param name="measuredAt">When <paramref name="end"/> was read; null if the server may have more WAL.</param>
     /// <param name="durable">
-    /// The LSN up to which the local WAL survives a power loss; unknown if that is not certain.
+    /// The LSN up to which the local WAL survives a power loss; unknown if no such LSN is certain.
     /// </param>
     internal DataEvidence WithWalEnd(WalPosition end, Instant? measuredAt, Lsn durable)
     {

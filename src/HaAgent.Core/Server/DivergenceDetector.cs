@@ -8,12 +8,13 @@ namespace HaAgent.Core.Server;
 internal static class DivergenceDetector
 {
     /// <summary>
-    /// Whether both servers have independently started a timeline with the same ID. pg_rewind would find nothing to do,
-    /// so the replica must be reinitialized. HaAgent never reuses an ID (S7 in docs/invariants.md), but another tool or
-    /// a manual promotion can.
+    /// Returns whether the local server and the leader have independently started a timeline with the same ID.
+    /// pg_rewind would find nothing to do, so the replica must be reinitialized. HaAgent never reuses an ID (S7 in
+    /// docs/invariants.md), but another tool or a manual promotion can.
     /// </summary>
     /// <param name="lastPrimaryTimeline">
-    /// For a standby, the timeline on which it was last primary; unknown if it has streamed since.
+    /// For a standby, the timeline on which it was last primary; unknown if it has streamed from another server after
+    /// that.
     /// </param>
     public static bool HasTimelineCollision(DivergenceFacts facts, Timeline lastPrimaryTimeline) =>
         !facts.LeaderInRecovery
@@ -21,10 +22,13 @@ internal static class DivergenceDetector
         && !(facts.IsSameTimeline ?? !WasPrimaryOnLeaderTimeline(facts, lastPrimaryTimeline));
 
     /// <summary>
-    /// The fallback if no WAL is left to compare: whether the local server was primary on the leader's current timeline
-    /// ID. Every promotion starts a new timeline, so two primaries on one ID imply a collision. A local server that has
-    /// since moved to a later timeline is excluded, because pg_rewind can handle it.
+    /// Returns whether the local server was primary on the leader's current timeline ID. This is the fallback test for
+    /// a collision if no WAL is left to compare.
     /// </summary>
+    /// <remarks>
+    /// Every promotion starts a new timeline, so two primaries on one ID imply a collision. A local server that has
+    /// moved on to a later timeline is excluded, because pg_rewind can handle that case.
+    /// </remarks>
     private static bool WasPrimaryOnLeaderTimeline(DivergenceFacts facts, Timeline lastPrimaryTimeline) =>
         facts.Error.Length == 0
         && !(facts.Local.Timeline > facts.LeaderTimeline)

@@ -10,8 +10,8 @@ public sealed record DivergenceState
     public RewindState State { get; private init; } = RewindState.Idle;
 
     /// <summary>
-    /// The leader and timeline of the last divergence check. It is cleared when the local server reaches the timeline
-    /// that the leader publishes.
+    /// The leader and timeline of the last divergence check. The value is cleared when the local server reaches the
+    /// timeline that the leader publishes.
     /// </summary>
     public CheckedLeader LastCheck { get; private init; }
 
@@ -41,15 +41,16 @@ public sealed record DivergenceState
     /// </summary>
     public Timeline LastPrimaryTimeline { get; private init; }
 
-    /// <summary>Whether the server was a primary and its successor is not yet known to have all of its WAL.</summary>
+    /// <summary>Whether the server was a primary and may have WAL that the new primary lacks.</summary>
     public bool MayHaveUnreplicatedWal { get; private init; }
 
     /// <summary>
-    /// Since when this replica has failed to stream from a running leader on a newer timeline; otherwise null.
+    /// Since when this replica has failed to stream from a running primary; null if it is not failing. The time
+    /// restarts whenever the failure schedules a divergence check.
     /// </summary>
     public Instant? NotStreamingSince { get; private init; }
 
-    /// <summary>The replay LSN while the replica is not streaming.</summary>
+    /// <summary>The replay LSN at the last probe that found the replica failing to stream.</summary>
     public Lsn StalledAtLsn { get; private init; }
 
     /// <summary>Records that there is no sign of divergence, or that the data directory is new.</summary>
@@ -62,7 +63,7 @@ public sealed record DivergenceState
     internal DivergenceState WithCheckDueUnlessDiverged() =>
         State is RewindState.Idle or RewindState.Done ? WithCheckDue() : this;
 
-    /// <summary>Records that the data directory is unusable in its current state.</summary>
+    /// <summary>Records that the data directory is unusable, because a rewind failed or was interrupted.</summary>
     internal DivergenceState AfterRepairFailed() =>
         this with
         {
@@ -92,8 +93,8 @@ public sealed record DivergenceState
         };
 
     /// <summary>
-    /// Records that the server is streaming. An earlier failure may then have had another cause than divergence, so the
-    /// check is repeated.
+    /// Records that the server is streaming. An earlier failed rewind may then have had a cause other than divergence,
+    /// so the divergence check is repeated.
     /// </summary>
     /// <param name="shared">
     /// The leader and its timeline if the server has reached that timeline; otherwise null.
@@ -113,14 +114,14 @@ public sealed record DivergenceState
     }
 
     /// <summary>
-    /// Schedules a new check for a server that follows the leader although it was considered diverged. A timeline
-    /// collision is excluded, because PostgreSQL streams without noticing one.
+    /// Schedules a new divergence check for a server that streams although it was considered diverged. No check is
+    /// scheduled after a timeline collision, because PostgreSQL streams without noticing a collision.
     /// </summary>
     internal DivergenceState WithRecheck() =>
         State == RewindState.Needed || (State == RewindState.Failed && !HasTimelineCollision) ? WithCheckDue() : this;
 
-    /// <summary>Records that the replica is not streaming although its leader is running.</summary>
-    /// <param name="recheckInterval">The time after which the divergence check is repeated.</param>
+    /// <summary>Records that the replica is not streaming although the primary is running.</summary>
+    /// <param name="recheckInterval">How long the failure must last before the divergence check is repeated.</param>
     internal DivergenceState WithStall(Instant at, Lsn replayed, TimeSpan recheckInterval)
     {
         var since = NotStreamingSince ?? at;
@@ -146,7 +147,7 @@ public sealed record DivergenceState
         var isChecked =
             LastCheck.Leader == leader && (LastCheck.Reported == published || LastCheck.Published == published);
         var check = LastCheck;
-        // the leader has not published its new timeline yet
+        // If the checked leader reported another timeline than the local one, the published timeline is outdated.
         var isPublishedStale = isChecked && LastCheck.Reported != local;
         if (published == local && !isPublishedStale)
         {
@@ -186,9 +187,10 @@ public sealed record DivergenceState
 
 /// <summary>Identifies the leader and timeline against which a divergence check ran.</summary>
 /// <param name="Reported">The timeline that the leader's server reported.</param>
-/// <param name="Published">The leader's timeline in the DCS at that time, which may be older.</param>
+/// <param name="Published">The leader's timeline in the DCS at the time of the check, which may be older.</param>
 public readonly record struct CheckedLeader(NodeName Leader, Timeline Reported, Timeline Published);
 
+/// <summary>The progress of the divergence check and of the rewind that may follow it.</summary>
 public enum RewindState
 {
     /// <summary>There is no sign of divergence.</summary>

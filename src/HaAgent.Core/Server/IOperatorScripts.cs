@@ -12,8 +12,8 @@ public interface IOperatorScripts
     /// Queues a callback and returns immediately. Callbacks run in the order in which they were queued.
     /// </summary>
     /// <param name="command">
-    /// The executable and its arguments. If it is empty, nothing runs, but queued callbacks that this one supersedes
-    /// are still dropped.
+    /// The executable and its arguments. If the command is empty, nothing runs, but queued callbacks that this callback
+    /// supersedes are still dropped.
     /// </param>
     /// <param name="timeout">How long the callback may run.</param>
     void EnqueueCallback(Callback callback, ImmutableArray<string> command, TimeSpan timeout);

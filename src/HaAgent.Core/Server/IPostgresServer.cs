@@ -5,11 +5,13 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Server;
 
-/// <summary>Observes and controls the local PostgreSQL server. It makes no decisions of its own.</summary>
+/// <summary>
+/// Observes and controls the local PostgreSQL server. An implementation makes no decisions of its own.
+/// </summary>
 /// <remarks>
 /// Expected failures are returned, not thrown. Canceling a call terminates its child processes and their descendants,
-/// and throws <see cref="OperationCanceledException"/>. No member blocks the calling thread on disk I/O or SQL.
-/// Deadlines are on the monotonic clock.
+/// and throws <see cref="OperationCanceledException"/>. No method or property blocks the calling thread on disk I/O or
+/// SQL. Deadlines are on the monotonic clock.
 /// </remarks>
 public interface IPostgresServer : IAsyncDisposable
 {
@@ -68,8 +70,8 @@ public interface IPostgresServer : IAsyncDisposable
     bool Signal(StopMode mode);
 
     /// <summary>
-    /// The last step of fencing: suspends the postmaster, sends SIGKILL to every other process of the data directory,
-    /// and then kills the postmaster.
+    /// Suspends the postmaster, sends SIGKILL to every other process of the data directory, and then kills the
+    /// postmaster. This is the last step of fencing.
     /// </summary>
     void Kill();
 
@@ -78,7 +80,7 @@ public interface IPostgresServer : IAsyncDisposable
     Task<bool> WaitForExitAsync(Instant deadline, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Waits until no client backend or no postmaster is left. It reads <c>/proc</c> and uses no SQL.
+    /// Waits until no client backend is left or the postmaster has exited. Reads <c>/proc</c> and uses no SQL.
     /// </summary>
     /// <returns>False if the deadline passes first.</returns>
     Task<bool> WaitForNoClientBackendsAsync(Instant deadline, CancellationToken cancellationToken);
@@ -105,7 +107,7 @@ public interface IPostgresServer : IAsyncDisposable
     Task TerminateHungWalSendersAsync(CancellationToken cancellationToken);
 
     /// <summary>
-    /// Reads the data from <c>pg_control</c> and the last WAL records that a handover or a rewind needs.
+    /// Reads what a handover or a rewind needs to know from <c>pg_control</c> and the last WAL records.
     /// </summary>
     /// <returns>Null if the data cannot be read.</returns>
     Task<ControlFacts?> ReadControlAsync(CancellationToken cancellationToken);
@@ -138,8 +140,8 @@ public interface IPostgresServer : IAsyncDisposable
     Task<SourceSurvey> SurveySourceAsync(Upstream source, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Copies the local WAL that the leader lacks out of the data directory. The call is idempotent and is safe while a
-    /// standby runs. <see cref="RewindAsync"/> does this automatically.
+    /// Saves a copy of the local WAL that the leader lacks, outside the data directory. The call is idempotent and is
+    /// safe while a standby runs. <see cref="RewindAsync"/> saves this WAL automatically.
     /// </summary>
     /// <param name="facts">The result of <see cref="CollectDivergenceFactsAsync"/>.</param>
     /// <returns>Failure only if the WAL could not be saved and <c>haagent.diverged_wal.required</c> is on.</returns>
@@ -159,8 +161,8 @@ public interface IPostgresServer : IAsyncDisposable
     Task<RewindResult> RewindAsync(Upstream leader, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Removes the data directory. If a server in it has ever accepted connections, renames it with the suffix
-    /// <c>.failed</c> instead.
+    /// Removes the data directory. If the server has ever accepted connections with this directory, the directory is
+    /// renamed with the suffix <c>.failed</c> instead.
     /// </summary>
     Task<StepResult> DiscardDataDirectoryAsync(DiscardReason reason, CancellationToken cancellationToken);
 
@@ -193,8 +195,8 @@ public interface IPostgresServer : IAsyncDisposable
     Task<StepResult> ChangeSlotsAsync(ImmutableArray<SlotChange> changes, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Queries the primary for its logical slots, and checks whether this server could use copies of the ones that it
-    /// lacks.
+    /// Queries the primary for its logical slots. For each slot that this server lacks, checks whether a copy would be
+    /// usable.
     /// </summary>
     /// <param name="physicalSlot">The name of the physical slot on the primary that supplies this server's WAL.</param>
     Task<LeaderSlots> QueryLeaderSlotsAsync(
@@ -204,9 +206,11 @@ public interface IPostgresServer : IAsyncDisposable
         CancellationToken cancellationToken
     );
 
-    /// <summary>Fetches from the primary the WAL that the local copy of a logical slot needs and lacks.</summary>
-    /// <remarks>The replica keeps running. One call takes at most a minute, and the next one continues.</remarks>
+    /// <summary>Fetches missing WAL from the primary for the local copy of a logical slot.</summary>
     /// <returns>The state of the copy afterwards. Errors are returned, not thrown.</returns>
+    /// <remarks>
+    /// The replica keeps running. One call takes at most a minute, and the next call continues the work.
+    /// </remarks>
     Task<SlotWalFetch> FetchSlotWalAsync(Upstream leader, string slot, CancellationToken cancellationToken);
 
     /// <summary>
@@ -238,7 +242,7 @@ public interface IPostgresServer : IAsyncDisposable
 /// <param name="Detail">What failed, including the tool's output, for the operator; empty on success.</param>
 public sealed record StepResult(bool Succeeded, string Detail, TimeSpan Duration)
 {
-    /// <summary>The step threw an exception, which has been logged.</summary>
+    /// <summary>The result of a step that threw an exception. The exception has been logged.</summary>
     internal static StepResult InternalError { get; } = Failed("internal error");
 
     public static StepResult Ok(TimeSpan duration) => new(true, "", duration);
@@ -282,8 +286,9 @@ public sealed record ReplicaCreationPlan(Upstream? Source, bool ForceBaseBackup 
 /// <param name="Follow">The server to stream from; null for none.</param>
 /// <param name="ExpectedDirectory">If set, the start fails unless the data directory still has this identity.</param>
 /// <param name="SyncStandbyNames">
-/// For a primary, the initial <c>synchronous_standby_names</c> (see
-/// <see cref="IPostgresServer.SetSyncStandbyNamesAsync"/>); null keeps the current value. </param>
+/// For a primary, the initial <c>synchronous_standby_names</c>; null keeps the current value. See
+/// <see cref="IPostgresServer.SetSyncStandbyNamesAsync"/>.
+/// </param>
 public sealed record StartPlan(
     bool AsPrimary,
     Upstream? Follow,
@@ -312,7 +317,7 @@ public sealed record ApplyResult(
 public sealed record PendingParameter(string Name, string OldValue, string NewValue);
 
 /// <summary>Another server to stream from, copy or rewind against.</summary>
-/// <param name="ConnUrl">The URL from its member key.</param>
+/// <param name="ConnUrl">The server's PostgreSQL URL. For a member, the URL comes from its member key.</param>
 /// <param name="Remote">
 /// Set if the server is the source of a standby cluster. <see cref="ConnUrl"/> may then list several hosts.
 /// </param>
@@ -362,8 +367,8 @@ public sealed record DivergenceFacts
     public bool? IsSameTimeline { get; init; }
 
     /// <summary>
-    /// Whether <see cref="Local"/> is the position of a standby, running or stopped, and not of a primary's shutdown
-    /// checkpoint.
+    /// True if <see cref="Local"/> is the position of a standby, running or stopped. False if it is the position of a
+    /// primary's shutdown checkpoint.
     /// </summary>
     public bool LocalInRecovery { get; init; }
 

@@ -9,8 +9,10 @@ namespace HaAgent.Core.Server;
 /// <remarks>A job makes no decisions. Its specification carries all the parameters that it needs.</remarks>
 public abstract record JobSpec
 {
-    /// <summary>The label of a restart. Patroni's tools match this label and the next one by text.</summary>
+    /// <summary>The label of a restart. Patroni's tools match this text, so it must not change.</summary>
     public const string Restart = "restart";
+
+    /// <summary>The label of a reinitialization. Patroni's tools match this text, so it must not change.</summary>
     public const string Reinitialize = "reinitialize";
 
     private JobSpec() { }
@@ -21,8 +23,8 @@ public abstract record JobSpec
     public abstract string Label { get; }
 
     /// <summary>
-    /// Whether the job may be canceled, because it can safely be repeated. A promotion, a start as primary and a rewind
-    /// must run to completion: interrupting them leaves the server in a worse state.
+    /// Whether the job may be canceled. Only jobs that can safely be repeated qualify. A promotion, a start as primary
+    /// and a rewind must run to completion, because interrupting them leaves the server in a worse state.
     /// </summary>
     public bool IsCancelable =>
         this
@@ -94,8 +96,8 @@ public abstract record JobSpec
 
     /// <summary>Starts the server as a standby.</summary>
     /// <param name="Directory">
-    /// The data directory that must still be in place, because the server may later be promoted based on the WAL it had
-    /// earlier. The default accepts any directory.
+    /// The data directory that must still be in place, because a later promotion may rely on the WAL that was found in
+    /// that directory. The default accepts any directory.
     /// </param>
     public sealed record StartReplica(
         Upstream? Follow,
@@ -125,8 +127,8 @@ public abstract record JobSpec
     }
 
     /// <summary>
-    /// Like <see cref="ReceiveRemainingWal"/>, but runs on an operator's request before <c>standby_cluster</c> is
-    /// removed.
+    /// Checks whether promoting this standby cluster would lose commits. Works like <see cref="ReceiveRemainingWal"/>,
+    /// but runs at an operator's request, before <c>standby_cluster</c> is removed.
     /// </summary>
     /// <param name="RequestId">The request that receives the result.</param>
     public sealed record CheckPromotion(Upstream Source, long RequestId) : JobSpec
@@ -147,6 +149,7 @@ public abstract record JobSpec
     /// <summary>
     /// Runs a checkpoint and a fast shutdown of the primary. The job ends as soon as no more WAL can be written.
     /// </summary>
+    /// <param name="Request">The version of the <c>/failover</c> key that requested the handover.</param>
     /// <param name="Timeout">The time after which the shutdown becomes immediate; null for no limit.</param>
     public sealed record StopForHandover(
         NodeName Candidate,
@@ -204,7 +207,8 @@ public abstract record JobSpec
     }
 
     /// <summary>
-    /// Stops a replica and copies the leader's logical slots into it. The decision rules then restart it.
+    /// Stops a replica and copies the leader's logical slots into its data directory. The rules then restart the
+    /// replica.
     /// </summary>
     public sealed record CopySlots(Upstream Leader, ImmutableArray<PermanentSlot> Slots) : JobSpec
     {
@@ -232,8 +236,8 @@ public abstract record JobSpec
 }
 
 /// <summary>
-/// The destructive steps for which a job needs permission. The HA loop grants it from a current view (S5 and S6 in
-/// docs/invariants.md).
+/// The destructive steps for which a job needs permission. The HA loop decides on each permission from the current
+/// state of the cluster (S5 and S6 in docs/invariants.md).
 /// </summary>
 public enum PermissionKind
 {

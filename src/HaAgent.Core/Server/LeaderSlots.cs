@@ -2,12 +2,12 @@ using System.Collections.Immutable;
 
 namespace HaAgent.Core.Server;
 
-/// <summary>The primary's state of the logical slots that this replica should have copies of.</summary>
+/// <summary>What the primary reports about the logical slots that this replica should have copies of.</summary>
 /// <param name="Detail">Why the primary could not be queried; empty on success.</param>
 /// <param name="Slots">The slots that exist on the primary and match their configuration.</param>
 /// <param name="FeedbackCatalogXmin">
-/// The <c>catalog_xmin</c> that the primary holds for this replica; null if <c>hot_standby_feedback</c> is off or has
-/// not reached the primary yet.
+/// The <c>catalog_xmin</c> that the primary holds for this replica; null if <c>hot_standby_feedback</c> is off or the
+/// feedback has not reached the primary yet.
 /// </param>
 public sealed record LeaderSlots(string Detail, ImmutableArray<LeaderSlot> Slots, uint? FeedbackCatalogXmin)
 {

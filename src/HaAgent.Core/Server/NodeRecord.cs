@@ -4,7 +4,8 @@ using HaAgent.Core.Model;
 namespace HaAgent.Core.Server;
 
 /// <summary>
-/// The state that a node persists outside its data directory and the DCS, to detect a rollback of either.
+/// The state that a node saves in a file of its own. With this record, the node can detect that its data directory or
+/// the DCS was restored to an older state.
 /// </summary>
 /// <remarks>See docs/adr/0027-write-gate.md.</remarks>
 public sealed record NodeRecord
@@ -21,19 +22,21 @@ public sealed record NodeRecord
     public WalPosition Reached { get; init; }
 
     /// <summary>
-    /// Whether the data directory was replaced, restored or rewound since this node was added to <c>/sync</c>.
+    /// Whether the data directory may lack commits that were acknowledged under this node's name, because it was
+    /// replaced, restored or rewound after this node was added to <c>/sync</c>.
     /// </summary>
     public bool IsUnverified { get; init; }
 
     /// <summary>
-    /// Whether a divergence check found local WAL that may be newer than the leader's. Only an operator can repair
-    /// this.
+    /// Whether a divergence check found local WAL that may be newer than the leader's. The agent never rewinds or
+    /// removes such data on its own.
     /// </summary>
     public bool HasNewerHistory { get; init; }
 
     /// <summary>The timeline of the last leader that this node knows of.</summary>
     public Timeline ClusterTimeline { get; init; }
 
+    /// <summary>The last high-water mark of the DCS that was seen before any DCS rollback.</summary>
     public DcsMark Dcs { get; init; }
 
     /// <summary>The last <c>/sync</c> seen before any DCS rollback. Its version is not saved.</summary>
@@ -43,8 +46,8 @@ public sealed record NodeRecord
 /// <summary>Persists the <see cref="NodeRecord"/> across agent restarts and reboots.</summary>
 public interface INodeRecordFile
 {
-    /// <summary>Reads the record once, when the agent starts.</summary>
-    /// <returns>Null if there is none, or if it cannot be read. Nothing is thrown.</returns>
+    /// <summary>Reads the record. Called once, when the agent starts.</summary>
+    /// <returns>Null if there is no record or it cannot be read. Nothing is thrown.</returns>
     NodeRecord? Read();
 
     /// <summary>Replaces the record atomically and durably, without blocking the calling thread.</summary>

@@ -68,14 +68,14 @@ public abstract record DataDirectory
         public bool IsDamaged { get; init; }
 
         /// <summary>
-        /// Identifies this copy of the data: it survives a reboot or a remount, and differs in a copy or a restore.
-        /// Empty if it is not known.
+        /// Identifies this copy of the data. The ID survives a reboot or a remount, but differs in a copied or restored
+        /// directory. Empty if unknown.
         /// </summary>
         public string CopyId { get; init; } = "";
 
         /// <summary>
-        /// The end of the WAL in <c>pg_wal</c> on its newest timeline, including an incomplete last record. Null unless
-        /// it was read while no server ran; <see cref="WalPosition.Unknown"/> if there is no readable WAL.
+        /// The end of the WAL in <c>pg_wal</c> on the newest timeline, including an incomplete last record. Null unless
+        /// the WAL was read while no server was running; <see cref="WalPosition.Unknown"/> if there is no readable WAL.
         /// </summary>
         public WalPosition? WalEnd { get; init; }
     }
@@ -110,10 +110,10 @@ public abstract record ServerProcess
     public sealed record None(Instant? Since = null) : ServerProcess;
 
     /// <summary>The postmaster is running.</summary>
-    /// <param name="Since">When this agent started it or first saw it.</param>
+    /// <param name="Since">When this agent started or first saw the postmaster.</param>
     public sealed record Running(int Pid, Instant Since) : ServerProcess;
 
-    /// <summary>A single-user backend is using the directory. It must not be signaled.</summary>
+    /// <summary>A single-user backend is using the directory. The backend must not be signaled.</summary>
     public sealed record SingleUser(int Pid) : ServerProcess;
 }
 
@@ -159,12 +159,12 @@ public abstract record SqlReading
         public bool ReplayPaused { get; init; }
 
         /// <summary>
-        /// Whether a standby is still replaying the WAL that it had at startup. It then has more WAL than
+        /// Whether a standby is still replaying the WAL that it had at startup. The standby then has more WAL than
         /// <see cref="Position"/> shows.
         /// </summary>
         public bool IsReplayingLocalWal { get; init; }
 
-        /// <summary>Whether a standby has received WAL since its start that it has not replayed yet.</summary>
+        /// <summary>Whether a standby has received WAL that it has not replayed yet.</summary>
         public bool HasMoreToReplay => InRecovery && Received > Replayed;
 
         /// <summary><c>streaming</c>, <c>in archive recovery</c> or null.</summary>
@@ -190,8 +190,8 @@ public abstract record SqlReading
 
         /// <summary>
         /// Whether the checkpointer is idle or sleeping between pages, which shows that it has reloaded the
-        /// configuration. The checkpointer sets the shared flag that makes commits wait for standbys at all. Known only
-        /// if <see cref="SynchronousStandbyNames"/> is not empty.
+        /// configuration. This matters because no commit waits for a standby until the checkpointer has set a shared
+        /// flag. Known only if <see cref="SynchronousStandbyNames"/> is not empty.
         /// </summary>
         /// <remarks>See <c>SyncRepUpdateSyncStandbysDefined</c> in PostgreSQL's <c>syncrep.c</c>.</remarks>
         public bool IsCheckpointerIdle { get; init; }

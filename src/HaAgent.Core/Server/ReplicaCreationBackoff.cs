@@ -7,11 +7,11 @@ namespace HaAgent.Core.Server;
 /// <param name="Leader">The leader at the time of the last failure.</param>
 /// <param name="Backoff">The longest delay reached so far.</param>
 /// <param name="Delay">
-/// The delay after the last failure. It is shorter than the backoff if that attempt failed quickly.
+/// The delay after the last failure. It is shorter than <see cref="Backoff"/> if the last attempt failed quickly.
 /// </param>
 /// <remarks>
 /// Each attempt may cost the source a full base backup, so the delay doubles, up to ten minutes. An attempt that fails
-/// quickly costs little. It is retried soon and does not change the backoff.
+/// quickly costs little, so it is retried soon and does not change the backoff.
 /// </remarks>
 public readonly record struct ReplicaCreationBackoff(int Count, NodeName Leader, TimeSpan Backoff, TimeSpan Delay)
 {
@@ -33,8 +33,8 @@ public readonly record struct ReplicaCreationBackoff(int Count, NodeName Leader,
     }
 
     /// <summary>
-    /// Returns the delay before the next attempt: at least <c>loop_wait</c>, and exactly that if the leader has
-    /// changed.
+    /// Returns the delay before the next attempt. The delay is at least <c>loop_wait</c>, and drops to <c>loop_wait</c>
+    /// if the leader has changed.
     /// </summary>
     public TimeSpan GetDelay(NodeName leader, TimeSpan loopWait) =>
         leader == Leader && Delay > loopWait ? Delay : loopWait;

@@ -7,7 +7,7 @@ namespace HaAgent.Core.Server;
 public sealed record AboutToBecomeWritable(JobSpec Job) : NodeEvent;
 
 /// <summary>A job has ended.</summary>
-/// <param name="Settings">The settings in effect when it ended.</param>
+/// <param name="Settings">The settings in effect when the job ended.</param>
 public sealed record JobEnded(
     JobSpec Job,
     JobResult Result,
@@ -23,12 +23,14 @@ public sealed record FenceStarted(bool IsStartTimeout, Instant At) : NodeEvent;
 /// <summary>Fencing has finished, and the server can no longer accept writes.</summary>
 /// <param name="DuringDcsOutage">Whether the DCS was unavailable.</param>
 /// <param name="MayKeepLease">
-/// Whether the cause was a lease close to expiry. If the lease was renewed in the meantime, it remains valid.
+/// Whether the server was fenced only because the lease was about to expire. If the lease was renewed in the meantime,
+/// this node keeps it.
 /// </param>
 public sealed record FenceEnded(bool DuringDcsOutage, bool MayKeepLease, Instant At) : NodeEvent;
 
 /// <summary>
-/// A configuration is about to be applied. Even if that fails, the files may already contain the new values.
+/// An attempt to apply a configuration is starting. Even if the attempt fails, the files may then contain the new
+/// values.
 /// </summary>
 public sealed record ConfigurationStarted : NodeEvent;
 

@@ -7,7 +7,7 @@ namespace HaAgent.Core.Server;
 public sealed record ServerState
 {
     /// <summary>
-    /// The role that the server was last seen in, started in or promoted to. Used when the server cannot be queried.
+    /// The server's last known role, from a probe, a start or a promotion. Used when the server cannot be queried.
     /// </summary>
     public LocalRole Role { get; private init; } = LocalRole.Unknown;
 
@@ -20,7 +20,9 @@ public sealed record ServerState
     /// </summary>
     public bool MayBePromoting { get; private init; }
 
-    /// <summary>The postmaster that was last seen running, and its data directory when it was first seen.</summary>
+    /// <summary>
+    /// The postmaster that was last seen running, and the data directory that it was first seen with.
+    /// </summary>
     public (int Pid, FileIdentity Directory) LastPostmaster { get; private init; }
 
     /// <summary>
@@ -33,23 +35,27 @@ public sealed record ServerState
     public bool IsBeingFenced { get; private init; }
 
     /// <summary>
-    /// Whether the server was fenced during a DCS outage. It may then be restarted read-only, without an upstream
-    /// server.
+    /// Whether the server was fenced during a DCS outage. The server may then be restarted read-only, without an
+    /// upstream server.
     /// </summary>
     public bool WasFencedDuringDcsOutage { get; private init; }
 
-    /// <summary>Whether this agent stopped the server, so that a missing postmaster is not a crash.</summary>
+    /// <summary>
+    /// Whether a missing postmaster is expected and so is not a crash: this agent stopped the server, or found it
+    /// stopped at startup.
+    /// </summary>
     public bool WasStoppedByAgent { get; private init; }
 
-    /// <summary>The last failed start; null if there is none to back off from.</summary>
+    /// <summary>The last failed start; null if there was none, or if its backoff has been cleared.</summary>
     public StartFailure? LastStartFailure { get; private init; }
 
     /// <summary>
-    /// When this agent started the server as primary; null if it did not, or if that server has exited.
+    /// When this agent started the server as primary; null if the agent did not start a primary, or if that primary has
+    /// exited.
     /// </summary>
     public Instant? PrimaryStartedAt { get; private init; }
 
-    /// <summary>How many times in a row the primary has exited by itself within <c>ttl</c> of its start.</summary>
+    /// <summary>How many times in a row the primary has exited unexpectedly within <c>ttl</c> of its start.</summary>
     public int EarlyCrashCount { get; private init; }
 
     /// <summary>When creating or repairing the data directory last failed.</summary>
@@ -58,7 +64,8 @@ public sealed record ServerState
     public ReplicaCreationBackoff CreationBackoff { get; private init; }
 
     /// <summary>
-    /// Whether the server has answered a query since this agent started. A missing postmaster then indicates a crash.
+    /// Whether the server has responded to a probe since this agent started. Only then can a missing postmaster be
+    /// reported as a crash.
     /// </summary>
     public bool HasAnswered { get; private init; }
 
@@ -69,7 +76,7 @@ public sealed record ServerState
     public ImmutableArray<PendingParameter> PendingRestart { get; private init; } = [];
 
     /// <summary>
-    /// The configuration last applied to the running server; null if none was applied since its start.
+    /// The configuration last applied to the running server; null if none was applied since the server started.
     /// </summary>
     public AppliedConfiguration? Applied { get; private init; }
 
@@ -77,8 +84,8 @@ public sealed record ServerState
     public Instant? UpstreamChangedAt { get; private init; }
 
     /// <summary>
-    /// The number of reload requests that the running server reflects, including those before its start. Null if the
-    /// agent found the server already running.
+    /// How many of the operator's reload requests the running server has applied. A start applies all earlier requests.
+    /// Null if the agent found the server already running and has not reloaded it yet.
     /// </summary>
     public long? AppliedReloadCount { get; private init; }
 
@@ -87,7 +94,8 @@ public sealed record ServerState
 
     /// <summary>Records that the agent found a running server at startup.</summary>
     /// <param name="mayBePromoting">
-    /// Whether the server appears to be a standby although the lease guard has a deadline for a primary.
+    /// Whether a promotion may be in progress: the server is not known to be primary, but the previous agent process
+    /// had armed the lease guard for a primary.
     /// </param>
     internal ServerState FoundRunning(bool mayBePromoting) => this with { MayBePromoting = mayBePromoting };
 
@@ -103,7 +111,7 @@ public sealed record ServerState
         {
             LastPostmaster = (pid, directory),
             IsDirectoryReplaced = false,
-            // a new postmaster has read all parameters
+            // A new postmaster has read all parameters, so no restart is pending.
             PendingRestart = LastPostmaster.Pid == pid ? PendingRestart : [],
         };
     }
@@ -132,8 +140,8 @@ public sealed record ServerState
         };
 
     /// <summary>
-    /// Records the exit of a primary that this agent started. Early exits are counted, because a primary in a crash
-    /// loop must not keep the leader lock forever.
+    /// Records the exit of a primary that this agent started. Crashes within <paramref name="minUptime"/> of the start
+    /// are counted, because a primary in a crash loop must not keep the leader lock forever.
     /// </summary>
     internal ServerState AfterPrimaryExit(Instant at, TimeSpan minUptime)
     {
@@ -224,7 +232,9 @@ public sealed record ServerState
             WasStoppedByAgent = true,
         };
 
-    /// <summary>Records that this node is the leader, so an earlier fence no longer matters.</summary>
+    /// <summary>
+    /// Records that this node holds the leader lock, so that an earlier fencing during a DCS outage no longer matters.
+    /// </summary>
     internal ServerState AsLeader() => this with { WasFencedDuringDcsOutage = false };
 
     internal ServerState RepairFailed(Instant at) => this with { RepairFailedAt = at };
@@ -239,7 +249,8 @@ public sealed record ServerState
     internal ServerState WithoutRepairBackoff() => this with { RepairFailedAt = null };
 
     /// <summary>
-    /// Marks the applied configuration as uncertain, because the files may change even if the attempt fails.
+    /// Marks the applied configuration as possibly stale. Called when the configuration files may change, even if the
+    /// change then fails.
     /// </summary>
     internal ServerState ConfigurationStarted() =>
         this with

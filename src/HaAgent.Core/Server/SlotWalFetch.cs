@@ -1,6 +1,8 @@
 namespace HaAgent.Core.Server;
 
-/// <summary>Whether a replica has the WAL from the <c>restart_lsn</c> of its copy of a logical slot onwards.</summary>
+/// <summary>
+/// Whether a replica has the WAL that its copy of a logical slot needs, which starts at the slot's <c>restart_lsn</c>.
+/// </summary>
 public enum SlotWalState
 {
     /// <summary>The check failed, or the replica has not yet replayed up to the slot's position.</summary>
@@ -12,7 +14,7 @@ public enum SlotWalState
     /// <summary>Segments are missing, and the primary still has them.</summary>
     Fetching,
 
-    /// <summary>Segments are missing that the primary does not have either.</summary>
+    /// <summary>Segments are missing, and the primary does not have them either.</summary>
     Unavailable,
 }
 

@@ -2,10 +2,12 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Server;
 
-/// <summary>Decides whether the promotion of a standby leader could lose commits of the source cluster.</summary>
+/// <summary>
+/// Decides whether promoting a standby cluster could lose commits of its source, the cluster that it replicates from.
+/// </summary>
 /// <remarks>
-/// Equal positions prove nothing: a standby of the source may follow a primary that is idle for a moment. The evidence
-/// that the primary has stopped is its shutdown checkpoint at the end of the local WAL.
+/// Equal positions prove nothing: a standby of the source may follow a primary that is idle for a moment. Only a
+/// shutdown checkpoint at the end of the local WAL shows that the source's primary has stopped.
 /// </remarks>
 internal static class SourceLossCheck
 {
@@ -38,7 +40,9 @@ internal static class SourceLossCheck
         return survey.EndsWithShutdown ? null : DescribeMissingShutdown(survey);
     }
 
-    /// <summary>The standby of the source with the most WAL, if it has more than the local server.</summary>
+    /// <summary>
+    /// Returns the source's standby with the most WAL; null unless that standby is ahead of the local server.
+    /// </summary>
     public static SourceHost? FindHostAhead(SourceSurvey survey) =>
         survey
             .Hosts.Where(host => host.State == SourceHostState.Standby && host.Position > survey.Received)
@@ -47,11 +51,13 @@ internal static class SourceLossCheck
     public static SourceHost? FindHost(SourceSurvey survey, SourceHostState state) =>
         survey.Hosts.FirstOrDefault(host => host.State == state);
 
-    /// <summary>Finds a host that cannot be queried and may have been started as primary after the shutdown.</summary>
+    /// <summary>
+    /// Finds a host that cannot be queried and may have been started as primary after the source shut down.
+    /// </summary>
     private static SourceHost? FindUnaccountedHost(SourceSurvey survey)
     {
-        // A standby of the source would follow such a primary and show its WAL. If one answers, an unreachable host
-        // therefore does not block the promotion.
+        // A standby of the source would follow such a primary and report its WAL. So if a standby responds, an
+        // unreachable host does not block the promotion.
         var hasWitness = FindHost(survey, SourceHostState.Standby) is not null;
         return FindHost(survey, SourceHostState.Rejected)
             ?? (hasWitness ? null : FindHost(survey, SourceHostState.Unreachable));

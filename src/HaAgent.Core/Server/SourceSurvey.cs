@@ -3,10 +3,17 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Server;
 
-/// <summary>The state of the cluster that a standby cluster replicates from, and of the local WAL.</summary>
-/// <param name="Hosts">One for each entry of <c>standby_cluster.host</c>. Empty if WAL comes from an archive.</param>
-/// <param name="Received">The end of the local WAL, read after the hosts. Unknown if the server did not answer.</param>
-/// <param name="EndsWithShutdown">The last local record is a shutdown checkpoint. False if that is unknown.</param>
+/// <summary>
+/// The state of a standby cluster's source (the cluster that it replicates from), together with the end of the local
+/// WAL.
+/// </summary>
+/// <param name="Hosts">
+/// One result for each entry of <c>standby_cluster.host</c>. Empty if WAL comes from an archive.
+/// </param>
+/// <param name="Received">
+/// The end of the local WAL, read after the hosts were queried. Unknown if the local server did not respond.
+/// </param>
+/// <param name="EndsWithShutdown">Whether the last local WAL record is known to be a shutdown checkpoint.</param>
 public sealed record SourceSurvey(ImmutableArray<SourceHost> Hosts, Lsn Received, bool EndsWithShutdown);
 
 /// <summary>The result of querying one host of the source cluster.</summary>

@@ -3,9 +3,10 @@ using HaAgent.Core.Model;
 namespace HaAgent.Core.Server;
 
 /// <summary>
-/// Tracks whether a replica is still receiving WAL, by sampling its LSN about once per <c>loop_wait</c>.
+/// A sample of a replica's LSN. One is taken about every <c>loop_wait</c>, to detect whether the replica still receives
+/// WAL.
 /// </summary>
-/// <param name="At">When the sample was queried.</param>
+/// <param name="At">When the server was queried.</param>
 /// <param name="HasMoved">Whether the LSN has advanced since the previous sample.</param>
 public sealed record WalMovement(Instant At, Lsn Position, bool HasMoved)
 {

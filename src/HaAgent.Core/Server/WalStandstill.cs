@@ -2,7 +2,7 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Server;
 
-/// <summary>The WAL position of a replica, and the time of the first probe that showed it.</summary>
+/// <summary>A replica's current WAL position, and when a probe first showed that position.</summary>
 public sealed record WalStandstill(Lsn Position, Instant Since)
 {
     internal static WalStandstill Update(WalStandstill? previous, SqlReading.Answered sql) =>

@@ -22,7 +22,8 @@ public sealed record LoopStatistics
     public long InternalErrors { get; init; }
 
     /// <summary>
-    /// The phases that this node performed in its last successful leader change, in order. Empty if there was none.
+    /// The durations of the phases that this node performed in its last successful leader change, in order. Empty if
+    /// there was no leader change.
     /// </summary>
     public ImmutableArray<HandoverPhaseTiming> LastHandover { get; init; } = [];
 }
@@ -30,8 +31,11 @@ public sealed record LoopStatistics
 /// <summary>The duration of one phase of a leader change.</summary>
 public readonly record struct HandoverPhaseTiming(HandoverPhase Phase, TimeSpan Duration);
 
-/// <summary>A phase of a leader change. The old leader performs the first three, and the new leader the rest.</summary>
-/// <remarks>The lowercase member names are published as metric labels.</remarks>
+/// <summary>
+/// A phase of a leader change. The old leader performs the first three phases, and the new leader performs the rest.
+/// Each phase begins when the previous one ends, unless noted otherwise.
+/// </summary>
+/// <remarks>The names of these values are published in lowercase as metric labels.</remarks>
 public enum HandoverPhase
 {
     /// <summary>From the decision to switch over until PostgreSQL has shut down cleanly.</summary>

@@ -26,8 +26,8 @@ public sealed record NodeStatus
     public required Instant ValidUntil { get; init; }
 
     /// <summary>
-    /// Until when this node is the leader. The value is in the past for other nodes, and <see cref="Instant.Never"/>
-    /// for the leader during a pause.
+    /// Until when this node is the leader. The value is in the past if this node is not the leader, and
+    /// <see cref="Instant.Never"/> for the leader during a pause.
     /// </summary>
     public required Instant LeaderUntil { get; init; }
 
@@ -39,7 +39,10 @@ public sealed record NodeStatus
     public required PostgresReading Postgres { get; init; }
     public required HaSettings Settings { get; init; }
 
-    /// <summary>Whether this primary is running on failsafe acknowledgements, or this node has given one.</summary>
+    /// <summary>
+    /// Whether failsafe mode is in use: this node is a primary that the other members have acknowledged during a DCS
+    /// outage, or it has acknowledged such a primary.
+    /// </summary>
     public bool IsFailsafeActive { get; init; }
 
     /// <summary>
@@ -48,7 +51,9 @@ public sealed record NodeStatus
     /// </summary>
     public bool WithholdsPosition { get; init; }
 
-    /// <summary>The timeline of the last leader that this node knows of, even if the DCS has lost it.</summary>
+    /// <summary>
+    /// The timeline of the last leader that this node knows of, even if the DCS has lost that information.
+    /// </summary>
     public Timeline ClusterTimeline { get; init; }
 
     /// <summary>
@@ -62,7 +67,8 @@ public sealed record NodeStatus
     public bool AreCommitsDelayed { get; init; }
 
     /// <summary>
-    /// The current DCS snapshot, or null while the DCS is unavailable. Statements about leadership use only this one.
+    /// The current DCS snapshot, or null while the DCS is unavailable. Responses about leadership use only this
+    /// snapshot, never <see cref="LastCluster"/>.
     /// </summary>
     public ClusterState? Cluster { get; init; }
 
@@ -73,8 +79,8 @@ public sealed record NodeStatus
     public Instant LastClusterUntil { get; init; }
 
     /// <summary>
-    /// The last replication state that the running server reported, kept while it does not respond. Null if it is
-    /// unknown or the server does not replicate.
+    /// The last replication state that the running server reported. The value is kept while the server does not
+    /// respond. Null if the state is unknown or the server does not replicate.
     /// </summary>
     public string? LastReplicationState { get; init; }
 
@@ -97,7 +103,7 @@ public sealed record NodeStatus
     /// <summary>A message about a problem that the agent cannot fix or has not fixed yet, or null.</summary>
     public string? Problem { get; init; }
 
-    /// <summary>The id of the rule that made the last decision.</summary>
+    /// <summary>The ID of the rule that made the last decision.</summary>
     public string RuleId { get; init; } = "";
 
     /// <summary>The reason for the last decision, as it appears in the log.</summary>
@@ -129,7 +135,9 @@ public sealed record NodeStatus
     public bool IsStale(Instant at) => at >= ValidUntil;
 }
 
-/// <summary>Holds the latest <see cref="NodeStatus"/>. The HA loop replaces it, and any thread may read it.</summary>
+/// <summary>
+/// Holds the latest <see cref="NodeStatus"/>. The HA loop replaces the status, and any thread may read it.
+/// </summary>
 public sealed class StatusCache
 {
     private volatile NodeStatus? _latest;

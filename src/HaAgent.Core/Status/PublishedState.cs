@@ -92,19 +92,19 @@ public static class PublishedState
     }
 
     /// <summary>
-    /// Returns whether this former primary may have rows that the running primary lacks. It is reported as
+    /// Returns whether this former primary may have rows that the running primary lacks. Such a server is reported as
     /// <c>starting</c> until it streams from that primary or has passed the divergence check.
     /// </summary>
     internal static bool MayHoldLostRows(NodeView view) =>
         IsUncheckedFormerPrimary(view) && view.IsLeaderRunningPrimary();
 
     /// <summary>
-    /// Returns whether this former primary must not serve reads. That begins as soon as another member holds the lock,
-    /// because a new primary accepts writes before it publishes its role.
+    /// Returns whether this former primary must not serve reads. The restriction begins as soon as another member holds
+    /// the lock, because a new primary accepts writes before it publishes its role.
     /// </summary>
     /// <remarks>
-    /// The state stays <c>running</c> in that interval, because the new leader may still fail and this server must then
-    /// be a candidate.
+    /// Until the new leader publishes its role, this server's state stays <c>running</c>, because the new leader may
+    /// still fail and this server must then be a candidate.
     /// </remarks>
     internal static bool IsUnsafeForReads(NodeView view) =>
         IsUncheckedFormerPrimary(view) && view.HasOtherLeader() && view.GetRemotePrimary() is null;
@@ -125,7 +125,9 @@ public static class PublishedState
         return hasCrashed ? PostgresState.Crashed : PostgresState.Stopped;
     }
 
-    /// <summary>The control file records a clean shutdown regardless of who stopped the server.</summary>
+    /// <summary>
+    /// Returns whether the control file shows a clean shutdown, whether or not the agent stopped the server.
+    /// </summary>
     private static bool HasShutDownCleanly(NodeView view) =>
         view.Directory() is { State: ControlState.ShutDown or ControlState.ShutDownInRecovery };
 }

@@ -4,12 +4,12 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Core.Threading;
 
 /// <summary>
-/// Catches unexpected exceptions in work that neither the lease nor fencing depends on, so that a bug there does not
-/// stop a healthy primary. Use it only on the loop thread.
+/// Catches unexpected exceptions in work that neither the lease nor fencing depends on, so that a bug in such work does
+/// not stop a healthy primary. Use this class only on the loop thread.
 /// </summary>
 /// <remarks>
-/// Each activity has its own backoff, which doubles from 1 s to 30 s. An exception during the backoff is counted but
-/// not logged. Callers that repeat I/O wait for the backoff first. See docs/adr/0036-fault-barrier.md.
+/// Each named activity has its own backoff, which doubles from 1 s to 30 s. An exception during the backoff is counted
+/// but not logged. Callers that retry I/O wait for the backoff first. See docs/adr/0036-fault-barrier.md.
 /// </remarks>
 internal sealed partial class FaultBarrier(TimeProvider clock, ILogger logger)
 {
@@ -96,7 +96,7 @@ internal sealed partial class FaultBarrier(TimeProvider clock, ILogger logger)
         InternalError(logger, activity, exception);
     }
 
-    /// <summary>Returns the time until the activity should be retried; zero if it has not failed.</summary>
+    /// <summary>Returns the time until the activity should be retried; zero if no backoff is in effect.</summary>
     public TimeSpan GetBackoff(string activity) =>
         _backoffs.TryGetValue(activity, out var last) && Now < last.Until ? last.Until - Now : TimeSpan.Zero;
 

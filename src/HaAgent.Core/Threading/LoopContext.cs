@@ -33,7 +33,9 @@ public class LoopContext : SynchronizationContext, IDisposable
 
     public override SynchronizationContext CreateCopy() => this;
 
-    /// <summary>Runs <paramref name="main"/> and its continuations on the calling thread until it completes.</summary>
+    /// <summary>
+    /// Runs <paramref name="main"/> and its continuations on the calling thread until its task completes.
+    /// </summary>
     /// <remarks>An exception from <paramref name="main"/> is rethrown.</remarks>
     public void Run(Func<Task> main)
     {

@@ -2,10 +2,12 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Threading;
 
-/// <summary>An auto-reset signal that wakes the loop. Any thread may set it, and repeated calls count as one.</summary>
+/// <summary>
+/// An auto-reset signal that wakes the loop. Any thread may set the signal, and repeated calls count as one.
+/// </summary>
 /// <remarks>
-/// The thread that sets the signal, or the timer thread, posts the continuation directly to the event loop. The thread
-/// pool may be exhausted, so this class avoids <c>Task.WhenAny</c> and <c>Task.Delay</c>, which depend on it.
+/// The thread that sets the signal, or the timer thread, posts the continuation directly to the event loop. This class
+/// avoids <c>Task.WhenAny</c> and <c>Task.Delay</c>, because they depend on the thread pool, which may be exhausted.
 /// </remarks>
 internal sealed class WakeUp
 {

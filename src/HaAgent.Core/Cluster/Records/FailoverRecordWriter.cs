@@ -13,7 +13,7 @@ public static class FailoverRecordWriter
     public const string Cleared = "{}";
 
     /// <summary>
-    /// The name of a field in this record and in the body of <c>POST /switchover</c>. Patroni ignores it.
+    /// The name of a field in this record and in the body of <c>POST /switchover</c>. Patroni ignores the field.
     /// </summary>
     public const string AllowSlotLoss = "allow_slot_loss";
 

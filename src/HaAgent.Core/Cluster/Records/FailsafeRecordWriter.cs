@@ -5,8 +5,8 @@ using HaAgent.Core.Model;
 namespace HaAgent.Core.Cluster.Records;
 
 /// <summary>
-/// Serializes the <c>/failsafe</c> key, which lists the members that the leader must contact during a DCS outage, and
-/// the request that the leader sends to them.
+/// Serializes the <c>/failsafe</c> key and the body of <c>POST /failsafe</c>. The key lists the members to which the
+/// leader must send that request during a DCS outage.
 /// </summary>
 public static class FailsafeRecordWriter
 {
