@@ -1,6 +1,7 @@
-using System.Collections.Concurrent;
 using HaAgent.Configuration.Options;
 using Serilog.Core;
+using Serilog.Events;
+using Serilog.Extensions.Logging;
 using Serilog.Formatting;
 
 namespace HaAgent.Logging;
@@ -15,7 +16,7 @@ namespace HaAgent.Logging;
 /// </remarks>
 internal sealed class AgentLog : ILoggerFactory, ILoggerProvider
 {
-    private readonly ConcurrentDictionary<string, CategoryLogger> _loggers = new();
+    private readonly Dictionary<string, (ILogger Logger, LoggingLevelSwitch Level)> _categories = [];
     private readonly LostRecordCounter _lost = new();
     private readonly TimeProvider _clock;
     private readonly Func<LogOptions, ITextFormatter, ILogEventSink> _createSink;
@@ -45,8 +46,20 @@ internal sealed class AgentLog : ILoggerFactory, ILoggerProvider
     /// <summary>The number of records that could not be written since the agent started.</summary>
     public long RecordsLost => _lost.Count;
 
-    public ILogger CreateLogger(string categoryName) =>
-        _loggers.GetOrAdd(categoryName, name => new CategoryLogger(name, _clock, () => _pipeline));
+    public ILogger CreateLogger(string categoryName)
+    {
+        lock (_lock)
+        {
+            if (!_categories.TryGetValue(categoryName, out var category))
+            {
+                var level = new LoggingLevelSwitch(FindLevel(categoryName));
+                category = (LogRecord.CreateLogger(categoryName, _clock, Enqueue, level), level);
+                _categories.Add(categoryName, category);
+            }
+
+            return category.Logger;
+        }
+    }
 
     public void AddProvider(ILoggerProvider provider) =>
         throw new NotSupportedException("AgentLog does not support providers; pass a sink to its constructor.");
@@ -70,6 +83,11 @@ internal sealed class AgentLog : ILoggerFactory, ILoggerProvider
                 options.Directory == previousOptions.Directory ? previous : null,
                 out warning
             );
+            foreach (var (name, category) in _categories)
+            {
+                category.Level.MinimumLevel = FindLevel(name);
+            }
+
             previous.BeginClose();
             _retiredPipelines.RemoveAll(pipeline => pipeline.CloseAndWait(TimeSpan.Zero));
             _retiredPipelines.Add(previous);
@@ -111,6 +129,19 @@ internal sealed class AgentLog : ILoggerFactory, ILoggerProvider
         {
             Close(TimeSpan.FromSeconds(1));
         }
+    }
+
+    private LogEventLevel FindLevel(string category) =>
+        LevelConvert.ToSerilogLevel(LoggerNames.FindLevel(_pipeline.Options, category));
+
+    private void Enqueue(LogEvent record)
+    {
+        // Retry if a reload has replaced the pipeline in the meantime.
+        LogPipeline pipeline;
+        do
+        {
+            pipeline = _pipeline;
+        } while (!pipeline.TryWrite(record) && pipeline != _pipeline);
     }
 
     private ILogEventSink CreateDefaultSink(LogOptions options, ITextFormatter format) =>

@@ -40,7 +40,7 @@ internal sealed class JsonFormat : RecordFormat
     {
         var line = new JsonObject();
         var recordFields = record
-            .Fields.Select(field => (Name: ToSnakeCase(field.Key), field.Value))
+            .Fields.Select(field => (Name: ToSnakeCase(field.Name), field.Value))
             .Append((RecordAttributes.EventId, record.EventId))
             .ToList();
         foreach (var (name, key, value) in _attributes)

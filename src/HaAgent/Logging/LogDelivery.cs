@@ -37,7 +37,7 @@ internal sealed class LogDelivery(
         if (problem != _lastProblem)
         {
             _lastProblem = problem;
-            LoggingLog.WriteFailed(new DirectLogger(clock, report => fallbackSink?.Emit(report)), problem);
+            LoggingLog.WriteFailed(CreateDirectLogger(report => fallbackSink?.Emit(report)), problem);
         }
 
         fallbackSink?.Emit(logEvent);
@@ -69,7 +69,7 @@ internal sealed class LogDelivery(
             return;
         }
 
-        LoggingLog.RecordsLost(new DirectLogger(clock, WriteReport), count);
+        LoggingLog.RecordsLost(CreateDirectLogger(WriteReport), count);
 
         void WriteReport(LogEvent report)
         {
@@ -81,11 +81,6 @@ internal sealed class LogDelivery(
     }
 
     /// <summary>Bypasses the queue, for messages about the log itself.</summary>
-    private sealed class DirectLogger(TimeProvider clock, Action<LogEvent> write)
-        : RecordLogger(LoggingLog.Category, clock)
-    {
-        public override bool IsEnabled(LogLevel logLevel) => true;
-
-        protected override void Write(Func<bool, LogEvent> createRecord) => write(createRecord(true));
-    }
+    private ILogger CreateDirectLogger(Action<LogEvent> write) =>
+        LogRecord.CreateLogger(LoggingLog.Category, clock, write);
 }

@@ -8,8 +8,8 @@ using Serilog.Sinks.Async;
 namespace HaAgent.Logging;
 
 /// <summary>
-/// The Serilog pipeline for one version of the <c>log</c> settings: level filters, a bounded queue with a writer
-/// thread, and a sink.
+/// The Serilog pipeline for one version of the <c>log</c> settings: a bounded queue with a writer thread, and a
+/// sink.
 /// </summary>
 /// <remarks>A reload creates a new pipeline. The old one writes its remaining records and closes.</remarks>
 internal sealed class LogPipeline : IAsyncLogEventSinkMonitor
@@ -40,7 +40,8 @@ internal sealed class LogPipeline : IAsyncLogEventSinkMonitor
         var delivery = new LogDelivery(sink, fallbackSink, lost, clock, () =>
             predecessor?.CloseAndWait(Timeout.InfiniteTimeSpan)
         );
-        _logger = ConfigureLevels(options)
+        _logger = new LoggerConfiguration()
+            .MinimumLevel.Is(LevelAlias.Minimum)
             .WriteTo.Async(
                 queue => queue.Sink(new HeartbeatFilter(options, delivery)),
                 options.MaxQueueSize,
@@ -52,11 +53,6 @@ internal sealed class LogPipeline : IAsyncLogEventSinkMonitor
     }
 
     public LogOptions Options { get; }
-
-    public Serilog.ILogger Logger => _logger;
-
-    /// <summary>Whether the format outputs the message parameters as separate fields.</summary>
-    public bool WritesFields => Options.IsJson;
 
     /// <summary>The number of records waiting to be written.</summary>
     public int QueueLength => _queue?.Count ?? 0;
@@ -70,9 +66,8 @@ internal sealed class LogPipeline : IAsyncLogEventSinkMonitor
     void IAsyncLogEventSinkMonitor.StopMonitoring(IAsyncLogEventSinkInspector inspector) { }
 
     /// <summary>Queues a record, or counts it as dropped if the queue is full.</summary>
-    /// <param name="logger">A logger derived from <see cref="Logger"/>.</param>
     /// <returns>False if the pipeline is closed.</returns>
-    public bool TryWrite(Serilog.ILogger logger, LogEvent record)
+    public bool TryWrite(LogEvent record)
     {
         Interlocked.Increment(ref _activeWriters);
         try
@@ -82,7 +77,7 @@ internal sealed class LogPipeline : IAsyncLogEventSinkMonitor
                 return false;
             }
 
-            logger.Write(record);
+            _logger.Write(record);
             return true;
         }
         finally
@@ -121,24 +116,5 @@ internal sealed class LogPipeline : IAsyncLogEventSinkMonitor
         SpinWait.SpinUntil(() => Volatile.Read(ref _activeWriters) == 0);
         _logger.Dispose();
         _lost.Unregister(this);
-    }
-
-    private static LoggerConfiguration ConfigureLevels(LogOptions options)
-    {
-        var general = LogRecord.ToSerilogLevel(options.Level);
-        var configuration = new LoggerConfiguration()
-            // Below Warning, the messages of .NET itself are of no use to operators.
-            .MinimumLevel.Is(general > LogEventLevel.Warning ? general : LogEventLevel.Warning)
-            .MinimumLevel.Override("HaAgent", general);
-        foreach (var (name, level) in options.Loggers)
-        {
-            // Ignore the names of Patroni loggers that have no equivalent here.
-            if (LoggerNames.FindCategory(name) is { } category)
-            {
-                configuration.MinimumLevel.Override(category, LogRecord.ToSerilogLevel(level));
-            }
-        }
-
-        return configuration;
     }
 }

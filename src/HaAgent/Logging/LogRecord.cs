@@ -1,90 +1,93 @@
+using System.Globalization;
 using HaAgent.Core.Formats;
+using Serilog;
 using Serilog.Core;
 using Serilog.Events;
-using Serilog.Parsing;
+using Serilog.Extensions.Logging;
+using Serilog.Formatting.Display;
+using ILogger = Microsoft.Extensions.Logging.ILogger;
 
 namespace HaAgent.Logging;
 
-/// <summary>Creates Serilog events, and provides typed access to the properties stored in them.</summary>
-/// <remarks>
-/// The message is formatted by Microsoft.Extensions.Logging when the event is created. Serilog's templates would quote
-/// strings, which would break tools that search the log for Patroni's messages.
-/// </remarks>
+/// <summary>Creates loggers that produce Serilog events, and reads the properties of those events.</summary>
 internal static class LogRecord
 {
-    private const string OriginalFormatKey = "{OriginalFormat}";
-    private const string EventIdName = "#event";
-    private const string ThreadIdName = "#thread";
-    private const string ThreadNameName = "#threadName";
-    private const string FieldsName = "#fields";
+    private const string EventIdName = "EventId";
+    private const string OriginName = "#origin";
 
-    /// <param name="withFields">Whether to keep the message parameters as separate fields.</param>
-    public static LogEvent Create<TState>(
-        DateTimeOffset timestamp,
-        LogLevel level,
+    // Without "l", Serilog quotes strings, which would break tools that search the log for Patroni's messages.
+    private static readonly MessageTemplateTextFormatter MessageFormat = new(
+        "{Message:l}",
+        CultureInfo.InvariantCulture
+    );
+
+    /// <param name="write">Receives each event on the thread that logs it. Serilog discards its exceptions.</param>
+    /// <param name="level">The minimum level; null passes all levels.</param>
+    public static ILogger CreateLogger(
         string category,
-        EventId id,
-        TState state,
-        Exception? exception,
-        Func<TState, Exception?, string> formatter,
-        bool withFields
+        TimeProvider clock,
+        Action<LogEvent> write,
+        LoggingLevelSwitch? level = null
     )
     {
-        // Messages may quote untrusted text. Indent continuation lines, so that such text cannot forge a log record.
-        var message = PrintableText
-            .Escape(formatter(state, exception), keep: "\n\t")
-            .Replace("\n", "\n    ", StringComparison.Ordinal);
-        List<LogEventProperty> properties =
-        [
-            new(Constants.SourceContextPropertyName, new ScalarValue(category)),
-            new(EventIdName, new ScalarValue(id.Id)),
-            new(ThreadIdName, new ScalarValue(Environment.CurrentManagedThreadId)),
-            new(ThreadNameName, new ScalarValue(Thread.CurrentThread.Name ?? "")),
-        ];
-        if (withFields && state is IReadOnlyList<KeyValuePair<string, object?>> values)
-        {
-            properties.Add(
-                new(FieldsName, new ScalarValue(values.Where(value => value.Key != OriginalFormatKey).ToArray()))
-            );
-        }
-
-        return new LogEvent(
-            timestamp,
-            ToSerilogLevel(level),
-            exception,
-            new MessageTemplate(message, [new TextToken(message)]),
-            properties
-        );
+        var logger = new LoggerConfiguration()
+            .MinimumLevel.ControlledBy(level ?? new LoggingLevelSwitch(LevelAlias.Minimum))
+            .WriteTo.Sink(new OriginSink(clock, write))
+            .CreateLogger();
+        return new SerilogLoggerProvider(logger).CreateLogger(category);
     }
-
-    public static LogEventLevel ToSerilogLevel(LogLevel level) =>
-        level switch
-        {
-            LogLevel.Critical or LogLevel.None => LogEventLevel.Fatal,
-            LogLevel.Error => LogEventLevel.Error,
-            LogLevel.Warning => LogEventLevel.Warning,
-            LogLevel.Information => LogEventLevel.Information,
-            LogLevel.Debug => LogEventLevel.Debug,
-            _ => LogEventLevel.Verbose,
-        };
 
     extension(LogEvent logEvent)
     {
-        public string MessageText => logEvent.MessageTemplate.Text;
+        public string MessageText => GetOrigin(logEvent).Message;
 
-        public string Category => (string)GetProperty(logEvent, Constants.SourceContextPropertyName)!;
+        /// <summary>The time on the agent's clock. Serilog's own timestamp always uses the system clock.</summary>
+        public DateTimeOffset LoggedAt => GetOrigin(logEvent).LoggedAt;
 
-        public int EventId => (int)GetProperty(logEvent, EventIdName)!;
+        public int ThreadId => GetOrigin(logEvent).ThreadId;
 
-        public int ThreadId => (int)GetProperty(logEvent, ThreadIdName)!;
+        public string ThreadName => GetOrigin(logEvent).ThreadName;
 
-        public string ThreadName => (string)GetProperty(logEvent, ThreadNameName)!;
+        public string Category => (string)Unwrap(logEvent.Properties[Constants.SourceContextPropertyName])!;
 
-        /// <summary>The message parameters by name; empty if the log format does not output them.</summary>
-        public KeyValuePair<string, object?>[] Fields =>
-            (KeyValuePair<string, object?>[]?)GetProperty(logEvent, FieldsName) ?? [];
+        /// <summary>The event id; 0 if the message has none.</summary>
+        public int EventId =>
+            logEvent.Properties.GetValueOrDefault(EventIdName)
+                is StructureValue { Properties: [{ Value: ScalarValue { Value: int id } }, ..] }
+                ? id
+                : 0;
+
+        /// <summary>The message parameters, in order.</summary>
+        public IEnumerable<(string Name, object? Value)> Fields =>
+            logEvent
+                .Properties.Where(property =>
+                    property.Key is not (Constants.SourceContextPropertyName or EventIdName or OriginName)
+                )
+                .Select(property => (property.Key, Unwrap(property.Value)));
     }
 
-    private static object? GetProperty(LogEvent logEvent, string name) =>
-        logEvent.Properties.TryGetValue(name, out var value) ? ((ScalarValue)value).Value : null;
+    private static Origin GetOrigin(LogEvent logEvent) => (Origin)Unwrap(logEvent.Properties[OriginName])!;
+
+    private static object? Unwrap(LogEventPropertyValue value) => value is ScalarValue scalar ? scalar.Value : value;
+
+    /// <summary>What is captured on the logging thread, before the record is queued.</summary>
+    private sealed record Origin(string Message, DateTimeOffset LoggedAt, int ThreadId, string ThreadName);
+
+    private sealed class OriginSink(TimeProvider clock, Action<LogEvent> write) : ILogEventSink
+    {
+        public void Emit(LogEvent logEvent)
+        {
+            using var text = new StringWriter(CultureInfo.InvariantCulture);
+            MessageFormat.Format(logEvent, text);
+
+            // Messages may quote untrusted text. Indent continuation lines, so that such text cannot forge a record.
+            var message = PrintableText
+                .Escape(text.ToString(), keep: "\n\t")
+                .Replace("\n", "\n    ", StringComparison.Ordinal);
+            var thread = Thread.CurrentThread;
+            var origin = new Origin(message, clock.GetUtcNow(), thread.ManagedThreadId, thread.Name ?? "");
+            logEvent.AddOrUpdateProperty(new LogEventProperty(OriginName, new ScalarValue(origin)));
+            write(logEvent);
+        }
+    }
 }

@@ -21,17 +21,17 @@ internal sealed class RecordAttributes(LogOptions options)
     public Func<LogEvent, object>? Find(string name) =>
         name switch
         {
-            "asctime" => record => LogTime.Render(record.Timestamp, options.DateFormat),
-            "created" => record => (record.Timestamp - DateTimeOffset.UnixEpoch).TotalSeconds,
+            "asctime" => record => LogTime.Render(record.LoggedAt, options.DateFormat),
+            "created" => record => (record.LoggedAt - DateTimeOffset.UnixEpoch).TotalSeconds,
             "levelname" => record => LevelName(record.Level),
             "levelno" => record => LevelNumber(record.Level),
             "message" => FormatMessage,
-            "msecs" => record => record.Timestamp.Millisecond,
+            "msecs" => record => record.LoggedAt.Millisecond,
             "name" or "module" or "filename" or "pathname" or "funcName" => record => record.Category,
             "lineno" => _ => 0,
             "process" => _ => Environment.ProcessId,
             "processName" => _ => "haagent",
-            "relativeCreated" => record => (record.Timestamp - StartTime).TotalMilliseconds,
+            "relativeCreated" => record => (record.LoggedAt - StartTime).TotalMilliseconds,
             "thread" => record => record.ThreadId,
             "threadName" => record => record.ThreadName,
             EventId => record => record.EventId,

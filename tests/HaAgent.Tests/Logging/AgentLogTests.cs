@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Net;
 using HaAgent.Configuration.Options;
 using HaAgent.Logging;
 using HaAgent.Testing;
@@ -164,6 +165,41 @@ public class AgentLogTests
         core.LogInformation("core info again");
         Assert.True(log.Close(TimeSpan.FromSeconds(20)));
         Assert.Equal(["dcs debug", "core info again"], sink.Lines);
+    }
+
+    [Theory]
+    [InlineData("HaAgent.Postgres", LogLevel.Debug)]
+    [InlineData("HaAgent.Postgres.Postmaster", LogLevel.Error)]
+    [InlineData("HaAgent.PostgresTools", LogLevel.Information)]
+    [InlineData("Microsoft.Hosting.Lifetime", LogLevel.Warning)]
+    public void UsesLevelOfMostSpecificLogger(string category, LogLevel expected)
+    {
+        var levels = ImmutableDictionary<string, LogLevel>
+            .Empty.Add("patroni.postgresql", LogLevel.Debug)
+            .Add("patroni.postmaster", LogLevel.Error)
+            .Add("kazoo", LogLevel.Critical);
+        using var log = new BlockableSink().CreateLog(new() { Loggers = levels });
+
+        Assert.Equal(expected, Enum.GetValues<LogLevel>().First(log.CreateLogger(category).IsEnabled));
+    }
+
+    [Fact]
+    public void RendersParametersWithoutQuotes()
+    {
+        var sink = new BlockableSink();
+        using var log = sink.CreateLog(new() { Format = "%(message)s" });
+        log.CreateLogger("HaAgent.Core")
+            .LogInformation(
+                "{{{Slots}}} {Lease:x} {Seconds:0.00} {Flag} {Day} {Address}",
+                "a, \"{b}\"",
+                255L,
+                1.5,
+                true,
+                DayOfWeek.Monday,
+                IPAddress.Loopback
+            );
+        Assert.True(log.Close(TimeSpan.FromSeconds(20)));
+        Assert.Equal("{a, \"{b}\"} ff 1.50 True Monday 127.0.0.1", Assert.Single(sink.Lines));
     }
 
     [Fact]
