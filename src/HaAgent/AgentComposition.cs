@@ -24,90 +24,60 @@ using HaAgent.Systemd;
 
 namespace HaAgent;
 
-/// <summary>Creates and connects all components of the agent, and runs the agent until it exits.</summary>
+/// <summary>The composition root: creates, connects, runs and disposes the components of the agent.</summary>
+/// <remarks>
+/// <para>
+/// The methods are in the order of the agent's life. <see cref="OpenAsync"/> takes the instance lock and creates the
+/// components. <see cref="RunAsync"/> checks that the node may join its cluster, and then runs the HA loop and the
+/// REST API. <see cref="Stop"/> asks the HA loop to shut down, which is where PostgreSQL is stopped and the leader lock
+/// is released. <see cref="DisposeAsync"/> closes the components, and releases the instance lock last.
+/// </para>
+/// <para>
+/// The host's container does not own the components. It would create them on first use and dispose them in reverse
+/// order, but both orders matter for safety, and one is not the reverse of the other.
+/// </para>
+/// </remarks>
 internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
 {
     /// <summary>How long the shutdown waits for pending callbacks. systemd is asked to wait 50% longer.</summary>
     private static readonly TimeSpan CallbackDrainTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeProvider Clock = BoottimeTimeProvider.Instance;
 
+    private readonly AgentOptions _options;
     private readonly NodeIdentity _identity;
     private readonly AgentLog _log;
     private readonly ILogger _logger;
     private readonly Random _random;
+    private readonly SettingsSource _settings;
+
+    // Safety: one agent per data directory, and the guard process and watchdog that fence PostgreSQL if this one hangs.
     private readonly InstanceLock _instanceLock;
     private readonly LeaseGuard _guard;
-    private readonly EtcdDcs _dcs;
+
+    // The adapters through which the HA loop observes and acts.
     private readonly LocalPostgresServer _postgres;
+    private readonly EtcdDcs _dcs;
     private readonly HttpPeerClient _peers;
     private readonly OperatorScripts _scripts;
     private readonly AlarmThread _alarms = new();
-    private readonly StatusCache _publishedStatus = new();
-    private readonly RequestQueue _requestQueue;
-    private readonly SettingsSource _settings;
-    private readonly CancellationTokenSource _stop = new();
-    private readonly Lock _lock = new();
-    private bool _isStopRequested;
-    private readonly AgentOptions _options;
-    private volatile HaLoop? _loop;
-    private readonly RestService _rest;
 
-    private AgentComposition(
-        AgentOptions options,
-        AgentLog log,
-        SettingsSource settings,
-        InstanceLock instanceLock,
-        LocalPostgresServer postgres
-    )
-    {
-        _options = options;
-        _log = log;
-        _logger = log.CreateLogger("HaAgent.Host");
-        Status = new ServiceStatus(SdNotify.FromEnvironment(), Clock, _logger);
-        ThreadPoolMinimum.Raise();
-        var seed = Environment.TickCount ^ Environment.ProcessId;
-        _random = new Random(seed);
-        _settings = settings;
-        _settings.Listener = this;
-        _settings.Catalog = () => postgres.Catalog;
-        _instanceLock = instanceLock;
-        _postgres = postgres;
-        var server = postgres.Configuration;
-        _identity = new NodeIdentity(
-            options.Local.Name,
-            options.Local.Scope,
-            server.ConnUrl,
-            options.Rest.ApiUrl,
-            server.ProxyUrl
-        );
-        _guard = LeaseGuard.Open(options, () => _settings.Current.Ttl, Clock, log.CreateLogger("HaAgent.Guard"));
-        _requestQueue = new RequestQueue(Clock);
-        _dcs = EtcdDcs.Start(
-            options.Etcd,
-            ToEtcdTiming(_settings.Current),
-            Clock,
-            new Random(_random.Next()),
-            log.CreateLogger("HaAgent.Dcs")
-        );
-        _dcs.WritingMemberKey += _guard.RecordMemberLease;
-        _peers = new HttpPeerClient(Clock, log, options.Ctl);
-        _scripts = new OperatorScripts(Clock, log.CreateLogger("HaAgent.Scripts"));
-        _rest = new RestService(BuildRestDependencies(), options.Rest, settings.SetApiUrl);
-        HostLog.Starting(
-            _logger,
-            ProductVersion.Current,
-            _identity.Name.Value,
-            _identity.Scope,
-            options.RunDirectory,
-            seed
-        );
-    }
+    // The REST API reads the status that the HA loop publishes, and queues requests for the loop.
+    private readonly RestService _rest;
+    private readonly StatusCache _publishedStatus = new();
+    private readonly RequestQueue _requestQueue = new(Clock);
+
+    private readonly ShutdownSignal _shutdown = new();
+
+    /// <summary>Reports the state of the agent to systemd.</summary>
+    public ServiceStatus Status { get; }
 
     /// <summary>Locks the data directory against other agents, and creates the components.</summary>
     /// <exception cref="ConfigurationException">The agent cannot start. Nothing was changed.</exception>
     public static async Task<AgentComposition> OpenAsync(AgentOptions options, AgentLog log)
     {
         var settings = new SettingsSource(options, log.CreateLogger("HaAgent.Settings"));
+
+        // The lock comes first, because opening PostgreSQL kills the processes that a previous agent left behind.
         var instanceLock = InstanceLock.Acquire(options.RunDirectory, options.Postgres.DataDirectory);
         var postgres = await LocalPostgresServer.OpenAsync(
             options.Postgres,
@@ -119,8 +89,45 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         return new AgentComposition(options, log, settings, instanceLock, postgres);
     }
 
-    /// <summary>Reports the state of the agent to systemd.</summary>
-    public ServiceStatus Status { get; }
+    private AgentComposition(
+        AgentOptions options,
+        AgentLog log,
+        SettingsSource settings,
+        InstanceLock instanceLock,
+        LocalPostgresServer postgres
+    )
+    {
+        _options = options;
+        _log = log;
+        _settings = settings;
+        _instanceLock = instanceLock;
+        _postgres = postgres;
+        _logger = log.CreateLogger("HaAgent.Host");
+        _identity = CreateIdentity();
+        Status = new ServiceStatus(SdNotify.FromEnvironment(), Clock, _logger);
+        ThreadPoolMinimum.Raise();
+        var seed = Environment.TickCount ^ Environment.ProcessId;
+        _random = new Random(seed);
+        _settings.Listener = this;
+        _settings.Catalog = () => postgres.Catalog;
+
+        // The guard is opened before the DCS client, because it must record each lease that the member key uses.
+        _guard = LeaseGuard.Open(options, () => _settings.Current.Ttl, Clock, log.CreateLogger("HaAgent.Guard"));
+        _dcs = StartDcsClient();
+        _dcs.WritingMemberKey += _guard.RecordMemberLease;
+
+        _peers = new HttpPeerClient(Clock, log, options.Ctl);
+        _scripts = new OperatorScripts(Clock, log.CreateLogger("HaAgent.Scripts"));
+        _rest = CreateRestService();
+        HostLog.Starting(
+            _logger,
+            ProductVersion.Current,
+            _identity.Name.Value,
+            _identity.Scope,
+            options.RunDirectory,
+            seed
+        );
+    }
 
     /// <summary>Runs the startup checks and then the HA loop.</summary>
     /// <returns>The exit code of the process.</returns>
@@ -128,50 +135,69 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     {
         try
         {
-            // A server that is already running may be a primary whose lease is about to expire, so the HA loop must
-            // start at once, even if the DCS is unreachable. Only a node without a running server can wait.
-            var nameCheck = new DuplicateNameCheck(_dcs, _dcs, _peers, DescribeNode(), Clock, _logger);
-            var context = new StartupContext(Status, Clock, _logger);
-            var hasPredecessor = _guard.InheritedDeadline is not null || await _postgres.WasStartedByAgentAsync();
-            var etcdV2Check = new EtcdV2Check(_dcs, _options.Etcd, hasPredecessor, context);
-            if (_postgres.Latest.IsRunning)
+            var nameCheck = CreateNameCheck();
+            var joinCheck = await CreateJoinCheckAsync(nameCheck);
+            if (!await joinCheck.CanJoinAsync(_shutdown.Token))
             {
-                // Both checks run concurrently, because each may take a second.
-                var isTaken = nameCheck.IsTakenWithRunningServerAsync(_stop.Token);
-                await etcdV2Check.WaitWithRunningServerAsync(_stop.Token);
-                if (await isTaken)
-                {
-                    return ExitCodes.ConfigurationError; // PostgreSQL keeps running.
-                }
+                return ExitCodes.ConfigurationError;
             }
 
-            var refusalExitCode = _postgres.Latest.IsRunning
-                ? null
-                : await new ClusterJoinCheck(_dcs, etcdV2Check, _postgres, nameCheck, context).RunAsync(
-                    _rest,
-                    _stop.Token
-                );
-            return refusalExitCode ?? await RunLoopAsync(nameCheck);
+            return await RunLoopAsync(nameCheck);
         }
-        catch (OperationCanceledException) when (_stop.IsCancellationRequested)
+        catch (OperationCanceledException) when (_shutdown.Token.IsCancellationRequested)
         {
             return 0;
         }
     }
 
-    public async ValueTask DisposeAsync()
+    private async Task<int> RunLoopAsync(DuplicateNameCheck nameCheck)
     {
-        await _rest.DisposeAsync();
-        _loop?.Dispose();
-        _alarms.Dispose();
-        await _dcs.DisposeAsync();
-        await _postgres.DisposeAsync();
-        _peers.Dispose();
-        Status.Dispose();
-        _guard.Dispose();
-        _instanceLock.Dispose();
-        _stop.Dispose();
+        using var nodeRecord = await NodeRecordFile.OpenAsync(
+            _options.Postgres,
+            Clock,
+            _log.CreateLogger("HaAgent.Postgres")
+        );
+        using var loop = CreateLoop(nodeRecord);
+        loop.CycleCompleted += OnCycleCompleted;
+        _shutdown.ForwardTo(loop.RequestShutdown);
+
+        // Without a running server, the agent refuses to start if the REST API cannot listen. With a running server,
+        // the HA loop must start first.
+        var isServerRunning = _postgres.Latest.IsRunning;
+        if (!isServerRunning)
+        {
+            await _rest.StartAsync(_shutdown.Token);
+        }
+
+        _settings.Changed += loop.Wake;
+        _publishedStatus.Published += OnPublished;
+        var exitCode = 1;
+        var loopTask = LoopThread.Start("haagent-loop", () =>
+        {
+            using var eventLoop = new LoopContext();
+            eventLoop.Run(async () => exitCode = await loop.RunAsync());
+        });
+        var nameCheckTask = nameCheck.NotifyIfTakenAsync(loop.ExitOnDuplicateName, _shutdown.Token);
+        if (isServerRunning)
+        {
+            await Task.WhenAny(loopTask, _rest.StartWithRetryAsync(_shutdown.Token));
+        }
+
+        await loopTask;
+
+        await DrainCallbacksAsync();
+        await _shutdown.CancelAsync();
+        await nameCheckTask;
+        _publishedStatus.Published -= OnPublished;
+        HostLog.Exited(_logger, exitCode);
+        return exitCode;
     }
+
+    /// <summary>
+    /// Handles SIGHUP. The reload bypasses the request queue, because the queue may be full and a signal is not
+    /// retried.
+    /// </summary>
+    public void Reload() => _settings.ReloadLocal();
 
     void ISettingsListener.OnReloadStarted() => Status.OnReloadStarted();
 
@@ -183,112 +209,20 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         _log.Apply(reloaded.Log);
         _guard.Watchdog.ApplyOptions(reloaded.Watchdog);
         _peers.ApplyOptions(reloaded.Ctl);
-        await _rest.ApplyAsync(reloaded.Rest, _stop.Token);
-        await _dcs.ReloadCredentialsAsync(reloaded.Etcd, _stop.Token);
+        await _rest.ApplyAsync(reloaded.Rest, _shutdown.Token);
+        await _dcs.ReloadCredentialsAsync(reloaded.Etcd, _shutdown.Token);
     }
 
     void ISettingsListener.OnReloadFinished() => Status.OnReloadFinished();
 
-    private RestDependencies BuildRestDependencies() =>
-        new()
-        {
-            Name = _identity.Name,
-            Scope = _identity.Scope,
-            PublishedStatus = _publishedStatus,
-            Dcs = _dcs,
-            Postgres = _postgres,
-            RequestQueue = _requestQueue,
-            Clock = Clock,
-            LoggerFactory = _log,
-            LogQueueLength = () => _log.QueueLength,
-            LogRecordsLost = () => _log.RecordsLost,
-            DcsRoundTrips = () => _dcs.RoundTrips,
-            Catalog = () => _postgres.Catalog,
-            ReleaseMemory = ProcessResources.ReleaseMemory,
-        };
-
-    private HaLoopDependencies BuildLoopParts(NodeRecordFile nodeRecord) =>
-        new()
-        {
-            Identity = _identity,
-            Dcs = _dcs,
-            Postgres = _postgres,
-            Peers = _peers,
-            Guard = _guard,
-            PromiseFile = new PromiseFile(_options.Postgres, Clock),
-            NodeRecordFile = nodeRecord,
-            Scripts = _scripts,
-            Settings = _settings,
-            StatusCache = _publishedStatus,
-            Requests = _requestQueue,
-            Clock = Clock,
-            AlarmClock = _alarms,
-            Random = new Random(_random.Next()),
-            Loggers = _log,
-        };
-
-    private LocalNode DescribeNode() =>
-        new(
-            _identity,
-            new ListenAddress(_options.Rest.ListenHost, _options.Rest.ListenPort),
-            new ListenAddress(_options.Postgres.ListenAddresses, _options.Postgres.Port)
-        )
-        {
-            RecordedLeases = _guard.PredecessorLeases,
-            IsApiListening = () => _rest.IsListening,
-            IsServerRunning = () => _postgres.Latest.IsRunning,
-        };
-
-    private async Task<int> RunLoopAsync(DuplicateNameCheck nameCheck)
+    /// <summary>
+    /// Starts the shutdown. <see cref="RunAsync"/> returns when the shutdown is complete. May be called more than once.
+    /// </summary>
+    public void Stop()
     {
-        using var nodeRecord = await NodeRecordFile.OpenAsync(
-            _options.Postgres,
-            Clock,
-            _log.CreateLogger("HaAgent.Postgres")
-        );
-        using var loop = new HaLoop(BuildLoopParts(nodeRecord));
-        loop.CycleCompleted += OnCycleCompleted;
-        bool isStopRequested;
-        lock (_lock)
-        {
-            _loop = loop;
-            isStopRequested = _isStopRequested;
-        }
-
-        if (isStopRequested)
-        {
-            loop.RequestShutdown(); // The shutdown was requested before the loop existed.
-        }
-
-        // Without a running server, the agent refuses to start if the REST API cannot listen. With a running server,
-        // the HA loop must start first.
-        var isServerRunning = _postgres.Latest.IsRunning;
-        if (!isServerRunning)
-        {
-            await _rest.StartAsync(_stop.Token);
-        }
-
-        _settings.Changed += loop.Wake;
-        _publishedStatus.Published += OnPublished;
-        var exitCode = 1;
-        var loopTask = LoopThread.Start("haagent-loop", () =>
-        {
-            using var eventLoop = new LoopContext();
-            eventLoop.Run(async () => exitCode = await loop.RunAsync());
-        });
-        var nameCheckTask = nameCheck.NotifyIfTakenAsync(loop.ExitOnDuplicateName, _stop.Token);
-        if (isServerRunning)
-        {
-            await Task.WhenAny(loopTask, _rest.StartWithRetryAsync(_stop.Token));
-        }
-
-        await loopTask;
-        await DrainCallbacksAsync();
-        await _stop.CancelAsync();
-        await nameCheckTask;
-        _publishedStatus.Published -= OnPublished;
-        HostLog.Exited(_logger, exitCode);
-        return exitCode;
+        HostLog.ShuttingDown(_logger);
+        Status.OnStopping("shutting down");
+        _shutdown.Request();
     }
 
     /// <summary>
@@ -307,34 +241,113 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         }
     }
 
-    /// <summary>
-    /// Handles SIGHUP. The reload bypasses the request queue, because the queue may be full and a signal is not
-    /// retried.
-    /// </summary>
-    public void Reload() => _settings.ReloadLocal();
-
-    /// <summary>
-    /// Starts the shutdown. <see cref="RunAsync"/> returns when the shutdown is complete. May be called more than once.
-    /// </summary>
-    public void Stop()
+    /// <summary>Closes the components. The HA loop has exited, or was never started.</summary>
+    public async ValueTask DisposeAsync()
     {
-        HostLog.ShuttingDown(_logger);
-        Status.OnStopping("shutting down");
-        HaLoop? loop;
-        lock (_lock)
-        {
-            _isStopRequested = true;
-            loop = _loop;
-        }
+        // The REST API closes first, because its requests use the DCS client and PostgreSQL.
+        await _rest.DisposeAsync();
+        _alarms.Dispose();
+        await _dcs.DisposeAsync();
+        await _postgres.DisposeAsync();
+        _peers.Dispose();
+        Status.Dispose();
 
-        if (loop is not null)
+        // The next agent must not open the deadline record or the watchdog while this one still has them open.
+        _guard.Dispose();
+        _instanceLock.Dispose();
+        _shutdown.Dispose();
+    }
+
+    private NodeIdentity CreateIdentity()
+    {
+        var server = _postgres.Configuration;
+        return new NodeIdentity(
+            _options.Local.Name,
+            _options.Local.Scope,
+            server.ConnUrl,
+            _options.Rest.ApiUrl,
+            server.ProxyUrl
+        );
+    }
+
+    private EtcdDcs StartDcsClient()
+    {
+        var current = _settings.Current;
+        var timing = new EtcdTiming(current.Ttl, current.LoopWait, current.RetryTimeout);
+        return EtcdDcs.Start(
+            _options.Etcd,
+            timing,
+            Clock,
+            new Random(_random.Next()),
+            _log.CreateLogger("HaAgent.Dcs")
+        );
+    }
+
+    private RestService CreateRestService()
+    {
+        var dependencies = new RestDependencies
         {
-            loop.RequestShutdown();
-        }
-        else
+            Name = _identity.Name,
+            Scope = _identity.Scope,
+            PublishedStatus = _publishedStatus,
+            Dcs = _dcs,
+            Postgres = _postgres,
+            RequestQueue = _requestQueue,
+            Clock = Clock,
+            LoggerFactory = _log,
+            LogQueueLength = () => _log.QueueLength,
+            LogRecordsLost = () => _log.RecordsLost,
+            DcsRoundTrips = () => _dcs.RoundTrips,
+            Catalog = () => _postgres.Catalog,
+            ReleaseMemory = ProcessResources.ReleaseMemory,
+        };
+        return new RestService(dependencies, _options.Rest, _settings.SetApiUrl);
+    }
+
+    private DuplicateNameCheck CreateNameCheck()
+    {
+        var node = new LocalNode(
+            _identity,
+            Api: new ListenAddress(_options.Rest.ListenHost, _options.Rest.ListenPort),
+            Postgres: new ListenAddress(_options.Postgres.ListenAddresses, _options.Postgres.Port)
+        )
         {
-            _stop.Cancel();
-        }
+            RecordedLeases = _guard.PredecessorLeases,
+            IsApiListening = () => _rest.IsListening,
+            IsServerRunning = () => _postgres.Latest.IsRunning,
+        };
+        return new DuplicateNameCheck(_dcs, leases: _dcs, _peers, node, Clock, _logger);
+    }
+
+    private async Task<ClusterJoinCheck> CreateJoinCheckAsync(DuplicateNameCheck nameCheck)
+    {
+        var context = new StartupContext(Status, Clock, _logger);
+        var hasPredecessor = _guard.InheritedDeadline is not null || await _postgres.WasStartedByAgentAsync();
+        var etcdV2Check = new EtcdV2Check(_dcs, _options.Etcd, hasPredecessor, context);
+        return new ClusterJoinCheck(_dcs, etcdV2Check, _postgres, nameCheck, _rest, context);
+    }
+
+    private HaLoop CreateLoop(NodeRecordFile nodeRecord)
+    {
+        var dependencies = new HaLoopDependencies
+        {
+            Identity = _identity,
+            Dcs = _dcs,
+            Postgres = _postgres,
+            Peers = _peers,
+            Guard = _guard,
+            PromiseFile = new PromiseFile(_options.Postgres, Clock),
+            NodeRecordFile = nodeRecord,
+            Scripts = _scripts,
+            Settings = _settings,
+            StatusCache = _publishedStatus,
+            Requests = _requestQueue,
+            Clock = Clock,
+            AlarmClock = _alarms,
+            Random = new Random(_random.Next()),
+            Loggers = _log,
+        };
+        return new HaLoop(dependencies);
     }
 
     private void OnPublished(NodeStatus status)
@@ -357,7 +370,4 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             }
         }
     }
-
-    private static EtcdTiming ToEtcdTiming(HaSettings settings) =>
-        new(settings.Ttl, settings.LoopWait, settings.RetryTimeout);
 }

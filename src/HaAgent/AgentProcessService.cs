@@ -10,7 +10,6 @@ namespace HaAgent;
 /// <remarks>The HA loop runs on its own thread and does not depend on the host.</remarks>
 internal sealed class AgentProcessService(AgentComposition agent, IHostApplicationLifetime lifetime) : BackgroundService
 {
-    private readonly IHostApplicationLifetime _lifetime = lifetime;
     private readonly TaskCompletionSource<int> _exitCode = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Builds the host and runs the agent until it exits.</summary>
@@ -29,18 +28,18 @@ internal sealed class AgentProcessService(AgentComposition agent, IHostApplicati
             builder.Services.AddSingleton<IHostLifetime, SystemdLifetime>();
         }
 
-        builder.Services.AddSingleton(services => new AgentProcessService(
-            agent,
-            services.GetRequiredService<IHostApplicationLifetime>()
-        ));
+        // The container does not dispose an instance that it did not create, so the agent keeps its order of disposal.
+        builder.Services.AddSingleton(agent);
+        builder.Services.AddSingleton<AgentProcessService>();
         builder.Services.AddHostedService(services => services.GetRequiredService<AgentProcessService>());
         using var host = builder.Build();
         var service = host.Services.GetRequiredService<AgentProcessService>();
+        var stopping = host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
         try
         {
             await host.StartAsync();
         }
-        catch (OperationCanceledException) when (service._lifetime.ApplicationStopping.IsCancellationRequested)
+        catch (OperationCanceledException) when (stopping.IsCancellationRequested)
         {
             if (service.ExecuteTask is null)
             {
@@ -75,9 +74,9 @@ internal sealed class AgentProcessService(AgentComposition agent, IHostApplicati
     private async Task<int> RunUntilStoppedAsync()
     {
         // The handlers run on the signal thread, so that a starved thread pool cannot delay the handover of a primary.
-        using var stop = _lifetime.ApplicationStopping.Register(agent.Stop);
+        using var stop = lifetime.ApplicationStopping.Register(agent.Stop);
         using var reload = RegisterSignalHandler(PosixSignal.SIGHUP, agent.Reload);
-        using var interrupt = RegisterSignalHandler(PosixSignal.SIGINT, _lifetime.StopApplication);
+        using var interrupt = RegisterSignalHandler(PosixSignal.SIGINT, lifetime.StopApplication);
         return await agent.RunAsync();
     }
 

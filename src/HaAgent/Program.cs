@@ -46,7 +46,7 @@ internal static class Program
                 AgentArguments.AgentCommand.Validate => await ValidateCommand.RunAsync(arguments),
                 AgentArguments.AgentCommand.Generate or AgentArguments.AgentCommand.GenerateSample =>
                     await GenerateCommand.RunAsync(arguments),
-                _ => await RunAsync(arguments),
+                _ => await RunAgentAsync(arguments),
             };
         }
         catch (ConfigurationException e)
@@ -57,7 +57,45 @@ internal static class Program
         }
     }
 
-    private static async Task<int> RunAsync(AgentArguments arguments)
+    /// <summary>Runs the agent until it exits. <see cref="AgentComposition"/> describes its components.</summary>
+    private static async Task<int> RunAgentAsync(AgentArguments arguments)
+    {
+        var (options, notices) = await LoadOptionsAsync(arguments);
+        using var log = new AgentLog(options.Log, BoottimeTimeProvider.Instance);
+        foreach (var notice in notices)
+        {
+            HostLog.Notice(log.CreateLogger("HaAgent.Configuration"), notice);
+        }
+
+        try
+        {
+            int exitCode;
+            await using (var agent = await AgentComposition.OpenAsync(options, log))
+            {
+                exitCode = await AgentProcessService.RunAsync(agent, log);
+            }
+
+            if (exitCode == ExitCodes.ConfigurationError)
+            {
+                await RestartDelay.WaitAsync();
+            }
+
+            return log.Close(LogCloseTimeout) || exitCode != 0 ? exitCode : ExitCodes.LogIncomplete;
+        }
+        catch (ConfigurationException e) when (options.Log.IsJson || options.Log.Directory is not null)
+        {
+            // Main prints the error to standard error. Record it in the log file or the JSON log as well.
+            HostLog.StartRefused(log.CreateLogger("HaAgent.Host"), e.Message);
+            throw;
+        }
+    }
+
+    /// <summary>Reads and checks the local configuration, and removes its variables from the environment.</summary>
+    /// <returns>The options, and the warnings to log once the log is open.</returns>
+    /// <exception cref="ConfigurationException">The configuration is invalid.</exception>
+    private static async Task<(AgentOptions Options, IEnumerable<string> Notices)> LoadOptionsAsync(
+        AgentArguments arguments
+    )
     {
         var environment = ProcessEnvironment.Capture();
         var local = LocalConfiguration.Load(arguments.ConfigPath, environment);
@@ -80,32 +118,6 @@ internal static class Program
             Environment.SetEnvironmentVariable(variable, null);
         }
 
-        using var log = new AgentLog(options.Log, BoottimeTimeProvider.Instance);
-        foreach (var notice in notices)
-        {
-            HostLog.Notice(log.CreateLogger("HaAgent.Configuration"), notice);
-        }
-
-        try
-        {
-            int exitCode;
-            await using (var host = await AgentComposition.OpenAsync(options, log))
-            {
-                exitCode = await AgentProcessService.RunAsync(host, log);
-            }
-
-            if (exitCode == ExitCodes.ConfigurationError)
-            {
-                await RestartDelay.WaitAsync();
-            }
-
-            return log.Close(LogCloseTimeout) || exitCode != 0 ? exitCode : ExitCodes.LogIncomplete;
-        }
-        catch (ConfigurationException e) when (options.Log.IsJson || options.Log.Directory is not null)
-        {
-            // Main prints the error to standard error. Record it in the log file or the JSON log as well.
-            HostLog.StartRefused(log.CreateLogger("HaAgent.Host"), e.Message);
-            throw;
-        }
+        return (options, notices);
     }
 }

@@ -4,19 +4,20 @@ using HaAgent.Core.Server;
 using HaAgent.Dcs.Etcd;
 using HaAgent.Logging;
 using HaAgent.Rest;
-using HaAgent.Runtime;
 
 namespace HaAgent.Startup;
 
 /// <summary>
-/// Decides whether a node without a running server may join its cluster. The DCS must be reachable, and no other agent
-/// may use the same member name.
+/// Decides whether this node may join its cluster: no other agent may use the same member name, and the cluster must
+/// not use the etcd v2 API. A node without a running server also waits until the DCS is reachable.
 /// </summary>
+/// <param name="rest">Started early if the name check needs it.</param>
 internal sealed class ClusterJoinCheck(
     EtcdDcs dcs,
     EtcdV2Check etcdV2Check,
     IPostgresServer postgres,
     DuplicateNameCheck nameCheck,
+    RestService rest,
     StartupContext context
 )
 {
@@ -24,13 +25,33 @@ internal sealed class ClusterJoinCheck(
     private static readonly TimeSpan ServerPollInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>Waits until the node may join or is refused.</summary>
-    /// <param name="rest">Started early if the name check needs it.</param>
-    /// <returns>Null if the node may join; otherwise the exit code of the process.</returns>
+    /// <returns>False if another agent uses this member's name. A running server is left running.</returns>
     /// <exception cref="ConfigurationException">
     /// The DCS rejects this agent's credentials, or the cluster uses the etcd v2 API.
     /// </exception>
     /// <exception cref="OperationCanceledException"><paramref name="cancellationToken"/> was canceled.</exception>
-    public async Task<int?> RunAsync(RestService rest, CancellationToken cancellationToken)
+    public async Task<bool> CanJoinAsync(CancellationToken cancellationToken)
+    {
+        // A server that is already running may be a primary whose lease is about to expire, so the HA loop must
+        // start at once, even if the DCS is unreachable. Only a node without a running server can wait.
+        if (postgres.Latest.IsRunning && !await CanJoinWithRunningServerAsync(cancellationToken))
+        {
+            return false;
+        }
+
+        // The server may have stopped during the check above.
+        return postgres.Latest.IsRunning || await CanJoinWithoutServerAsync(cancellationToken);
+    }
+
+    private async Task<bool> CanJoinWithRunningServerAsync(CancellationToken cancellationToken)
+    {
+        // Both checks run concurrently, because each may take a second.
+        var isTaken = nameCheck.IsTakenWithRunningServerAsync(cancellationToken);
+        await etcdV2Check.WaitWithRunningServerAsync(cancellationToken);
+        return !await isTaken;
+    }
+
+    private async Task<bool> CanJoinWithoutServerAsync(CancellationToken cancellationToken)
     {
         var cluster = await WaitForDcsAsync(cancellationToken);
         while (
@@ -43,21 +64,16 @@ internal sealed class ClusterJoinCheck(
             cluster = await WaitForDcsAsync(cancellationToken);
         }
 
-        if (cluster is null)
-        {
-            var isTaken = nameCheck.IsTakenWithRunningServerAsync(cancellationToken);
-            await etcdV2Check.WaitWithRunningServerAsync(cancellationToken);
-            return await isTaken ? ExitCodes.ConfigurationError : null;
-        }
-
-        return await IsNameTakenAsync(rest, cancellationToken) ? ExitCodes.ConfigurationError : null;
+        return cluster is null
+            ? await CanJoinWithRunningServerAsync(cancellationToken)
+            : !await IsNameTakenAsync(cancellationToken);
     }
 
     /// <returns>
     /// Also false if PostgreSQL starts in the meantime. The server then needs the HA loop at once, and the result of
     /// the check is handled later.
     /// </returns>
-    private async Task<bool> IsNameTakenAsync(RestService rest, CancellationToken cancellationToken)
+    private async Task<bool> IsNameTakenAsync(CancellationToken cancellationToken)
     {
         var isTaken = nameCheck.IsTakenAsync(cancellationToken);
         if (await Task.WhenAny(isTaken, nameCheck.Undecided) != isTaken)
