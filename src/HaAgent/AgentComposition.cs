@@ -79,13 +79,23 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
 
         // The lock comes first, because opening PostgreSQL kills the processes that a previous agent left behind.
         var instanceLock = InstanceLock.Acquire(options.RunDirectory, options.Postgres.DataDirectory);
-        var postgres = await LocalPostgresServer.OpenAsync(
-            options.Postgres,
-            settings.Dynamic,
-            Clock,
-            log.CreateLogger("HaAgent.Postgres"),
-            log.CreateLogger("HaAgent.Postgres.Postmaster")
-        );
+        LocalPostgresServer postgres;
+        try
+        {
+            postgres = await LocalPostgresServer.OpenAsync(
+                options.Postgres,
+                settings.Dynamic,
+                Clock,
+                log.CreateLogger("HaAgent.Postgres"),
+                log.CreateLogger("HaAgent.Postgres.Postmaster")
+            );
+        }
+        catch
+        {
+            instanceLock.Dispose();
+            throw;
+        }
+
         return new AgentComposition(options, log, settings, instanceLock, postgres);
     }
 

@@ -1,4 +1,8 @@
+using System.Reflection;
+using HaAgent.Configuration.Local;
 using HaAgent.Core.Settings;
+using HaAgent.Postgres.Settings;
+using HaAgent.ProcessOptions;
 using HaAgent.Runtime;
 using HaAgent.Testing;
 using HaAgent.Tests.Support;
@@ -50,6 +54,34 @@ public class InstanceLockTests
         using var runDirectory = TempDirectory.Create("run");
         using var disk = await FullDisk.MountAsync(runDirectory.Path);
         using var taken = InstanceLock.Acquire(runDirectory.Path, "/data/a");
+    }
+
+    [Fact]
+    public async Task IsReleased_WhenOpeningPostgresFails()
+    {
+        using var directory = TempDirectory.Create("run");
+        var file = directory.GetFilePath("haagent.yml");
+        File.WriteAllText(
+            file,
+            $$"""
+            scope: demo
+            name: a
+            etcd3: {hosts: "127.0.0.1:2379"}
+            restapi: {listen: "127.0.0.1:8008"}
+            postgresql: {listen: "127.0.0.1:5432", data_dir: {{directory.Path}}/data}
+            """
+        );
+        var environment = new Dictionary<string, string> { ["HAAGENT_RUN_DIR"] = directory.Path };
+        var options = AgentOptions.Load(LocalConfiguration.Load(file, environment), environment);
+        using var log = new BlockableSink().CreateLog(options.Log);
+
+        // Invalid settings are rejected earlier, so inject an I/O error into the first step of opening PostgreSQL.
+        typeof(PostgresOptions)
+            .GetField("_fallbackSocketDirectory", BindingFlags.Instance | BindingFlags.NonPublic)!
+            .SetValue(options.Postgres, new Lazy<string>(() => throw new IOException("injected")));
+
+        await Assert.ThrowsAsync<IOException>(() => AgentComposition.OpenAsync(options, log));
+        using var next = InstanceLock.Acquire(options.RunDirectory, options.Postgres.DataDirectory);
     }
 
     [Fact]
