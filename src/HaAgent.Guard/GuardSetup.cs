@@ -1,18 +1,14 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
+using HaAgent.Linux;
 
 namespace HaAgent.Guard;
 
 /// <summary>
 /// Configures the guard process so that it keeps running under CPU and memory pressure, as far as its privileges allow.
 /// </summary>
-internal static unsafe partial class GuardSetup
+internal static unsafe class GuardSetup
 {
-    private const int SchedulerFifo = 1;
-    private const int LockCurrent = 1;
-    private const int LockFuture = 2;
-    private const int LockOnFault = 4;
-
     /// <summary>The highest <c>oom_score_adj</c> that causes no warning. The systemd unit sets this value.</summary>
     private const int MaxOomScoreAdjustment = -900;
 
@@ -22,16 +18,11 @@ internal static unsafe partial class GuardSetup
     /// </summary>
     public static void Detach()
     {
-        const int Hangup = 1,
-            Interrupt = 2,
-            Terminate = 15,
-            FileTooLarge = 25;
-        const nint Ignore = 1;
-        _ = SetSession();
-        _ = SetHandler(Hangup, Ignore);
-        _ = SetHandler(Interrupt, Ignore);
-        _ = SetHandler(Terminate, Ignore);
-        _ = SetHandler(FileTooLarge, Ignore);
+        _ = Libc.setsid();
+        _ = Libc.signal(Libc.SIGHUP, Libc.SIG_IGN);
+        _ = Libc.signal(Libc.SIGINT, Libc.SIG_IGN);
+        _ = Libc.signal(Libc.SIGTERM, Libc.SIG_IGN);
+        _ = Libc.signal(Libc.SIGXFSZ, Libc.SIG_IGN);
     }
 
     /// <summary>Locks the guard's memory, requests real-time priority and opts out of the OOM killer.</summary>
@@ -39,13 +30,13 @@ internal static unsafe partial class GuardSetup
     public static List<string> AcquirePrivileges()
     {
         var warnings = new List<string>();
-        if (LockMemory(LockCurrent | LockFuture | LockOnFault) != 0)
+        if (Libc.mlockall(Libc.MCL_CURRENT | Libc.MCL_FUTURE | Libc.MCL_ONFAULT) != 0)
         {
             warnings.Add(DescribeFailure("could not lock memory", "LimitMEMLOCK=infinity"));
         }
 
         var priority = 1;
-        if (SetScheduler(0, SchedulerFifo, &priority) != 0)
+        if (Libc.sched_setscheduler(0, Libc.SCHED_FIFO, &priority) != 0)
         {
             warnings.Add(DescribeFailure("could not set real-time priority", "LimitRTPRIO=1"));
         }
@@ -73,16 +64,4 @@ internal static unsafe partial class GuardSetup
 
     private static string DescribeFailure(string problem, string setting) =>
         $"{problem} ({Marshal.GetLastPInvokeErrorMessage()}): set {setting} in the systemd unit";
-
-    [LibraryImport("libc", EntryPoint = "setsid")]
-    private static partial int SetSession();
-
-    [LibraryImport("libc", EntryPoint = "signal")]
-    private static partial nint SetHandler(int signal, nint handler);
-
-    [LibraryImport("libc", EntryPoint = "mlockall", SetLastError = true)]
-    private static partial int LockMemory(int flags);
-
-    [LibraryImport("libc", EntryPoint = "sched_setscheduler", SetLastError = true)]
-    private static partial int SetScheduler(int pid, int policy, int* priority);
 }

@@ -1,13 +1,14 @@
 using System.ComponentModel;
 using System.Globalization;
 using System.Runtime.InteropServices;
+using HaAgent.Linux;
 
 namespace HaAgent.Bench;
 
 /// <summary>The CPU time and the wake-ups of a process since it started.</summary>
 /// <param name="CpuTime">The user and system time of all its threads and of its children that have exited.</param>
 /// <param name="WakeUpsByThread">The number of voluntary context switches, by thread id.</param>
-internal sealed partial record ProcessUsage(TimeSpan CpuTime, IReadOnlyDictionary<int, long> WakeUpsByThread)
+internal sealed record ProcessUsage(TimeSpan CpuTime, IReadOnlyDictionary<int, long> WakeUpsByThread)
 {
     private const int TicksPerSecond = 100; // USER_HZ, the same on every Linux that .NET supports
 
@@ -25,12 +26,12 @@ internal sealed partial record ProcessUsage(TimeSpan CpuTime, IReadOnlyDictionar
     /// </summary>
     private static TimeSpan ReadOwnCpuTime(int pid)
     {
-        if (clock_getcpuclockid(pid, out var clock) is not 0 and var error)
+        if (Libc.clock_getcpuclockid(pid, out var clock) is not 0 and var error)
         {
             throw new Win32Exception(error, $"Cannot read the CPU-time clock of process {pid}");
         }
 
-        return clock_gettime(clock, out var time) == 0
+        return Libc.clock_gettime(clock, out var time) == 0
             ? TimeSpan.FromSeconds(time.Seconds) + TimeSpan.FromTicks(time.Nanoseconds / TimeSpan.NanosecondsPerTick)
             : throw new Win32Exception(
                 Marshal.GetLastPInvokeError(),
@@ -66,20 +67,4 @@ internal sealed partial record ProcessUsage(TimeSpan CpuTime, IReadOnlyDictionar
     }
 
     private static long ParseNumber(string text) => long.Parse(text, CultureInfo.InvariantCulture);
-
-    private struct CpuClockTime
-    {
-        public nint Seconds;
-        public nint Nanoseconds;
-    }
-
-#pragma warning disable IDE1006 // named as in libc
-    [LibraryImport("libc")]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static partial int clock_getcpuclockid(int pid, out int clock);
-
-    [LibraryImport("libc", SetLastError = true)]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static partial int clock_gettime(int clock, out CpuClockTime time);
-#pragma warning restore IDE1006
 }

@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Globalization;
 using System.Runtime.InteropServices;
+using HaAgent.Linux;
 
 namespace HaAgent.Testing;
 
@@ -9,17 +10,15 @@ namespace HaAgent.Testing;
 /// Under root this is <c>postgres</c>, or <c>nobody</c> if no package has created that user. Otherwise it is the
 /// current user.
 /// </remarks>
-public static partial class ServiceUser
+public static class ServiceUser
 {
-    private const int PrSetDumpable = 4;
-
     private static readonly Lazy<PasswdEntry> AccountForRoot = new(() =>
         ReadAccount("postgres")
         ?? ReadAccount("nobody")
         ?? throw new InvalidOperationException("Neither the user postgres nor the user nobody exists.")
     );
 
-    public static bool IsRoot => geteuid() == 0;
+    public static bool IsRoot => Libc.geteuid() == 0;
 
     public static string Name => IsRoot ? AccountForRoot.Value.Name : Environment.UserName;
 
@@ -32,7 +31,7 @@ public static partial class ServiceUser
     {
         if (IsRoot)
         {
-            Check(chown(path, AccountForRoot.Value.Uid, AccountForRoot.Value.Gid), $"chown {path}");
+            Check(Libc.chown(path, AccountForRoot.Value.Uid, AccountForRoot.Value.Gid), $"chown {path}");
         }
     }
 
@@ -49,12 +48,12 @@ public static partial class ServiceUser
     public static void Become()
     {
         var (name, uid, gid, home) = AccountForRoot.Value;
-        Check(initgroups(name, gid), "initgroups");
-        Check(setresgid(gid, gid, gid), "setresgid");
-        Check(setresuid(uid, uid, saved: 0), "setresuid");
+        Check(Libc.initgroups(name, gid), "initgroups");
+        Check(Libc.setresgid(gid, gid, gid), "setresgid");
+        Check(Libc.setresuid(uid, uid, saved: 0), "setresuid");
 
         // A change of user makes root the owner of /proc/self, which the runtime and the tests read.
-        Check(prctl(PrSetDumpable, 1, 0, 0, 0), "prctl");
+        Check(Libc.prctl(Libc.PR_SET_DUMPABLE, 1, 0, 0, 0), "prctl");
         Environment.SetEnvironmentVariable("HOME", home);
         Environment.SetEnvironmentVariable("USER", name);
         Environment.SetEnvironmentVariable("LOGNAME", name);
@@ -62,7 +61,7 @@ public static partial class ServiceUser
     }
 
     /// <summary>Restores root's privileges after <see cref="Become"/>.</summary>
-    public static void Revert() => Check(setresuid(0, 0, 0), "setresuid");
+    public static void Revert() => Check(Libc.setresuid(0, 0, 0), "setresuid");
 
     private static PasswdEntry? ReadAccount(string name) =>
         File.ReadLines("/etc/passwd")
@@ -80,26 +79,6 @@ public static partial class ServiceUser
             throw new Win32Exception($"{call}: {Marshal.GetLastPInvokeErrorMessage()}");
         }
     }
-
-#pragma warning disable IDE1006 // named as in libc
-    [LibraryImport("libc")]
-    private static partial uint geteuid();
-
-    [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int chown(string path, uint owner, uint group);
-
-    [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int initgroups(string user, uint group);
-
-    [LibraryImport("libc", SetLastError = true)]
-    private static partial int setresgid(uint real, uint effective, uint saved);
-
-    [LibraryImport("libc", SetLastError = true)]
-    private static partial int setresuid(uint real, uint effective, uint saved);
-
-    [LibraryImport("libc", SetLastError = true)]
-    private static partial int prctl(int option, nuint first, nuint second, nuint third, nuint fourth);
-#pragma warning restore IDE1006
 
     private sealed record PasswdEntry(string Name, uint Uid, uint Gid, string Home);
 }

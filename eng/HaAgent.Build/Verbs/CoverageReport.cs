@@ -10,8 +10,8 @@ internal static class CoverageReport
 {
     private const string Collector =
         "XPlat Code Coverage;SingleHit=true;IncludeTestAssembly=false;"
-        + "Include=[HaAgent.Configuration]*,[HaAgent.Core]*,[HaAgent.Dcs]*,[HaAgent.Guard]*,[HaAgent.Postgres]*,"
-        + "[haagent]*,[haagentctl]*;ExcludeByFile=**/obj/**";
+        + "Include=[HaAgent.Configuration]*,[HaAgent.Core]*,[HaAgent.Dcs]*,[HaAgent.Guard]*,[HaAgent.Linux]*,"
+        + "[HaAgent.Postgres]*,[haagent]*,[haagentctl]*;ExcludeByFile=**/obj/**";
 
     /// <returns>The exit code of the tests. The report is written even if a test fails.</returns>
     public static async Task<int> WriteAsync(CancellationToken cancellation)

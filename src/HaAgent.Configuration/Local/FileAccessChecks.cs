@@ -1,4 +1,4 @@
-using System.Runtime.InteropServices;
+using HaAgent.Linux;
 
 namespace HaAgent.Configuration.Local;
 
@@ -6,80 +6,41 @@ namespace HaAgent.Configuration.Local;
 /// Checks the type and the owner of a file, and this user's access to it. The .NET file API does not expose this
 /// information.
 /// </summary>
-/// <remarks>Uses statx(2), whose structure has the same layout on every architecture.</remarks>
-internal static partial class FileAccessChecks
+internal static class FileAccessChecks
 {
-    private const int CurrentDirectory = -100;
-    private const int DoNotFollowLinks = 0x100;
-    private const uint BasicFields = 0x7ff;
-    private const int GroupAndOthers = 0x3F;
-    private const int Readable = 4;
-    private const int Writable = 2;
-    private const int Searchable = 1;
-    private const int Executable = 1;
-    private const int FileTypeMask = 0xF000;
-    private const int PermissionMask = 0xFFF;
-
-    private enum Kind
-    {
-        Other,
-        Directory = 0x4000,
-        Regular = 0x8000,
-        Link = 0xA000,
-    }
-
-    public static uint EffectiveUser => GetEffectiveUserId();
+    public static uint EffectiveUser => Libc.geteuid();
 
     /// <summary>
     /// Returns whether the path is a regular file, not a pipe, socket or device, where a read could block forever.
     /// Follows symbolic links.
     /// </summary>
-    public static bool IsRegularFile(string path) => Stat(path, followLinks: true) is { Kind: Kind.Regular };
+    public static bool IsRegularFile(string path) => Stat(path, followLinks: true) is { IsRegularFile: true };
 
     /// <summary>
     /// Returns whether the path is a directory that this user owns and that no other user can access. Does not follow
     /// symbolic links.
     /// </summary>
     public static bool IsPrivateDirectory(string path) =>
-        Stat(path, followLinks: false) is { Kind: Kind.Directory } found
+        Stat(path, followLinks: false) is { IsDirectory: true } found
         && found.Owner == EffectiveUser
-        && (found.Mode & GroupAndOthers) == 0;
+        && (found.Mode & (Libc.S_IRWXG | Libc.S_IRWXO)) == 0;
 
     /// <summary>Returns whether every user can read the file. Follows symbolic links.</summary>
     public static bool IsReadableByAll(string path) =>
-        Stat(path, followLinks: true) is { } found && (found.Mode & Readable) != 0;
+        Stat(path, followLinks: true) is { } found && (found.Mode & Libc.S_IROTH) != 0;
 
-    public static bool CanCreateIn(string directory) => Access(directory, Writable | Searchable) == 0;
+    public static bool CanCreateIn(string directory) => Libc.access(directory, Libc.W_OK | Libc.X_OK) == 0;
 
     /// <summary>
     /// Returns whether the path is a regular file that this user can execute. Follows symbolic links.
     /// </summary>
-    public static bool IsExecutable(string path) => IsRegularFile(path) && Access(path, Executable) == 0;
+    public static bool IsExecutable(string path) => IsRegularFile(path) && Libc.access(path, Libc.X_OK) == 0;
 
-    public static bool CanRead(string path) => Access(path, Readable) == 0;
+    public static bool CanRead(string path) => Libc.access(path, Libc.R_OK) == 0;
 
-    private static (Kind Kind, uint Owner, int Mode)? Stat(string path, bool followLinks)
+    private static StatxBuffer? Stat(string path, bool followLinks)
     {
-        var error = StatX(CurrentDirectory, path, followLinks ? 0 : DoNotFollowLinks, BasicFields, out var found);
-        return error == 0 ? ((Kind)(found.Mode & FileTypeMask), found.Owner, found.Mode & PermissionMask) : null;
-    }
-
-    [LibraryImport("libc", EntryPoint = "statx", StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int StatX(int directory, string path, int flags, uint mask, out StatxRecord found);
-
-    [LibraryImport("libc", EntryPoint = "access", StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int Access(string path, int mode);
-
-    [LibraryImport("libc", EntryPoint = "geteuid")]
-    private static partial uint GetEffectiveUserId();
-
-    [StructLayout(LayoutKind.Explicit, Size = 256)]
-    private struct StatxRecord
-    {
-        [FieldOffset(20)]
-        public uint Owner;
-
-        [FieldOffset(28)]
-        public ushort Mode;
+        var flags = followLinks ? 0 : Libc.AT_SYMLINK_NOFOLLOW;
+        return Libc.statx(Libc.AT_FDCWD, path, flags, Libc.STATX_BASIC_STATS, out var found) == 0 ? found : null;
     }
 }

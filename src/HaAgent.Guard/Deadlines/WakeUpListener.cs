@@ -1,4 +1,4 @@
-using System.Runtime.InteropServices;
+using HaAgent.Linux;
 
 namespace HaAgent.Guard.Deadlines;
 
@@ -10,17 +10,13 @@ namespace HaAgent.Guard.Deadlines;
 /// A write to mapped memory raises no event, so the agent updates the file's modification time and this class watches
 /// the file with inotify.
 /// </remarks>
-internal sealed unsafe partial class WakeUpListener : IDisposable
+internal sealed unsafe class WakeUpListener : IDisposable
 {
-    private const int NonBlocking = 0x800;
-    private const int CloseOnExec = 0x80000;
-    private const uint AttributesChanged = 4;
-
     /// <summary>Starts watching the file of the deadline record.</summary>
     public WakeUpListener(string recordPath)
     {
-        Descriptor = Create(NonBlocking | CloseOnExec);
-        if (Descriptor >= 0 && Watch(Descriptor, recordPath, AttributesChanged) < 0)
+        Descriptor = Libc.inotify_init1(Libc.O_NONBLOCK | Libc.O_CLOEXEC);
+        if (Descriptor >= 0 && Libc.inotify_add_watch(Descriptor, recordPath, Libc.IN_ATTRIB) < 0)
         {
             Dispose();
         }
@@ -44,7 +40,7 @@ internal sealed unsafe partial class WakeUpListener : IDisposable
         {
             const int BufferSize = 512;
             var events = stackalloc byte[BufferSize];
-            while (Read(Descriptor, events, BufferSize) > 0) { }
+            while (Libc.read(Descriptor, events, BufferSize) > 0) { }
         }
     }
 
@@ -52,20 +48,8 @@ internal sealed unsafe partial class WakeUpListener : IDisposable
     {
         if (Descriptor >= 0)
         {
-            _ = Close(Descriptor);
+            _ = Libc.close(Descriptor);
             Descriptor = -1;
         }
     }
-
-    [LibraryImport("libc", EntryPoint = "inotify_init1")]
-    private static partial int Create(int flags);
-
-    [LibraryImport("libc", EntryPoint = "inotify_add_watch", StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int Watch(int descriptor, string path, uint events);
-
-    [LibraryImport("libc", EntryPoint = "read")]
-    private static partial nint Read(int descriptor, void* buffer, nuint size);
-
-    [LibraryImport("libc", EntryPoint = "close")]
-    private static partial int Close(int descriptor);
 }

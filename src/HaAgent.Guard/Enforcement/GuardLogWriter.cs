@@ -1,6 +1,6 @@
-using System.Runtime.InteropServices;
 using System.Text;
 using HaAgent.Guard.Linux;
+using HaAgent.Linux;
 
 namespace HaAgent.Guard.Enforcement;
 
@@ -9,7 +9,7 @@ namespace HaAgent.Guard.Enforcement;
 /// formatted without allocating.
 /// </summary>
 /// <param name="descriptor">The file descriptor to write to. Only tests override it.</param>
-internal sealed unsafe partial class GuardLogWriter(int descriptor = GuardLogWriter.StandardError)
+internal sealed unsafe class GuardLogWriter(int descriptor = GuardLogWriter.StandardError)
 {
     /// <summary>How long to wait for the log to become writable when a message should not be postponed.</summary>
     public const int WriteTimeoutMs = 1000;
@@ -144,7 +144,7 @@ internal sealed unsafe partial class GuardLogWriter(int descriptor = GuardLogWri
             nint written;
             fixed (byte* text = _pending)
             {
-                written = Write(_descriptor, text, (nuint)_pendingLength);
+                written = Libc.write(_descriptor, text, (nuint)_pendingLength);
             }
 
             if (written <= 0)
@@ -175,7 +175,4 @@ internal sealed unsafe partial class GuardLogWriter(int descriptor = GuardLogWri
             _pendingLength += _lineLength;
         }
     }
-
-    [LibraryImport("libc", EntryPoint = "write")]
-    private static partial nint Write(int descriptor, byte* buffer, nuint size);
 }

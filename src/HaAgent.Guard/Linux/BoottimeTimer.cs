@@ -1,19 +1,18 @@
 using System.Runtime.InteropServices;
+using HaAgent.Linux;
 
 namespace HaAgent.Guard.Linux;
 
 /// <summary>A timerfd on CLOCK_BOOTTIME, the clock that keeps running while the machine is suspended.</summary>
-public sealed unsafe partial class BoottimeTimer : IDisposable
+public sealed unsafe class BoottimeTimer : IDisposable
 {
-    private const int AbsoluteTimeFlag = 1;
     private readonly int _descriptor;
 
     /// <summary>Creates a disarmed timer.</summary>
     /// <exception cref="IOException"><c>timerfd_create</c> failed.</exception>
     public BoottimeTimer()
     {
-        const int CloseOnExec = 0x80000;
-        _descriptor = Create(LinuxClock.Boottime, CloseOnExec);
+        _descriptor = Libc.timerfd_create(LinuxClock.Boottime, Libc.O_CLOEXEC);
         if (_descriptor < 0)
         {
             throw new IOException($"timerfd_create failed: {Marshal.GetLastPInvokeErrorMessage()}");
@@ -40,20 +39,11 @@ public sealed unsafe partial class BoottimeTimer : IDisposable
         var timerSpec = stackalloc long[4];
         (timerSpec[0], timerSpec[1]) = (0, 0); // it_interval: zero makes this a one-shot timer
         (timerSpec[2], timerSpec[3]) = (instant / 1_000_000_000, instant % 1_000_000_000);
-        _ = SetTime(_descriptor, AbsoluteTimeFlag, timerSpec, null);
+        _ = Libc.timerfd_settime(_descriptor, Libc.TFD_TIMER_ABSTIME, timerSpec, null);
     }
 
     /// <summary>Blocks until the time given to <see cref="Set"/>. A signal can end the wait early.</summary>
     public void Sleep() => Poll.Wait(_descriptor, -1);
 
-    public void Dispose() => _ = Close(_descriptor);
-
-    [LibraryImport("libc", EntryPoint = "timerfd_create", SetLastError = true)]
-    private static partial int Create(int clock, int flags);
-
-    [LibraryImport("libc", EntryPoint = "timerfd_settime")]
-    private static partial int SetTime(int descriptor, int flags, long* timerSpec, long* previous);
-
-    [LibraryImport("libc", EntryPoint = "close")]
-    private static partial int Close(int descriptor);
+    public void Dispose() => _ = Libc.close(_descriptor);
 }

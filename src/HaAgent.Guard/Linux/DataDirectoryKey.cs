@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text;
+using HaAgent.Linux;
 
 namespace HaAgent.Guard.Linux;
 
@@ -12,7 +13,7 @@ namespace HaAgent.Guard.Linux;
 /// The key is based on the path and not on the inode, because the directory may not exist yet and replica creation
 /// replaces it while the agent keeps running.
 /// </remarks>
-public static partial class DataDirectoryKey
+public static class DataDirectoryKey
 {
     /// <summary>Returns the SHA-256 of the path after resolving symbolic links.</summary>
     public static byte[] Hash(string dataDirectory) => SHA256.HashData(Encoding.UTF8.GetBytes(Resolve(dataDirectory)));
@@ -36,22 +37,16 @@ public static partial class DataDirectoryKey
         }
     }
 
-    private static string? RealPath(string path)
+    private static unsafe string? RealPath(string path)
     {
-        var buffer = RealPath(path, IntPtr.Zero);
-        if (buffer == IntPtr.Zero)
+        var buffer = Libc.realpath(path, resolved: null);
+        if (buffer == null)
         {
             return path == "/" ? path : null;
         }
 
-        var real = Marshal.PtrToStringUTF8(buffer);
-        Free(buffer);
+        var real = Marshal.PtrToStringUTF8((nint)buffer);
+        Libc.free(buffer);
         return real;
     }
-
-    [LibraryImport("libc", EntryPoint = "realpath", StringMarshalling = StringMarshalling.Utf8)]
-    private static partial IntPtr RealPath(string path, IntPtr resolved);
-
-    [LibraryImport("libc", EntryPoint = "free")]
-    private static partial void Free(IntPtr memory);
 }

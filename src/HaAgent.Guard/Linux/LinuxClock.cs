@@ -1,34 +1,25 @@
 using System.ComponentModel;
 using System.Runtime.InteropServices;
+using HaAgent.Linux;
 
 namespace HaAgent.Guard.Linux;
 
 /// <summary>Reads the kernel's clocks with clock_gettime(2).</summary>
-public static partial class LinuxClock
+public static class LinuxClock
 {
     /// <summary>CLOCK_MONOTONIC, which stops while the machine is suspended.</summary>
-    public const int Monotonic = 1;
+    public const int Monotonic = Libc.CLOCK_MONOTONIC;
 
     /// <summary>CLOCK_BOOTTIME, which keeps running while the machine is suspended.</summary>
-    public const int Boottime = 7;
+    public const int Boottime = Libc.CLOCK_BOOTTIME;
 
     public static long Nanoseconds(int clock)
     {
-        if (ClockGetTime(clock, out var time) != 0)
+        if (Libc.clock_gettime(clock, out var time) != 0)
         {
             throw new Win32Exception(Marshal.GetLastPInvokeError(), $"clock_gettime({clock})");
         }
 
         return (time.Seconds * 1_000_000_000) + time.Nanoseconds;
-    }
-
-    [LibraryImport("libc", EntryPoint = "clock_gettime", SetLastError = true)]
-    private static partial int ClockGetTime(int clock, out TimeSpec time);
-
-    [StructLayout(LayoutKind.Sequential)]
-    private struct TimeSpec
-    {
-        public long Seconds;
-        public long Nanoseconds;
     }
 }

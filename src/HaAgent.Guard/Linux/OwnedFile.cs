@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using HaAgent.Linux;
 
 namespace HaAgent.Guard.Linux;
 
@@ -7,22 +8,17 @@ namespace HaAgent.Guard.Linux;
 /// A path is examined and then opened by name. That is safe in a directory with the sticky bit, such as /tmp, where
 /// no other user can replace a file of ours. See statx(2) and inode(7).
 /// </remarks>
-public static partial class OwnedFile
+public static class OwnedFile
 {
-    private const int CurrentDirectory = -100;
-    private const int DoNotFollowLinks = 0x100;
-    private const uint BasicFields = 0x7ff;
-    private const int CreateExclusively = 0x1 | 0x40 | 0x80 | 0x80000; // O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC
-    private const int OwnerOnly = 0x180; // 0600
-    private const int AlreadyExists = 17;
+    private const int CreateExclusively = Libc.O_WRONLY | Libc.O_CREAT | Libc.O_EXCL | Libc.O_CLOEXEC;
     private const uint Root = 0;
 
     /// <summary>Whether this is a regular file of this user that has no other name. Links are not followed.</summary>
     public static bool IsOwnedRegularFile(string path) =>
-        Stat(path) is { IsRegular: true, Links: 1 } file && file.Owner == GetEffectiveUser();
+        Stat(path) is { IsRegularFile: true, Links: 1 } file && file.Owner == Libc.geteuid();
 
     /// <summary>Whether something exists at the path that belongs to another user. Links are not followed.</summary>
-    public static bool HasAnotherOwner(string path) => Stat(path) is { } file && file.Owner != GetEffectiveUser();
+    public static bool HasAnotherOwner(string path) => Stat(path) is { } file && file.Owner != Libc.geteuid();
 
     /// <summary>
     /// Whether this is a hard link, or a symbolic link or FIFO whose owner is not root, this user or the owner of its
@@ -32,9 +28,9 @@ public static partial class OwnedFile
         Stat(path) switch
         {
             null => false,
-            { IsRegular: true } file => file.Links > 1,
+            { IsRegularFile: true } file => file.Links > 1,
             { } other => other.Owner != Root
-                && other.Owner != GetEffectiveUser()
+                && other.Owner != Libc.geteuid()
                 && other.Owner != Stat(Path.GetDirectoryName(Path.GetFullPath(path)) + "/.")?.Owner,
         };
 
@@ -44,15 +40,15 @@ public static partial class OwnedFile
     /// <exception cref="IOException">Something else is at the path, or the file cannot be created.</exception>
     public static void EnsureExists(string path)
     {
-        var descriptor = Open(path, CreateExclusively, OwnerOnly);
+        var descriptor = Libc.open(path, CreateExclusively, Libc.S_IRUSR | Libc.S_IWUSR);
         if (descriptor >= 0)
         {
-            _ = Close(descriptor);
+            _ = Libc.close(descriptor);
             return;
         }
 
         var error = Marshal.GetLastPInvokeError();
-        if (error != AlreadyExists)
+        if (error != Libc.EEXIST)
         {
             throw new IOException($"{path} cannot be created: {Marshal.GetPInvokeErrorMessage(error)}.");
         }
@@ -63,33 +59,8 @@ public static partial class OwnedFile
         }
     }
 
-    private static StatRecord? Stat(string path) =>
-        StatX(CurrentDirectory, path, DoNotFollowLinks, BasicFields, out var found) == 0 ? found : null;
-
-    [LibraryImport("libc", EntryPoint = "statx", StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int StatX(int directory, string path, int flags, uint mask, out StatRecord found);
-
-    [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int Open(string path, int flags, int mode);
-
-    [LibraryImport("libc", EntryPoint = "close")]
-    private static partial int Close(int descriptor);
-
-    [LibraryImport("libc", EntryPoint = "geteuid")]
-    private static partial uint GetEffectiveUser();
-
-    [StructLayout(LayoutKind.Explicit, Size = 256)]
-    private struct StatRecord
-    {
-        [FieldOffset(16)]
-        public uint Links;
-
-        [FieldOffset(20)]
-        public uint Owner;
-
-        [FieldOffset(28)]
-        public ushort Mode;
-
-        public readonly bool IsRegular => (Mode & 0xF000) == 0x8000;
-    }
+    private static StatxBuffer? Stat(string path) =>
+        Libc.statx(Libc.AT_FDCWD, path, Libc.AT_SYMLINK_NOFOLLOW, Libc.STATX_BASIC_STATS, out var found) == 0
+            ? found
+            : null;
 }

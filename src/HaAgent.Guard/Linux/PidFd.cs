@@ -1,4 +1,4 @@
-using System.Runtime.InteropServices;
+using HaAgent.Linux;
 using Microsoft.Win32.SafeHandles;
 
 namespace HaAgent.Guard.Linux;
@@ -6,24 +6,17 @@ namespace HaAgent.Guard.Linux;
 /// <summary>
 /// A handle to one process that, unlike a PID, can never refer to a later process. See pidfd_open(2).
 /// </summary>
-/// <remarks>
-/// The system calls are made by number, because glibc before 2.36 has no wrappers for them. Both numbers are the same
-/// on every architecture.
-/// </remarks>
-public sealed partial class PidFd : SafeHandleMinusOneIsInvalid
+public sealed class PidFd : SafeHandleMinusOneIsInvalid
 {
-    public const int SigInt = 2;
-    public const int SigHup = 1;
-    public const int SigQuit = 3;
-    public const int SigKill = 9;
-    public const int SigUsr1 = 10;
-    public const int SigUsr2 = 12;
-    public const int SigTerm = 15;
-    public const int SigCont = 18;
-    public const int SigStop = 19;
-
-    private const long PidFdSendSignal = 424;
-    private const long PidFdOpen = 434;
+    public const int SigInt = Libc.SIGINT;
+    public const int SigHup = Libc.SIGHUP;
+    public const int SigQuit = Libc.SIGQUIT;
+    public const int SigKill = Libc.SIGKILL;
+    public const int SigUsr1 = Libc.SIGUSR1;
+    public const int SigUsr2 = Libc.SIGUSR2;
+    public const int SigTerm = Libc.SIGTERM;
+    public const int SigCont = Libc.SIGCONT;
+    public const int SigStop = Libc.SIGSTOP;
 
     private PidFd(int descriptor)
         : base(ownsHandle: true) => SetHandle(descriptor);
@@ -38,12 +31,12 @@ public sealed partial class PidFd : SafeHandleMinusOneIsInvalid
     /// <summary>
     /// Opens a raw descriptor without allocating. The result is negative if the process does not exist.
     /// </summary>
-    internal static int Open(int pid) => (int)Syscall(PidFdOpen, pid, 0, 0, 0);
+    internal static int Open(int pid) => Libc.pidfd_open(pid);
 
     /// <summary>
     /// Sends a signal through a raw descriptor. Returns false if the process has exited or permission is denied.
     /// </summary>
-    internal static bool Send(int descriptor, int signal) => Syscall(PidFdSendSignal, descriptor, signal, 0, 0) == 0;
+    internal static bool Send(int descriptor, int signal) => Libc.pidfd_send_signal(descriptor, signal) == 0;
 
     /// <summary>Sends a signal. Returns false if the process has exited or permission is denied.</summary>
     public bool Send(int signal)
@@ -52,7 +45,7 @@ public sealed partial class PidFd : SafeHandleMinusOneIsInvalid
         try
         {
             DangerousAddRef(ref hasReference);
-            return Syscall(PidFdSendSignal, handle, signal, 0, 0) == 0;
+            return Send((int)handle, signal);
         }
         catch (ObjectDisposedException)
         {
@@ -67,11 +60,5 @@ public sealed partial class PidFd : SafeHandleMinusOneIsInvalid
         }
     }
 
-    protected override bool ReleaseHandle() => Close((int)handle) == 0;
-
-    [LibraryImport("libc", EntryPoint = "syscall", SetLastError = true)]
-    private static partial long Syscall(long number, long first, long second, long third, long fourth);
-
-    [LibraryImport("libc", EntryPoint = "close")]
-    private static partial int Close(int descriptor);
+    protected override bool ReleaseHandle() => Libc.close((int)handle) == 0;
 }

@@ -1,5 +1,5 @@
-using System.Runtime.InteropServices;
 using System.Text;
+using HaAgent.Linux;
 
 namespace HaAgent.Guard.Linux;
 
@@ -7,9 +7,8 @@ namespace HaAgent.Guard.Linux;
 /// <remarks>
 /// Everything except the command line comes from kernel memory, so it can be read while a disk hangs.
 /// </remarks>
-internal static unsafe partial class ProcFs
+internal static unsafe class ProcFs
 {
-    private const int ReadOnlyCloseOnExec = 0x80000;
     private const int PathBufferSize = 64;
     private const int StatBufferSize = 1024;
 
@@ -27,7 +26,7 @@ internal static unsafe partial class ProcFs
         FormatPath(pid, name, path);
         fixed (byte* destination = buffer)
         {
-            var length = ReadLink(path, destination, (nuint)buffer.Length);
+            var length = Libc.readlink(path, destination, (nuint)buffer.Length);
             return length > 0 ? buffer[..(int)length] : default;
         }
     }
@@ -50,7 +49,7 @@ internal static unsafe partial class ProcFs
     {
         var path = stackalloc byte[PathBufferSize];
         FormatPath(pid, name, path);
-        var descriptor = Open(path, ReadOnlyCloseOnExec);
+        var descriptor = Libc.open(path, Libc.O_RDONLY | Libc.O_CLOEXEC);
         if (descriptor < 0)
         {
             return default;
@@ -58,8 +57,8 @@ internal static unsafe partial class ProcFs
 
         fixed (byte* destination = buffer)
         {
-            var length = Read(descriptor, destination, (nuint)buffer.Length);
-            _ = Close(descriptor);
+            var length = Libc.read(descriptor, destination, (nuint)buffer.Length);
+            _ = Libc.close(descriptor);
             return length > 0 ? buffer[..(int)length] : default;
         }
     }
@@ -141,17 +140,10 @@ internal static unsafe partial class ProcFs
         return GetIdentity(terminated);
     }
 
-    private static (long Device, long Inode) GetIdentity(byte* path)
-    {
-        // struct statx is the same on every architecture: stx_ino at 32, stx_dev_major and _minor at 136 and 140.
-        const int CurrentDirectory = -100;
-        const int DoNotSynchronize = 0x4000;
-        const uint InodeWanted = 0x100;
-        var result = stackalloc byte[256];
-        return StatX(CurrentDirectory, path, DoNotSynchronize, InodeWanted, result) == 0
-            ? (((long)*(uint*)(result + 136) << 32) | *(uint*)(result + 140), *(long*)(result + 32))
+    private static (long Device, long Inode) GetIdentity(byte* path) =>
+        Libc.statx(Libc.AT_FDCWD, path, Libc.AT_STATX_DONT_SYNC, Libc.STATX_INO, out var status) == 0
+            ? (((long)status.DeviceMajor << 32) | status.DeviceMinor, (long)status.Inode)
             : default;
-    }
 
     /// <summary>Parses a decimal number. Returns 0 if the text is not a number.</summary>
     public static long ParseNumber(ReadOnlySpan<byte> digits)
@@ -182,19 +174,4 @@ internal static unsafe partial class ProcFs
         name.CopyTo(rest[1..]);
         rest[1 + name.Length] = 0;
     }
-
-    [LibraryImport("libc", EntryPoint = "statx")]
-    private static partial int StatX(int directory, byte* path, int flags, uint mask, byte* result);
-
-    [LibraryImport("libc", EntryPoint = "readlink")]
-    private static partial nint ReadLink(byte* path, byte* buffer, nuint size);
-
-    [LibraryImport("libc", EntryPoint = "open")]
-    private static partial int Open(byte* path, int flags);
-
-    [LibraryImport("libc", EntryPoint = "read")]
-    private static partial nint Read(int descriptor, byte* buffer, nuint size);
-
-    [LibraryImport("libc", EntryPoint = "close")]
-    private static partial int Close(int descriptor);
 }

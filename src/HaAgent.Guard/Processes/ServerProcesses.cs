@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Text;
 using HaAgent.Guard.Linux;
+using HaAgent.Linux;
 
 namespace HaAgent.Guard.Processes;
 
@@ -16,7 +17,7 @@ namespace HaAgent.Guard.Processes;
 /// No method allocates after construction. The class is not thread-safe.
 /// </para>
 /// </remarks>
-public sealed unsafe partial class ServerProcesses : IDisposable
+public sealed unsafe class ServerProcesses : IDisposable
 {
     internal const int MaxPasses = 50;
     internal const int PollIntervalMs = 1;
@@ -55,10 +56,9 @@ public sealed unsafe partial class ServerProcesses : IDisposable
     /// </param>
     internal ServerProcesses(byte[][] directories, Func<bool>? mayKill = null)
     {
-        const int CloseOnExec = 0x80000;
         _directories = directories;
         _mayKill = mayKill;
-        _procDescriptor = Open("/proc", CloseOnExec);
+        _procDescriptor = Libc.open("/proc", Libc.O_RDONLY | Libc.O_CLOEXEC);
         if (_procDescriptor < 0)
         {
             throw new IOException($"/proc cannot be opened: {Marshal.GetLastPInvokeErrorMessage()}");
@@ -71,8 +71,8 @@ public sealed unsafe partial class ServerProcesses : IDisposable
     public ReadOnlySpan<int> Scan()
     {
         var count = 0;
-        _ = Seek(_procDescriptor, 0, 0);
-        for (long length; (length = Syscall(GetDirectoryEntries, _procDescriptor, _entryBuffer, EntryBufferSize)) > 0; )
+        _ = Libc.lseek(_procDescriptor, 0, Libc.SEEK_SET);
+        for (long length; (length = Libc.getdents64(_procDescriptor, _entryBuffer, EntryBufferSize)) > 0; )
         {
             for (var offset = 0; offset < length; offset += *(ushort*)(_entryBuffer + offset + EntryLengthOffset))
             {
@@ -200,12 +200,12 @@ public sealed unsafe partial class ServerProcesses : IDisposable
             );
         }
 
-        _ = Close(descriptor);
+        _ = Libc.close(descriptor);
     }
 
     public void Dispose()
     {
-        _ = Close(_procDescriptor);
+        _ = Libc.close(_procDescriptor);
         NativeMemory.Free(_entryBuffer);
         NativeMemory.Free(_linkBuffer);
     }
@@ -272,23 +272,7 @@ public sealed unsafe partial class ServerProcesses : IDisposable
 
         // Check again now that the pidfd is open, because the PID may have been reused since the scan.
         var sent = IsServerProcess(pid) && _mayKill?.Invoke() != false && PidFd.Send(descriptor, signal);
-        _ = Close(descriptor);
+        _ = Libc.close(descriptor);
         return sent;
     }
-
-    /// <summary>The system call number of getdents64(2), for which glibc before 2.30 has no wrapper.</summary>
-    private static readonly long GetDirectoryEntries =
-        RuntimeInformation.ProcessArchitecture == Architecture.X64 ? 217 : 61;
-
-    [LibraryImport("libc", EntryPoint = "syscall")]
-    private static partial long Syscall(long number, long descriptor, byte* buffer, long size);
-
-    [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int Open(string path, int flags);
-
-    [LibraryImport("libc", EntryPoint = "lseek")]
-    private static partial long Seek(int descriptor, long offset, int whence);
-
-    [LibraryImport("libc", EntryPoint = "close")]
-    private static partial int Close(int descriptor);
 }

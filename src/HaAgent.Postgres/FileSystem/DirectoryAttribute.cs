@@ -1,5 +1,5 @@
-using System.Runtime.InteropServices;
 using System.Text;
+using HaAgent.Linux;
 
 namespace HaAgent.Postgres.FileSystem;
 
@@ -7,7 +7,7 @@ namespace HaAgent.Postgres.FileSystem;
 /// Stores a short text in an extended attribute of a directory (xattr(7)). The attribute survives a reboot and the
 /// removal of the directory's contents.
 /// </summary>
-internal static unsafe partial class DirectoryAttribute
+internal static unsafe class DirectoryAttribute
 {
     private const int MaxValueBytes = 4096;
 
@@ -17,7 +17,7 @@ internal static unsafe partial class DirectoryAttribute
     public static string? Read(string directory, string name)
     {
         var buffer = stackalloc byte[MaxValueBytes];
-        var length = GetAttribute(directory, GetQualifiedName(name), buffer, MaxValueBytes);
+        var length = Libc.getxattr(directory, GetQualifiedName(name), buffer, MaxValueBytes);
         return length < 0 ? null : Encoding.UTF8.GetString(buffer, (int)length);
     }
 
@@ -30,7 +30,7 @@ internal static unsafe partial class DirectoryAttribute
         var bytes = Encoding.UTF8.GetBytes(text);
         fixed (byte* value = bytes)
         {
-            if (SetAttribute(directory, GetQualifiedName(name), value, (nuint)bytes.Length, 0) == 0)
+            if (Libc.setxattr(directory, GetQualifiedName(name), value, (nuint)bytes.Length, 0) == 0)
             {
                 UnixFileSystem.SynchronizeDirectory(directory);
             }
@@ -39,20 +39,11 @@ internal static unsafe partial class DirectoryAttribute
 
     public static void Remove(string directory, string name)
     {
-        if (RemoveAttribute(directory, GetQualifiedName(name)) == 0)
+        if (Libc.removexattr(directory, GetQualifiedName(name)) == 0)
         {
             UnixFileSystem.SynchronizeDirectory(directory);
         }
     }
 
     private static string GetQualifiedName(string name) => "user.haagent." + name;
-
-    [LibraryImport("libc", EntryPoint = "getxattr", StringMarshalling = StringMarshalling.Utf8)]
-    private static partial nint GetAttribute(string path, string name, byte* value, nuint size);
-
-    [LibraryImport("libc", EntryPoint = "setxattr", StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int SetAttribute(string path, string name, byte* value, nuint size, int flags);
-
-    [LibraryImport("libc", EntryPoint = "removexattr", StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int RemoveAttribute(string path, string name);
 }

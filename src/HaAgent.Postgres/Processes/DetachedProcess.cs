@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Text;
-using HaAgent.Guard.Linux;
+using HaAgent.Linux;
 
 namespace HaAgent.Postgres.Processes;
 
@@ -19,14 +19,10 @@ namespace HaAgent.Postgres.Processes;
 /// children would inherit the runtime's ignored SIGPIPE. This class resets all signal dispositions and the signal mask.
 /// </para>
 /// </remarks>
-internal static unsafe partial class DetachedProcess
+internal static unsafe class DetachedProcess
 {
     private const int AttributesBytes = 1024; // glibc: 336 bytes; musl: 336
     private const int FileActionsBytes = 512; // glibc: 80 bytes; musl: 80
-    private const short SetSignalDefaults = 0x4;
-    private const short SetSignalMask = 0x8;
-
-    private const int NoHang = 1;
 
     /// <summary>Starts the command.</summary>
     /// <returns>
@@ -74,55 +70,55 @@ internal static unsafe partial class DetachedProcess
     private static bool HasExited(int setsidPid)
     {
         int status;
-        return WaitPid(setsidPid, &status, NoHang) != 0;
+        return Libc.waitpid(setsidPid, &status, Libc.WNOHANG) != 0;
     }
 
     private static void Kill(int setsidPid)
     {
         int status;
         // The PID cannot have been reused, because this child has not been reaped yet.
-        _ = SendSignal(setsidPid, PidFd.SigKill);
-        _ = WaitPid(setsidPid, &status, 0);
+        _ = Libc.kill(setsidPid, Libc.SIGKILL);
+        _ = Libc.waitpid(setsidPid, &status, 0);
     }
 
     private static int Spawn(string setsid, NativeStrings argv, NativeStrings envp, string outputFile)
     {
-        const int WriteOnly = 0x1,
-            Create = 0x40,
-            Append = 0x400;
-        const int OwnerReadWrite = 0x180; // 0600
+        const int AppendFlags = Libc.O_WRONLY | Libc.O_CREAT | Libc.O_APPEND;
         var attributes = stackalloc byte[AttributesBytes];
         var actions = stackalloc byte[FileActionsBytes];
         var signals = stackalloc byte[128];
-        ThrowIfFailed(AttributesInit(attributes), "posix_spawnattr_init");
-        ThrowIfFailed(ActionsInit(actions), "posix_spawn_file_actions_init");
+        ThrowIfFailed(Libc.posix_spawnattr_init(attributes), "posix_spawnattr_init");
+        ThrowIfFailed(Libc.posix_spawn_file_actions_init(actions), "posix_spawn_file_actions_init");
         try
         {
-            _ = SignalsFill(signals);
-            ThrowIfFailed(AttributesSetDefaults(attributes, signals), "posix_spawnattr_setsigdefault");
-            _ = SignalsClear(signals);
-            ThrowIfFailed(AttributesSetMask(attributes, signals), "posix_spawnattr_setsigmask");
+            _ = Libc.sigfillset(signals);
+            ThrowIfFailed(Libc.posix_spawnattr_setsigdefault(attributes, signals), "posix_spawnattr_setsigdefault");
+            _ = Libc.sigemptyset(signals);
+            ThrowIfFailed(Libc.posix_spawnattr_setsigmask(attributes, signals), "posix_spawnattr_setsigmask");
             ThrowIfFailed(
-                AttributesSetFlags(attributes, SetSignalDefaults | SetSignalMask),
+                Libc.posix_spawnattr_setflags(attributes, Libc.POSIX_SPAWN_SETSIGDEF | Libc.POSIX_SPAWN_SETSIGMASK),
                 "posix_spawnattr_setflags"
             );
-            ThrowIfFailed(ActionsOpen(actions, 0, "/dev/null", 0, 0), "posix_spawn_file_actions_addopen");
             ThrowIfFailed(
-                ActionsOpen(actions, 1, outputFile, WriteOnly | Create | Append, OwnerReadWrite),
+                Libc.posix_spawn_file_actions_addopen(actions, 0, "/dev/null", Libc.O_RDONLY, 0),
                 "posix_spawn_file_actions_addopen"
             );
-            ThrowIfFailed(ActionsDuplicate(actions, 1, 2), "posix_spawn_file_actions_adddup2");
+            ThrowIfFailed(
+                Libc.posix_spawn_file_actions_addopen(actions, 1, outputFile, AppendFlags, Libc.S_IRUSR | Libc.S_IWUSR),
+                "posix_spawn_file_actions_addopen"
+            );
+            ThrowIfFailed(Libc.posix_spawn_file_actions_adddup2(actions, 1, 2), "posix_spawn_file_actions_adddup2");
             int pid;
             ThrowIfFailed(
-                PosixSpawn(&pid, setsid, actions, attributes, argv.Pointer, envp.Pointer),
+                Libc.posix_spawn(&pid, setsid, actions, attributes, argv.Pointer, envp.Pointer),
                 $"starting {setsid} with output to {outputFile}"
             );
             return pid;
         }
         finally
         {
-            _ = ActionsDestroy(actions);
-            _ = AttributesDestroy(attributes);
+            _ = Libc.posix_spawn_file_actions_destroy(actions);
+            _ = Libc.posix_spawnattr_destroy(attributes);
         }
     }
 
@@ -168,53 +164,4 @@ internal static unsafe partial class DetachedProcess
             NativeMemory.Free(Pointer);
         }
     }
-
-    [LibraryImport("libc", EntryPoint = "posix_spawn", StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int PosixSpawn(
-        int* pid,
-        string path,
-        byte* actions,
-        byte* attributes,
-        nint* argv,
-        nint* envp
-    );
-
-    [LibraryImport("libc", EntryPoint = "posix_spawnattr_init")]
-    private static partial int AttributesInit(byte* attributes);
-
-    [LibraryImport("libc", EntryPoint = "posix_spawnattr_destroy")]
-    private static partial int AttributesDestroy(byte* attributes);
-
-    [LibraryImport("libc", EntryPoint = "posix_spawnattr_setflags")]
-    private static partial int AttributesSetFlags(byte* attributes, short flags);
-
-    [LibraryImport("libc", EntryPoint = "posix_spawnattr_setsigdefault")]
-    private static partial int AttributesSetDefaults(byte* attributes, byte* signals);
-
-    [LibraryImport("libc", EntryPoint = "posix_spawnattr_setsigmask")]
-    private static partial int AttributesSetMask(byte* attributes, byte* signals);
-
-    [LibraryImport("libc", EntryPoint = "posix_spawn_file_actions_init")]
-    private static partial int ActionsInit(byte* actions);
-
-    [LibraryImport("libc", EntryPoint = "posix_spawn_file_actions_destroy")]
-    private static partial int ActionsDestroy(byte* actions);
-
-    [LibraryImport("libc", EntryPoint = "posix_spawn_file_actions_addopen", StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int ActionsOpen(byte* actions, int descriptor, string path, int flags, int mode);
-
-    [LibraryImport("libc", EntryPoint = "posix_spawn_file_actions_adddup2")]
-    private static partial int ActionsDuplicate(byte* actions, int descriptor, int copy);
-
-    [LibraryImport("libc", EntryPoint = "sigfillset")]
-    private static partial int SignalsFill(byte* signals);
-
-    [LibraryImport("libc", EntryPoint = "sigemptyset")]
-    private static partial int SignalsClear(byte* signals);
-
-    [LibraryImport("libc", EntryPoint = "kill")]
-    private static partial int SendSignal(int pid, int signal);
-
-    [LibraryImport("libc", EntryPoint = "waitpid", SetLastError = true)]
-    private static partial int WaitPid(int pid, int* status, int options);
 }

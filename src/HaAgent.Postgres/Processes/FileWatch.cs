@@ -1,4 +1,4 @@
-using System.Runtime.InteropServices;
+using HaAgent.Linux;
 using Microsoft.Win32.SafeHandles;
 
 namespace HaAgent.Postgres.Processes;
@@ -7,7 +7,7 @@ namespace HaAgent.Postgres.Processes;
 /// <remarks>
 /// Creating a watch resolves the path and can hang on a failed disk. Do not create one on a thread that must not block.
 /// </remarks>
-internal sealed partial class FileWatch : IDisposable
+internal sealed class FileWatch : IDisposable
 {
     private readonly Descriptor _descriptor;
     private readonly IDisposable _registration;
@@ -24,17 +24,9 @@ internal sealed partial class FileWatch : IDisposable
     /// </summary>
     public static FileWatch? TryCreate(string path, KernelEvents events)
     {
-        const int CloseOnExec = 0x80000;
-        const int NonBlocking = 0x800;
-        const uint Modified = 0x2,
-            ClosedAfterWrite = 0x8,
-            MovedTo = 0x80,
-            Created = 0x100;
-        var descriptor = new Descriptor(InotifyInit(CloseOnExec | NonBlocking));
-        if (
-            descriptor.IsInvalid
-            || InotifyAddWatch(descriptor, path, Modified | ClosedAfterWrite | MovedTo | Created) < 0
-        )
+        const uint Changes = Libc.IN_MODIFY | Libc.IN_CLOSE_WRITE | Libc.IN_MOVED_TO | Libc.IN_CREATE;
+        var descriptor = new Descriptor(Libc.inotify_init1(Libc.O_CLOEXEC | Libc.O_NONBLOCK));
+        if (descriptor.IsInvalid || Libc.inotify_add_watch(descriptor.Number, path, Changes) < 0)
         {
             descriptor.Dispose();
             return null;
@@ -59,7 +51,9 @@ internal sealed partial class FileWatch : IDisposable
     {
         const int BufferBytes = 4096;
         var buffer = stackalloc byte[BufferBytes];
-        while (Read(_descriptor, buffer, BufferBytes) > 0) { }
+
+        // KernelEvents keeps the descriptor open while this callback runs.
+        while (Libc.read(_descriptor.Number, buffer, BufferBytes) > 0) { }
 
         Interlocked.Exchange(ref _changed!, CreateCompletionSource()).TrySetResult();
     }
@@ -72,23 +66,8 @@ internal sealed partial class FileWatch : IDisposable
         public Descriptor(int descriptor)
             : base(ownsHandle: true) => SetHandle(descriptor);
 
-        protected override bool ReleaseHandle() => CloseDescriptor((int)handle) == 0;
+        public int Number => (int)handle;
+
+        protected override bool ReleaseHandle() => Libc.close(Number) == 0;
     }
-
-    [LibraryImport("libc", EntryPoint = "inotify_init1", SetLastError = true)]
-    private static partial int InotifyInit(int flags);
-
-    [LibraryImport(
-        "libc",
-        EntryPoint = "inotify_add_watch",
-        SetLastError = true,
-        StringMarshalling = StringMarshalling.Utf8
-    )]
-    private static partial int InotifyAddWatch(Descriptor descriptor, string path, uint mask);
-
-    [LibraryImport("libc", EntryPoint = "read")]
-    private static unsafe partial nint Read(Descriptor descriptor, void* buffer, nuint size);
-
-    [LibraryImport("libc", EntryPoint = "close")]
-    private static partial int CloseDescriptor(int descriptor);
 }

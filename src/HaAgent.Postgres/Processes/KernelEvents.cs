@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using HaAgent.Linux;
 
 namespace HaAgent.Postgres.Processes;
 
@@ -7,10 +8,8 @@ namespace HaAgent.Postgres.Processes;
 /// Callbacks run on this thread and must only set flags or complete tasks. The thread performs no disk I/O, so a hung
 /// disk cannot block it.
 /// </remarks>
-internal sealed partial class KernelEvents : IDisposable
+internal sealed class KernelEvents : IDisposable
 {
-    private const short PollIn = 1;
-
     private readonly Lock _gate = new();
     private readonly List<Registration> _registrations = [];
     private readonly int _wakeDescriptor;
@@ -19,9 +18,7 @@ internal sealed partial class KernelEvents : IDisposable
 
     public KernelEvents()
     {
-        const int CloseOnExec = 0x80000;
-        const int NonBlocking = 0x800;
-        _wakeDescriptor = EventFd(0, CloseOnExec | NonBlocking);
+        _wakeDescriptor = Libc.eventfd(0, Libc.O_CLOEXEC | Libc.O_NONBLOCK);
         if (_wakeDescriptor < 0)
         {
             throw new IOException($"eventfd failed: {Marshal.GetLastPInvokeErrorMessage()}");
@@ -52,7 +49,7 @@ internal sealed partial class KernelEvents : IDisposable
         _stopping = true;
         Wake();
         _thread.Join();
-        _ = Close(_wakeDescriptor);
+        _ = Libc.close(_wakeDescriptor);
     }
 
     private void Run()
@@ -79,16 +76,16 @@ internal sealed partial class KernelEvents : IDisposable
 
     private unsafe void Wait(List<Registration> watched)
     {
-        var polls = new PollEntry[watched.Count + 1];
-        polls[0] = new PollEntry { Descriptor = _wakeDescriptor, Events = PollIn };
+        var polls = new PollFd[watched.Count + 1];
+        polls[0] = new PollFd { Descriptor = _wakeDescriptor, Events = Libc.POLLIN };
         for (var i = 0; i < watched.Count; i++)
         {
-            polls[i + 1] = new PollEntry { Descriptor = watched[i].Descriptor, Events = PollIn };
+            polls[i + 1] = new PollFd { Descriptor = watched[i].Descriptor, Events = Libc.POLLIN };
         }
 
-        fixed (PollEntry* first = polls)
+        fixed (PollFd* first = polls)
         {
-            if (Poll(first, (nuint)polls.Length, -1) <= 0)
+            if (Libc.poll(first, (nuint)polls.Length, -1) <= 0)
             {
                 return; // interrupted by a signal
             }
@@ -97,7 +94,7 @@ internal sealed partial class KernelEvents : IDisposable
         if (polls[0].ReturnedEvents != 0)
         {
             ulong count;
-            _ = Read(_wakeDescriptor, &count, sizeof(ulong));
+            _ = Libc.read(_wakeDescriptor, &count, sizeof(ulong));
         }
 
         for (var i = 0; i < watched.Count; i++)
@@ -112,7 +109,7 @@ internal sealed partial class KernelEvents : IDisposable
     private unsafe void Wake()
     {
         ulong one = 1;
-        _ = Write(_wakeDescriptor, &one, sizeof(ulong));
+        _ = Libc.write(_wakeDescriptor, &one, sizeof(ulong));
     }
 
     private sealed class Registration : IDisposable
@@ -166,27 +163,4 @@ internal sealed partial class KernelEvents : IDisposable
             }
         }
     }
-
-    [StructLayout(LayoutKind.Sequential)]
-    private struct PollEntry
-    {
-        public int Descriptor;
-        public short Events;
-        public short ReturnedEvents;
-    }
-
-    [LibraryImport("libc", EntryPoint = "poll", SetLastError = true)]
-    private static unsafe partial int Poll(PollEntry* entries, nuint count, int milliseconds);
-
-    [LibraryImport("libc", EntryPoint = "eventfd", SetLastError = true)]
-    private static partial int EventFd(uint initial, int flags);
-
-    [LibraryImport("libc", EntryPoint = "read")]
-    private static unsafe partial nint Read(int descriptor, void* buffer, nuint size);
-
-    [LibraryImport("libc", EntryPoint = "write")]
-    private static unsafe partial nint Write(int descriptor, void* buffer, nuint size);
-
-    [LibraryImport("libc", EntryPoint = "close")]
-    private static partial int Close(int descriptor);
 }

@@ -1,7 +1,7 @@
 using System.Globalization;
-using System.Runtime.InteropServices;
 using System.Text;
 using HaAgent.Guard.Processes;
+using HaAgent.Linux;
 
 namespace HaAgent.Postgres.Processes;
 
@@ -26,7 +26,7 @@ internal readonly record struct ProcEntry(int Pid, int ParentPid, string Title, 
 /// processes use the data directory as their working directory. Archive commands do so too, but they are not named
 /// postgres and are not reported here. <see cref="ServerProcesses"/> kills those.
 /// </remarks>
-internal static partial class ProcScan
+internal static class ProcScan
 {
     private const string DeletedSuffix = " (deleted)";
 
@@ -259,12 +259,8 @@ internal static partial class ProcScan
 
     private static unsafe string? ReadLink(int pid, string name)
     {
-        const int MaxPathBytes = 4096;
-        var buffer = stackalloc byte[MaxPathBytes];
-        var length = ReadLink($"/proc/{pid.ToString(CultureInfo.InvariantCulture)}/{name}", buffer, MaxPathBytes);
+        var buffer = stackalloc byte[Libc.PATH_MAX];
+        var length = Libc.readlink($"/proc/{pid.ToString(CultureInfo.InvariantCulture)}/{name}", buffer, Libc.PATH_MAX);
         return length > 0 ? Encoding.UTF8.GetString(buffer, (int)length) : null;
     }
-
-    [LibraryImport("libc", EntryPoint = "readlink", StringMarshalling = StringMarshalling.Utf8)]
-    private static unsafe partial nint ReadLink(string path, byte* buffer, nint size);
 }

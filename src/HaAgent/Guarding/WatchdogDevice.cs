@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using HaAgent.Linux;
 using Microsoft.Win32.SafeHandles;
 
 namespace HaAgent.Guarding;
@@ -12,15 +13,14 @@ namespace HaAgent.Guarding;
 /// keepalive. See "The Linux Watchdog driver API" in the kernel documentation, and <c>watchdog_release</c> in the
 /// kernel source.
 /// </remarks>
-internal partial class WatchdogDevice : IDisposable
+internal unsafe class WatchdogDevice : IDisposable
 {
-    // WDIOC_* requests and WDIOF_* flags from linux/watchdog.h, and W_OK from unistd.h.
+    // WDIOC_* requests and WDIOF_* flags from linux/watchdog.h.
     private const nuint IoctlGetSupport = 0x80285700;
     private const nuint IoctlSetTimeout = 0xC0045706;
     private const nuint IoctlGetTimeout = 0x80045707;
     private const uint SupportsSetTimeout = 0x80;
     private const uint SupportsMagicClose = 0x100;
-    private const int WriteAccess = 2;
 
     private readonly SafeFileHandle _file;
 
@@ -48,7 +48,7 @@ internal partial class WatchdogDevice : IDisposable
         var device = new WatchdogDevice(path);
         var info = default(WatchdogInfo);
         if (
-            Ioctl(device._file, IoctlGetSupport, ref info) == 0
+            Libc.ioctl(device._file, IoctlGetSupport, &info) == 0
             && (info.Options & SupportsSetTimeout) != 0
             && (info.Options & SupportsMagicClose) != 0
         )
@@ -65,7 +65,7 @@ internal partial class WatchdogDevice : IDisposable
     /// <summary>Checks the write permission without opening the device, which would start its timer.</summary>
     /// <returns>The error message; null if the check passes.</returns>
     public static string? FindAccessError(string path) =>
-        Access(path, WriteAccess) == 0 ? null : $"{path}: {Marshal.GetLastPInvokeErrorMessage()}";
+        Libc.access(path, Libc.W_OK) == 0 ? null : $"{path}: {Marshal.GetLastPInvokeErrorMessage()}";
 
     /// <summary>
     /// Requests a timeout. A device that does not support the value keeps its timeout or rounds up, so check
@@ -107,34 +107,22 @@ internal partial class WatchdogDevice : IDisposable
     /// <returns>The timeout in seconds that the device now uses; null if the device rejected the value.</returns>
     protected virtual int? WriteTimeout(int seconds)
     {
-        if (Ioctl(_file, IoctlSetTimeout, ref seconds) != 0)
+        if (Libc.ioctl(_file, IoctlSetTimeout, &seconds) != 0)
         {
             return null;
         }
 
         var effective = seconds;
-        return Ioctl(_file, IoctlGetTimeout, ref effective) == 0 ? effective : seconds;
+        return Libc.ioctl(_file, IoctlGetTimeout, &effective) == 0 ? effective : seconds;
     }
 
     protected void Write(ReadOnlySpan<byte> text)
     {
-        if (Write(_file, text, text.Length) != text.Length)
+        if (Libc.write(_file, text, (nuint)text.Length) != text.Length)
         {
             throw new IOException(Marshal.GetLastPInvokeErrorMessage());
         }
     }
-
-    [LibraryImport("libc", EntryPoint = "write", SetLastError = true)]
-    private static partial nint Write(SafeFileHandle file, ReadOnlySpan<byte> text, nint count);
-
-    [LibraryImport("libc", EntryPoint = "ioctl", SetLastError = true)]
-    private static partial int Ioctl(SafeFileHandle file, nuint request, ref int value);
-
-    [LibraryImport("libc", EntryPoint = "ioctl", SetLastError = true)]
-    private static partial int Ioctl(SafeFileHandle file, nuint request, ref WatchdogInfo info);
-
-    [LibraryImport("libc", EntryPoint = "access", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int Access(string path, int mode);
 
     /// <summary><c>struct watchdog_info</c>: options, firmware version, and 32 bytes of name.</summary>
     [StructLayout(LayoutKind.Sequential, Size = 40)]

@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using HaAgent.Core.Settings;
 using HaAgent.Guard.Linux;
+using HaAgent.Linux;
 using Microsoft.Win32.SafeHandles;
 
 namespace HaAgent.Runtime;
@@ -15,16 +16,8 @@ namespace HaAgent.Runtime;
 /// it. The file is opened with open(2), because .NET takes its own shared flock when it opens a file, and would fail
 /// before the holder's pid could be read.
 /// </remarks>
-internal sealed partial class InstanceLock : IDisposable
+internal sealed class InstanceLock : IDisposable
 {
-    private const int OpenReadWrite = 0x2;
-    private const int OpenCreate = 0x40;
-    private const int OpenCloseOnExec = 0x80000;
-    private const int OwnerOnly = 0x180; // 0600
-    private const int LockExclusive = 2;
-    private const int LockNonBlocking = 4;
-    private const int WouldBlock = 11;
-
     private readonly SafeFileHandle _file;
 
     private InstanceLock(SafeFileHandle file) => _file = file;
@@ -37,7 +30,7 @@ internal sealed partial class InstanceLock : IDisposable
         var path = Path.Join(runDirectory, $"agent-{DataDirectoryKey.Compute(dataDirectory)}.lock");
         EnsureLockFile(path, runDirectory);
         var file = new SafeFileHandle(
-            OpenFile(path, OpenReadWrite | OpenCreate | OpenCloseOnExec, OwnerOnly),
+            Libc.open(path, Libc.O_RDWR | Libc.O_CREAT | Libc.O_CLOEXEC, Libc.S_IRUSR | Libc.S_IWUSR),
             ownsHandle: true
         );
         if (file.IsInvalid)
@@ -49,13 +42,13 @@ internal sealed partial class InstanceLock : IDisposable
             );
         }
 
-        if (FLock((int)file.DangerousGetHandle(), LockExclusive | LockNonBlocking) != 0)
+        if (Libc.flock((int)file.DangerousGetHandle(), Libc.LOCK_EX | Libc.LOCK_NB) != 0)
         {
             var error = Marshal.GetLastPInvokeError();
             var holder = DescribeHolder(file);
             file.Dispose();
             throw new ConfigurationException(
-                error == WouldBlock
+                error == Libc.EAGAIN
                     ? $"Another haagent ({holder}) manages '{dataDirectory}' already: stop that agent first, or configure a different data directory"
                     : $"The lock '{path}' cannot be taken: {Marshal.GetPInvokeErrorMessage(error)}"
             );
@@ -103,10 +96,4 @@ internal sealed partial class InstanceLock : IDisposable
         var pid = Encoding.ASCII.GetString(text[..length]).Trim();
         return pid.Length > 0 ? $"pid {pid}" : "pid unknown";
     }
-
-    [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int OpenFile(string path, int flags, int mode);
-
-    [LibraryImport("libc", EntryPoint = "flock", SetLastError = true)]
-    private static partial int FLock(int descriptor, int operation);
 }

@@ -1,17 +1,17 @@
-using System.Runtime.InteropServices;
+using HaAgent.Linux;
 
 namespace HaAgent.Runtime;
 
 /// <summary>The file descriptors and the memory of this process.</summary>
-internal static partial class ProcessResources
+internal static class ProcessResources
 {
-    private const int RlimitNofile = 7;
-
     /// <summary>The soft limit on open files (<c>LimitNOFILE</c>, <c>ulimit -n</c>).</summary>
     public static int GetOpenFileLimit()
     {
         const int usualLimit = 1024;
-        return GetLimit(RlimitNofile, out var limit) == 0 ? (int)Math.Min(limit.Soft, int.MaxValue) : usualLimit;
+        return Libc.getrlimit(Libc.RLIMIT_NOFILE, out var limit) == 0
+            ? (int)Math.Min(limit.Soft, int.MaxValue)
+            : usualLimit;
     }
 
     /// <summary>Returns unused memory to the kernel. Pauses all threads for some milliseconds.</summary>
@@ -19,15 +19,6 @@ internal static partial class ProcessResources
     public static void ReleaseMemory()
     {
         GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
-        _ = TrimNativeHeap(0); // Frees the memory of closed OpenSSL sessions.
+        _ = Libc.malloc_trim(0); // Frees the memory of closed OpenSSL sessions.
     }
-
-    [LibraryImport("libc", EntryPoint = "getrlimit")]
-    private static partial int GetLimit(int resource, out Limit limit);
-
-    [LibraryImport("libc", EntryPoint = "malloc_trim")]
-    private static partial int TrimNativeHeap(nuint keep);
-
-    [StructLayout(LayoutKind.Sequential)]
-    private readonly record struct Limit(ulong Soft, ulong Hard);
 }

@@ -12,13 +12,22 @@ public class DependencyTests
     private static readonly Dictionary<string, string[]> Allowed = new()
     {
         ["HaAgent.Core"] = [],
-        ["HaAgent.Configuration"] = ["HaAgent.Core"],
+        ["HaAgent.Linux"] = [],
+        ["HaAgent.Configuration"] = ["HaAgent.Core", "HaAgent.Linux"],
         ["HaAgent.Dcs"] = ["HaAgent.Core"],
-        ["HaAgent.Guard"] = [],
+        ["HaAgent.Guard"] = ["HaAgent.Linux"],
         ["HaAgent.GuardProgram"] = ["HaAgent.Guard"],
-        ["HaAgent.Postgres"] = ["HaAgent.Core", "HaAgent.Guard"],
+        ["HaAgent.Postgres"] = ["HaAgent.Core", "HaAgent.Guard", "HaAgent.Linux"],
         ["HaAgent.Ctl"] = ["HaAgent.Configuration", "HaAgent.Core", "HaAgent.Dcs"],
-        ["HaAgent"] = ["HaAgent.Configuration", "HaAgent.Core", "HaAgent.Dcs", "HaAgent.Guard", "HaAgent.Postgres"],
+        ["HaAgent"] =
+        [
+            "HaAgent.Configuration",
+            "HaAgent.Core",
+            "HaAgent.Dcs",
+            "HaAgent.Guard",
+            "HaAgent.Linux",
+            "HaAgent.Postgres",
+        ],
     };
 
     [Fact]

@@ -1,5 +1,5 @@
 using System.Globalization;
-using System.Runtime.InteropServices;
+using HaAgent.Linux;
 
 namespace HaAgent.Testing.Postgres;
 
@@ -8,10 +8,9 @@ namespace HaAgent.Testing.Postgres;
 /// A killed server leaves its segment for the next start in the same data directory to remove. Tests delete their data
 /// directories, so the segments would accumulate until no server can start on the machine.
 /// </remarks>
-internal static partial class LeakedSharedMemory
+internal static class LeakedSharedMemory
 {
     private const string Segments = "/proc/sysvipc/shm";
-    private const int IpcRmid = 0;
 
     /// <summary>PostgreSQL keeps only a header of this size in System V shared memory.</summary>
     private const string HeaderBytes = "56";
@@ -26,11 +25,8 @@ internal static partial class LeakedSharedMemory
             if (columns is [_, var id, _, HeaderBytes, var pid, _, "0", ..] && !Directory.Exists($"/proc/{pid}"))
             {
                 // The call fails harmlessly for a segment of another user.
-                _ = ControlSegment(int.Parse(id, CultureInfo.InvariantCulture), IpcRmid, buffer: 0);
+                _ = Libc.shmctl(int.Parse(id, CultureInfo.InvariantCulture), Libc.IPC_RMID, buffer: 0);
             }
         }
     }
-
-    [LibraryImport("libc", EntryPoint = "shmctl")]
-    private static partial int ControlSegment(int id, int command, nint buffer);
 }

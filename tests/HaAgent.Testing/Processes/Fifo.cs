@@ -1,18 +1,12 @@
 using System.Runtime.InteropServices;
 using System.Text;
+using HaAgent.Linux;
 
 namespace HaAgent.Testing.Processes;
 
 /// <summary>One end of a named pipe. Opening, reading and writing never block.</summary>
-public sealed partial class Fifo : IDisposable
+public sealed unsafe class Fifo : IDisposable
 {
-    private const int WriteOnly = 0x1;
-    private const int ReadAndWrite = 0x2;
-    private const int NonBlocking = 0x800;
-    private const int CloseOnExec = 0x80000;
-    private const uint OwnerOnly = 0x180; // 0600
-    private const int Eagain = 11;
-
     private readonly string _path;
     private int _descriptor;
 
@@ -21,7 +15,7 @@ public sealed partial class Fifo : IDisposable
     /// <summary>Creates a named pipe that <see cref="ServiceUser"/> owns.</summary>
     public static void Create(string path)
     {
-        if (mkfifo(path, OwnerOnly) != 0)
+        if (Libc.mkfifo(path, Libc.S_IRUSR | Libc.S_IWUSR) != 0)
         {
             throw CreateException("mkfifo", path);
         }
@@ -32,13 +26,13 @@ public sealed partial class Fifo : IDisposable
     /// <summary>Opens the write end of a pipe.</summary>
     /// <exception cref="IOException">No process has the pipe open for reading.</exception>
     public static Fifo OpenForWriting(string path) =>
-        open(path, WriteOnly | NonBlocking | CloseOnExec) is >= 0 and var file
+        Libc.open(path, Libc.O_WRONLY | Libc.O_NONBLOCK | Libc.O_CLOEXEC) is >= 0 and var file
             ? new Fifo(path, file)
             : throw CreateException("open", path);
 
     /// <summary>Opens the read end of a pipe. From then on, a writer can open the pipe without blocking.</summary>
     public static Fifo OpenForReading(string path) =>
-        open(path, ReadAndWrite | NonBlocking | CloseOnExec) is >= 0 and var file
+        Libc.open(path, Libc.O_RDWR | Libc.O_NONBLOCK | Libc.O_CLOEXEC) is >= 0 and var file
             ? new Fifo(path, file)
             : throw CreateException("open", path);
 
@@ -46,24 +40,28 @@ public sealed partial class Fifo : IDisposable
     public string ReadAll()
     {
         var text = new StringBuilder();
-        var buffer = new byte[4096];
-        while (read(_descriptor, ref buffer[0], buffer.Length) is > 0 and var count)
+        const int BufferSize = 4096;
+        var buffer = stackalloc byte[BufferSize];
+        while (Libc.read(_descriptor, buffer, BufferSize) is > 0 and var count)
         {
-            text.Append(Encoding.ASCII.GetString(buffer, 0, (int)count));
+            text.Append(Encoding.ASCII.GetString(buffer, (int)count));
         }
 
-        return Marshal.GetLastPInvokeError() == Eagain ? text.ToString() : throw CreateException("read", _path);
+        return Marshal.GetLastPInvokeError() == Libc.EAGAIN ? text.ToString() : throw CreateException("read", _path);
     }
 
     /// <summary>Writes to the pipe. Returns false if it is full, in which case a blocking writer would wait.</summary>
     public bool TryWrite(ReadOnlySpan<byte> bytes)
     {
-        if (write(_descriptor, bytes, bytes.Length) == bytes.Length)
+        fixed (byte* buffer = bytes)
         {
-            return true;
+            if (Libc.write(_descriptor, buffer, (nuint)bytes.Length) == bytes.Length)
+            {
+                return true;
+            }
         }
 
-        return Marshal.GetLastPInvokeError() == Eagain ? false : throw CreateException("write", _path);
+        return Marshal.GetLastPInvokeError() == Libc.EAGAIN ? false : throw CreateException("write", _path);
     }
 
     /// <summary>Writes newlines until the pipe is completely full.</summary>
@@ -80,33 +78,11 @@ public sealed partial class Fifo : IDisposable
     {
         if (_descriptor >= 0)
         {
-            _ = close(_descriptor); // nothing is buffered, so an error loses no data
+            _ = Libc.close(_descriptor); // nothing is buffered, so an error loses no data
             _descriptor = -1;
         }
     }
 
     private static IOException CreateException(string call, string path) =>
         new($"{call} {path}: {Marshal.GetLastPInvokeErrorMessage()}");
-
-#pragma warning disable IDE1006 // named as in libc
-    [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static partial int mkfifo(string path, uint mode);
-
-    [LibraryImport("libc", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static partial int open(string path, int flags);
-
-    [LibraryImport("libc", SetLastError = true)]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static partial nint write(int file, ReadOnlySpan<byte> bytes, nint count);
-
-    [LibraryImport("libc", SetLastError = true)]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static partial nint read(int file, ref byte bytes, nint count);
-
-    [LibraryImport("libc", SetLastError = true)]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static partial int close(int file);
-#pragma warning restore IDE1006
 }

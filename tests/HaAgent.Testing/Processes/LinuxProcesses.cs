@@ -1,13 +1,12 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
+using HaAgent.Linux;
 
 namespace HaAgent.Testing.Processes;
 
 /// <summary>Lists processes from <c>/proc</c> and sends signals to them.</summary>
-public static partial class LinuxProcesses
+public static class LinuxProcesses
 {
-    private const int NoSuchProcess = 3;
-
     /// <summary>Sends a signal. Returns false if the process does not exist.</summary>
     public static bool Send(int pid, Signal signal)
     {
@@ -16,12 +15,12 @@ public static partial class LinuxProcesses
             throw new ArgumentOutOfRangeException(nameof(pid), pid, "The PID must be greater than 1.");
         }
 
-        if (kill(pid, (int)signal) == 0)
+        if (Libc.kill(pid, (int)signal) == 0)
         {
             return true;
         }
 
-        return Marshal.GetLastPInvokeError() == NoSuchProcess
+        return Marshal.GetLastPInvokeError() == Libc.ESRCH
             ? false
             : throw new InvalidOperationException(
                 $"Could not send signal {signal} to process {pid}: {Marshal.GetLastPInvokeErrorMessage()}"
@@ -127,12 +126,6 @@ public static partial class LinuxProcesses
             return ""; // the process belongs to another user or has just exited
         }
     }
-
-#pragma warning disable SYSLIB1054, IDE1006 // named as in libc
-    [LibraryImport("libc", SetLastError = true)]
-    [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]
-    private static partial int kill(int pid, int signal);
-#pragma warning restore SYSLIB1054, IDE1006
 }
 
 /// <summary>A process as <c>/proc</c> describes it.</summary>

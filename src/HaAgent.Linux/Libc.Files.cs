@@ -1,0 +1,76 @@
+using System.Runtime.InteropServices;
+
+namespace HaAgent.Linux;
+
+public static unsafe partial class Libc
+{
+    // Flags of open(2). The calls that create an eventfd, a timerfd or an inotify descriptor use the same values.
+    public const int O_RDONLY = 0;
+    public const int O_WRONLY = 0x1;
+    public const int O_RDWR = 0x2;
+    public const int O_CREAT = 0x40;
+    public const int O_EXCL = 0x80;
+    public const int O_APPEND = 0x400;
+    public const int O_NONBLOCK = 0x800;
+    public const int O_DIRECTORY = 0x10000;
+    public const int O_CLOEXEC = 0x80000;
+
+    // The origin for lseek(2).
+    public const int SEEK_SET = 0;
+
+    // Operations of flock(2).
+    public const int LOCK_EX = 2;
+    public const int LOCK_NB = 4;
+
+    /// <summary>Opens a file and returns its descriptor, or -1. See open(2).</summary>
+    [LibraryImport(LibraryName, SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int open(string path, int flags, int mode = 0);
+
+    /// <summary>Opens a file whose path is a C string. See open(2).</summary>
+    [LibraryImport(LibraryName, SetLastError = true)]
+    public static partial int open(byte* path, int flags, int mode = 0);
+
+    /// <summary>Closes a descriptor. The saved <c>errno</c> of an earlier call is kept. See close(2).</summary>
+    [LibraryImport(LibraryName)]
+    public static partial int close(int descriptor);
+
+    /// <summary>Returns the number of bytes read, or -1. See read(2).</summary>
+    [LibraryImport(LibraryName, SetLastError = true)]
+    public static partial nint read(int descriptor, void* buffer, nuint size);
+
+    /// <summary>Returns the number of bytes written, or -1. See write(2).</summary>
+    [LibraryImport(LibraryName, SetLastError = true)]
+    public static partial nint write(int descriptor, void* buffer, nuint size);
+
+    /// <summary>Writes to a handle, which cannot be closed during the call. See write(2).</summary>
+    [LibraryImport(LibraryName, SetLastError = true)]
+    public static partial nint write(SafeHandle file, ReadOnlySpan<byte> buffer, nuint size);
+
+    /// <summary>Sets the file offset and returns it, or -1. See lseek(2).</summary>
+    [LibraryImport(LibraryName)]
+    public static partial long lseek(int descriptor, long offset, int whence);
+
+    /// <summary>Flushes a file or directory to disk. See fsync(2).</summary>
+    [LibraryImport(LibraryName, SetLastError = true)]
+    public static partial int fsync(int descriptor);
+
+    /// <summary>Acquires or releases an advisory lock on a file. See flock(2).</summary>
+    [LibraryImport(LibraryName, SetLastError = true)]
+    public static partial int flock(int descriptor, int operation);
+
+    /// <summary>Sends a request to a device. See ioctl(2).</summary>
+    [LibraryImport(LibraryName, SetLastError = true)]
+    public static partial int ioctl(SafeHandle file, nuint request, void* argument);
+
+    /// <summary>Creates a named pipe. See mkfifo(3).</summary>
+    [LibraryImport(LibraryName, SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int mkfifo(string path, int mode);
+
+    /// <summary>Reads directory entries. Returns their size in bytes, 0 at the end, or -1. See getdents64(2).</summary>
+    /// <remarks>The call is made by number, because glibc before 2.30 has no wrapper.</remarks>
+    public static long getdents64(int descriptor, byte* buffer, long size)
+    {
+        var number = RuntimeInformation.ProcessArchitecture == Architecture.X64 ? 217 : 61;
+        return syscall(number, descriptor, (long)buffer, size, 0);
+    }
+}

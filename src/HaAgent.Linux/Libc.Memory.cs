@@ -1,0 +1,30 @@
+using System.Runtime.InteropServices;
+
+namespace HaAgent.Linux;
+
+public static unsafe partial class Libc
+{
+    // Flags of mlockall(2).
+    public const int MCL_CURRENT = 1;
+    public const int MCL_FUTURE = 2;
+    public const int MCL_ONFAULT = 4;
+
+    // The command of shmctl(2) that removes a segment.
+    public const int IPC_RMID = 0;
+
+    /// <summary>Locks the pages of this process in memory. See mlockall(2).</summary>
+    [LibraryImport(LibraryName, SetLastError = true)]
+    public static partial int mlockall(int flags);
+
+    /// <summary>Releases memory that the C library has allocated. See free(3).</summary>
+    [LibraryImport(LibraryName)]
+    public static partial void free(void* memory);
+
+    /// <summary>Returns the free memory of the native heap to the kernel. See malloc_trim(3).</summary>
+    [LibraryImport(LibraryName)]
+    public static partial int malloc_trim(nuint keep);
+
+    /// <summary>Controls a System V shared memory segment. See shmctl(2).</summary>
+    [LibraryImport(LibraryName)]
+    public static partial int shmctl(int id, int command, nint buffer);
+}

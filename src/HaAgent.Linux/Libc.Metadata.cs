@@ -1,0 +1,78 @@
+using System.Runtime.InteropServices;
+
+namespace HaAgent.Linux;
+
+public static unsafe partial class Libc
+{
+    // Modes of access(2).
+    public const int X_OK = 1;
+    public const int W_OK = 2;
+    public const int R_OK = 4;
+
+    // File types and permission bits; see inode(7).
+    public const int S_IFMT = 0xF000;
+    public const int S_IFDIR = 0x4000;
+    public const int S_IFREG = 0x8000;
+    public const int S_IRUSR = 0x100;
+    public const int S_IWUSR = 0x80;
+    public const int S_IRWXG = 0x38;
+    public const int S_IRWXO = 0x7;
+    public const int S_IROTH = 0x4;
+
+    // The directory, flags and field masks of statx(2).
+    public const int AT_FDCWD = -100;
+    public const int AT_SYMLINK_NOFOLLOW = 0x100;
+    public const int AT_STATX_DONT_SYNC = 0x4000;
+    public const uint STATX_TYPE = 0x1;
+    public const uint STATX_MODE = 0x2;
+    public const uint STATX_UID = 0x8;
+    public const uint STATX_INO = 0x100;
+    public const uint STATX_BASIC_STATS = 0x7ff;
+    public const uint STATX_BTIME = 0x800;
+
+    // The size of the longest path in bytes, including the terminating NUL; see realpath(3).
+    public const int PATH_MAX = 4096;
+
+    /// <summary>Returns 0 if the real user of this process has the given access to a file. See access(2).</summary>
+    [LibraryImport(LibraryName, SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int access(string path, int mode);
+
+    /// <summary>Reads the status of a file. See statx(2).</summary>
+    [LibraryImport(LibraryName, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int statx(int directory, string path, int flags, uint mask, out StatxBuffer status);
+
+    /// <summary>Reads the status of a file whose path is a C string. See statx(2).</summary>
+    [LibraryImport(LibraryName)]
+    public static partial int statx(int directory, byte* path, int flags, uint mask, out StatxBuffer status);
+
+    /// <summary>Reads the target of a link, without a NUL, and returns its length or -1. See readlink(2).</summary>
+    [LibraryImport(LibraryName, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial nint readlink(string path, byte* buffer, nuint size);
+
+    /// <summary>Reads the target of a link whose path is a C string. See readlink(2).</summary>
+    [LibraryImport(LibraryName)]
+    public static partial nint readlink(byte* path, byte* buffer, nuint size);
+
+    /// <summary>
+    /// Resolves all symbolic links in a path, or returns null. If <paramref name="resolved"/> is null, the caller must
+    /// <see cref="free"/> the result. See realpath(3).
+    /// </summary>
+    [LibraryImport(LibraryName, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial byte* realpath(string path, byte* resolved);
+
+    /// <summary>Changes the owner and the group of a file. See chown(2).</summary>
+    [LibraryImport(LibraryName, SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int chown(string path, uint owner, uint group);
+
+    /// <summary>Reads an extended attribute and returns its length, or -1. See getxattr(2).</summary>
+    [LibraryImport(LibraryName, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial nint getxattr(string path, string name, byte* value, nuint size);
+
+    /// <summary>Sets an extended attribute. See setxattr(2).</summary>
+    [LibraryImport(LibraryName, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int setxattr(string path, string name, byte* value, nuint size, int flags);
+
+    /// <summary>Removes an extended attribute. See removexattr(2).</summary>
+    [LibraryImport(LibraryName, StringMarshalling = StringMarshalling.Utf8)]
+    public static partial int removexattr(string path, string name);
+}

@@ -1,0 +1,27 @@
+using System.Runtime.InteropServices;
+
+namespace HaAgent.Linux;
+
+/// <summary>The functions and constants of the C library, with the names that they have in the manual pages.</summary>
+/// <remarks>
+/// The constants have their x86-64 values. Only a function that is declared with <c>SetLastError</c> saves
+/// <c>errno</c> for <see cref="Marshal.GetLastPInvokeError"/>, and the next such call overwrites it.
+/// <para>
+/// The lease guard must not allocate or load code while it fences. This class therefore has no static state, and the
+/// functions that the guard calls with a path have an overload for a NUL-terminated UTF-8 buffer. The runtime binds
+/// each overload on its first call, so the guard's warm-up must call the overloads that fencing uses.
+/// </para>
+/// </remarks>
+public static partial class Libc
+{
+    private const string LibraryName = "libc";
+
+    // Error numbers; see errno(3).
+    public const int ESRCH = 3;
+    public const int EAGAIN = 11;
+    public const int EEXIST = 17;
+
+    /// <summary>Makes a system call for which older versions of glibc have no wrapper. See syscall(2).</summary>
+    [LibraryImport(LibraryName, SetLastError = true)]
+    private static partial long syscall(long number, long first, long second, long third, long fourth);
+}

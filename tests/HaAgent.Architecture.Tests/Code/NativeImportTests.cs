@@ -1,0 +1,30 @@
+using HaAgent.Architecture.Tests.Sources;
+using Microsoft.CodeAnalysis.CSharp.Syntax;
+
+namespace HaAgent.Architecture.Tests.Code;
+
+public class NativeImportTests
+{
+    /// <summary>The build program is compiled before all other projects, so it has its own import.</summary>
+    [Fact]
+    public void OnlyTheLinuxProjectDeclaresImports()
+    {
+        var imports = SourceFile
+            .All.Where(file => file.Project is not ("HaAgent.Linux" or "HaAgent.Build"))
+            .SelectMany(file => file.Find<AttributeSyntax>().Where(IsImport).Select(file.Locate));
+
+        Findings.AssertNone(imports, "Declare these functions in HaAgent.Linux.Libc.");
+    }
+
+    /// <summary>The lease guard loads this project, and must stay small.</summary>
+    [Fact]
+    public void LinuxProjectUsesNoPackages() =>
+        Assert.Empty(Repository.References("HaAgent.Linux", "PackageReference"));
+
+    private static bool IsImport(AttributeSyntax attribute) =>
+        attribute.Name.GetLastToken().Text
+            is "LibraryImport"
+                or "LibraryImportAttribute"
+                or "DllImport"
+                or "DllImportAttribute";
+}
