@@ -17,7 +17,7 @@ public class BeforeStopScriptTests
     private readonly RecordingScripts _scripts = new();
 
     private JobSteps Steps =>
-        new(_server, new BeforeStopScript(_server, _scripts, new FixedSettings(SettingsWithScript)), _server);
+        new(_server, new BeforeStopScript(_server, _scripts, new FixedSettings(SettingsWithScript)), _server.Clock);
 
     [Fact]
     public async Task RunsBeforeShutdownAndCannotVetoIt()

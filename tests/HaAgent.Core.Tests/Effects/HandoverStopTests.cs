@@ -166,13 +166,13 @@ public class HandoverStopTests
 
         public bool HasTerminatedWalSenders => _server.HasTerminatedWalSenders;
 
-        public TimeSpan Elapsed => Instant.Now(_server) - Given.Now;
+        public TimeSpan Elapsed => Instant.Now(_server.Clock) - Given.Now;
 
         public Task<JobResult> StopAsync(JobSpec.StopForHandover stop) =>
             new JobSteps(
                 _server,
                 new BeforeStopScript(_server, new RecordingScripts(), new FixedSettings(HaSettings.Default)),
-                _server
+                _server.Clock
             ).StopForHandoverAsync(
                 stop,
                 _ => { },

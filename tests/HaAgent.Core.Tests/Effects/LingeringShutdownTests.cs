@@ -47,12 +47,12 @@ public class LingeringShutdownTests
         Assert.Equal(TimeSpan.FromSeconds((101 * 10) + 60), GetElapsed(server));
     }
 
-    private static TimeSpan GetElapsed(FakeStoppingServer server) => Instant.Now(server) - Given.Now;
+    private static TimeSpan GetElapsed(FakeStoppingServer server) => Instant.Now(server.Clock) - Given.Now;
 
     private static JobSteps Steps(FakeStoppingServer server) =>
         new(
             server,
             new BeforeStopScript(server, new RecordingScripts(), new FixedSettings(HaSettings.Default)),
-            server
+            server.Clock
         );
 }

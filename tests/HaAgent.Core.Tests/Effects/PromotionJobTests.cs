@@ -19,7 +19,7 @@ public class PromotionJobTests
         var steps = new JobSteps(
             server,
             new BeforeStopScript(server, new RecordingScripts(), new FixedSettings(HaSettings.Default)),
-            server
+            server.Clock
         );
         var result = await steps.PromoteAsync(new(default, Instant.Never), _ => { }, CancellationToken.None);
         Assert.Contains("replay was paused", Assert.IsType<JobResult.Failed>(result).Detail, StringComparison.Ordinal);
@@ -34,7 +34,7 @@ public class PromotionJobTests
         var steps = new JobSteps(
             server,
             new BeforeStopScript(server, new RecordingScripts(), new FixedSettings(HaSettings.Default)),
-            server
+            server.Clock
         );
         var result = await steps.PromoteAsync(
             new(default, Instant.Never, "ANY 1 (a,b)"),

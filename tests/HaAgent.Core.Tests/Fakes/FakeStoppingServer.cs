@@ -2,16 +2,14 @@ using System.Collections.Immutable;
 using HaAgent.Core.Model;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
+using Microsoft.Extensions.Time.Testing;
 
 namespace HaAgent.Core.Tests.Fakes;
 
-/// <summary>
-/// A fake server for shutdown tests. It is also a clock, which advances only while a caller waits for the server.
-/// </summary>
+/// <summary>A fake server for shutdown tests.</summary>
 /// <param name="shutsDownAfter">How long a fast shutdown takes; null if it never finishes.</param>
-internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : TimeProvider, IPostgresServer
+internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : IPostgresServer
 {
-    private Instant _now = Given.Now;
     private Instant _stopBegan = Instant.Never;
     private readonly TaskCompletionSource<bool> _exit = new();
     private bool _hasExited;
@@ -23,7 +21,8 @@ internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : TimeProvide
     /// </summary>
     public bool IsStuckStandby { get; init; }
 
-    public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+    /// <summary>A clock that advances only while a caller waits for the server.</summary>
+    public FakeTimeProvider Clock { get; } = new(new DateTimeOffset(Given.Now.Ticks, TimeSpan.Zero));
 
     public PostgresReading Latest =>
         (IsStuckStandby ? Given.Replica().ReplayPaused() : Given.Primary()).Build().Postgres;
@@ -34,12 +33,12 @@ internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : TimeProvide
         remove { }
     }
 
-    public override long GetTimestamp() => _now.Ticks;
+    private Instant Now => Instant.Now(Clock);
 
     public bool Signal(StopMode mode)
     {
         Signals.Add(mode);
-        _stopBegan = Instant.Min(_stopBegan, _now);
+        _stopBegan = Instant.Min(_stopBegan, Now);
         _hasExited |= mode == StopMode.Immediate;
         return true;
     }
@@ -59,7 +58,11 @@ internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : TimeProvide
             return _exit.Task.WaitAsync(cancellationToken);
         }
 
-        _now = _hasExited ? _now : Instant.Max(_now, deadline);
+        if (!_hasExited)
+        {
+            AdvanceTo(deadline);
+        }
+
         return Task.FromResult(_hasExited);
     }
 
@@ -70,9 +73,10 @@ internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : TimeProvide
     )
     {
         var downAt = shutsDownAfter is { } duration ? _stopBegan + duration : Instant.Never;
-        _now = Instant.Max(_now, Instant.Min(downAt, deadline));
-        Assert.True(_now < Given.Now + TimeSpan.FromDays(1), "the job has waited for more than a day");
-        return Task.FromResult(states.Contains(ControlState.ShutDown) && downAt <= _now);
+        var until = Instant.Min(downAt, deadline);
+        Assert.True(until < Given.Now + TimeSpan.FromDays(1), "the job has waited for more than a day");
+        AdvanceTo(until);
+        return Task.FromResult(states.Contains(ControlState.ShutDown) && downAt <= Now);
     }
 
     /// <summary>The successive descriptions of what the shutdown is waiting for. The last one repeats.</summary>
@@ -179,6 +183,8 @@ internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : TimeProvide
 
     public Task<HistoryFile?> ReadHistoryAsync(Timeline timeline, CancellationToken cancellationToken) =>
         throw Unexpected();
+
+    private void AdvanceTo(Instant instant) => Clock.Advance(Instant.Max(Now, instant) - Now);
 
     private static NotSupportedException Unexpected() => new("A shutdown job is not expected to call this method.");
 }

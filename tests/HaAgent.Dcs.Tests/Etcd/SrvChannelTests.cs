@@ -8,6 +8,7 @@ using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Tests.Support;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 
 namespace HaAgent.Dcs.Tests.Etcd;
 
@@ -33,7 +34,7 @@ public sealed class SrvChannelTests
         using var channel = new SrvChannel(
             new SrvDiscovery(Options, dns, TimeProvider.System),
             endpoints,
-            new StoppedClock(),
+            new FakeTimeProvider(),
             NullLogger.Instance
         );
         Assert.False((await CallAsync(TimeSpan.FromSeconds(-1))).IsOk);
@@ -73,11 +74,4 @@ public sealed class SrvChannelTests
             _ => throw new InvalidOperationException("this test must not open a channel"),
             new Random(7)
         );
-
-    /// <summary>A clock whose timers never fire.</summary>
-    private sealed class StoppedClock : TimeProvider
-    {
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
-            base.CreateTimer(callback, state, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
-    }
 }

@@ -7,6 +7,7 @@ using Grpc.Core;
 using HaAgent.Dcs.Etcd.Protocol;
 using HaAgent.Dcs.Grpc;
 using HaAgent.Dcs.Tests.Support;
+using Microsoft.Extensions.Time.Testing;
 
 namespace HaAgent.Dcs.Tests.Grpc;
 
@@ -62,11 +63,12 @@ public sealed class GrpcNetChannelTests
     [Fact]
     public async Task TimesOutOnInjectedClock()
     {
-        var server = new FakeGrpcServer(answer: null, new FastClock());
-        Assert.Equal(
-            GrpcOrigin.Deadline,
-            (await server.CallAsync(new GrpcCallOptions(TimeSpan.FromHours(1), Token: null))).Status.Origin
-        );
+        var clock = new FakeTimeProvider();
+        var server = new FakeGrpcServer(answer: null, clock);
+        var pendingCall = server.CallAsync(new GrpcCallOptions(TimeSpan.FromHours(1), Token: null));
+        clock.Advance(TimeSpan.FromHours(1));
+        var reply = await pendingCall.WaitAsync(EtcdTestAgent.WaitTimeout, EtcdTestAgent.Cancellation);
+        Assert.Equal(GrpcOrigin.Deadline, reply.Status.Origin);
         Assert.True(server.WasRequestCanceled);
     }
 
@@ -137,12 +139,5 @@ public sealed class GrpcNetChannelTests
 
             return answer!(request);
         }
-    }
-
-    /// <summary>Runs timers 10,000 times faster.</summary>
-    private sealed class FastClock : TimeProvider
-    {
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
-            base.CreateTimer(callback, state, dueTime / 10_000, period);
     }
 }

@@ -4,6 +4,7 @@ using HaAgent.Core.Model;
 using HaAgent.Guarding;
 using HaAgent.Tests.Support;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Time.Testing;
 
 namespace HaAgent.Tests.Guarding;
 
@@ -14,7 +15,7 @@ public sealed class WatchdogTests : IDisposable
     private static readonly TimeSpan HalfASecond = TimeSpan.FromSeconds(0.5);
 
     private readonly FakeWatchdogDevice _device = new();
-    private readonly ManualClock _clock = new();
+    private readonly FakeTimeProvider _clock = FakeClocks.AtBoot();
     private readonly CapturedLog _log = new();
 
     private WatchdogOptions Required => new(WatchdogMode.Required, _device.Path, TimeSpan.FromSeconds(5), IsPipe: true);

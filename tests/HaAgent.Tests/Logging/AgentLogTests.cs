@@ -72,13 +72,13 @@ public class AgentLogTests
     public void WritesPatronisPlainFormat()
     {
         var sink = new BlockableSink();
-        using var log = sink.CreateLog(new(), new FixedClock());
+        using var log = sink.CreateLog(new(), FakeClocks.AtLogTime());
         log.CreateLogger("HaAgent.Core").LogInformation("no action. I am ({Node})", "n1");
         log.CreateLogger("HaAgent.Core").LogDebug("not shown");
         log.CreateLogger("HaAgent.Core").LogCritical("it burns");
         log.CreateLogger("Microsoft.AspNetCore.Server.Kestrel").LogInformation("not shown");
         Assert.True(log.Close(TimeSpan.FromSeconds(20)));
-        var local = new FixedClock().GetUtcNow().ToLocalTime();
+        var local = FakeClocks.AtLogTime().GetUtcNow().ToLocalTime();
         Assert.Equal(
             [
                 $"{local:yyyy-MM-dd HH:mm:ss},042 INFO: no action. I am (n1)",
@@ -97,7 +97,7 @@ public class AgentLogTests
     public void SupportsPythonFormatStrings(string format, string? dateFormat, string? expected)
     {
         var sink = new BlockableSink();
-        using var log = sink.CreateLog(new() { Format = format, DateFormat = dateFormat }, new FixedClock());
+        using var log = sink.CreateLog(new() { Format = format, DateFormat = dateFormat }, FakeClocks.AtLogTime());
         log.CreateLogger("HaAgent.Dcs").LogWarning("hello");
         Assert.True(log.Close(TimeSpan.FromSeconds(20)));
         if (expected is not null)

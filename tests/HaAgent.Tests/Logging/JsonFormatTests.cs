@@ -8,7 +8,8 @@ namespace HaAgent.Tests.Logging;
 /// <summary>Tests <c>log.type: json</c>.</summary>
 public class JsonFormatTests
 {
-    private static readonly string Timestamp = $"{new FixedClock().GetUtcNow().ToLocalTime():yyyy-MM-dd HH:mm:ss},042";
+    private static readonly string Timestamp =
+        $"{FakeClocks.AtLogTime().GetUtcNow().ToLocalTime():yyyy-MM-dd HH:mm:ss},042";
 
     [Fact]
     public void WritesEventIdAndParametersAsFields() =>
@@ -81,7 +82,7 @@ public class JsonFormatTests
     private static string CaptureLine(LogOptions options, Action<ILogger> write)
     {
         var sink = new BlockableSink();
-        using var log = sink.CreateLog(options, new FixedClock());
+        using var log = sink.CreateLog(options, FakeClocks.AtLogTime());
         write(log.CreateLogger("HaAgent.Core"));
         Assert.True(log.Close(TimeSpan.FromSeconds(20)));
         return Assert.Single(sink.Lines);

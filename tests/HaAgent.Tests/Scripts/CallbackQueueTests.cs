@@ -3,6 +3,7 @@ using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
 using HaAgent.Scripts;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 
 namespace HaAgent.Tests.Scripts;
 
@@ -79,7 +80,7 @@ public sealed class CallbackQueueTests : IDisposable
     [Fact]
     public async Task WaitsForExit_WhenCallbackCannotBeKilled()
     {
-        var clock = new AcceleratedClock();
+        var clock = new FakeTimeProvider();
         var queue = new CallbackQueue(clock, NullLogger.Instance, kill: _ => { });
         queue.Enqueue(
             new(CallbackKind.OnStart, PostgresRole.Primary),
@@ -93,8 +94,14 @@ public sealed class CallbackQueueTests : IDisposable
             TimeSpan.FromHours(1)
         );
 
-        // Wait longer than the runner waits for its previous run to exit.
-        await Task.Delay(TimeSpan.FromSeconds(30), clock, TestContext.Current.CancellationToken);
+        // Wait longer than the runner waits for its previous run to exit. The runner sets its timers on other threads,
+        // so the clock advances in steps.
+        for (var second = 0; second < 30; second++)
+        {
+            clock.Advance(TimeSpan.FromSeconds(1));
+            await Task.Delay(TimeSpan.FromMilliseconds(10), TestContext.Current.CancellationToken);
+        }
+
         _scripts.Unblock("start");
         await _scripts.WaitForLineAsync("stop");
         Assert.Equal(["start begins", "start ends", "stop"], _scripts.Lines);
@@ -132,11 +139,4 @@ public sealed class CallbackQueueTests : IDisposable
         ImmutableArray<string> command,
         TimeSpan? timeout = null
     ) => _queue.Enqueue(new(kind, role), command, timeout ?? LongTimeout);
-
-    /// <summary>A clock whose timers run a hundred times faster than real time.</summary>
-    private sealed class AcceleratedClock : TimeProvider
-    {
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
-            base.CreateTimer(callback, state, dueTime > TimeSpan.Zero ? dueTime / 100 : dueTime, period);
-    }
 }

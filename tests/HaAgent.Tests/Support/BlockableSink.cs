@@ -66,8 +66,3 @@ internal sealed class BlockableSink : ILogEventSink, IDisposable
         Lines.Enqueue(text);
     }
 }
-
-internal sealed class FixedClock : TimeProvider
-{
-    public override DateTimeOffset GetUtcNow() => new(2026, 1, 31, 12, 0, 0, 42, TimeSpan.Zero);
-}

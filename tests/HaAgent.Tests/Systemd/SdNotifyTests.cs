@@ -93,7 +93,7 @@ public class SdNotifyTests
         systemd.Bind(new UnixDomainSocketEndPoint(name));
         using var notify = new SdNotify(name, watchdogMicroseconds: null);
         var pool = new Queue<Action>();
-        var clock = new ManualClock();
+        var clock = FakeClocks.AtBoot();
         var keepalive = new SystemdKeepalive(notify, clock, pool.Enqueue);
 
         keepalive.OnCycleCompleted();

@@ -227,7 +227,7 @@ public sealed class HttpListenerTests : IDisposable
     [Fact]
     public void ReportsSuppressedMessages_InTheNextMinute()
     {
-        var clock = new ManualClock();
+        var clock = FakeClocks.AtBoot();
         var logger = new ThrottledLogger(_log, clock);
         for (var i = 0; i < ThrottledLogger.MessagesPerMinute + 7; i++)
         {

@@ -402,7 +402,7 @@ public class HealthCheckTests
     [Fact]
     public async Task PrimaryTurns503_WhenWriteAuthorityExpires() // Invariant S2
     {
-        var clock = new ManualClock();
+        var clock = FakeClocks.AtBoot();
         await using var api = await TestApiServer.StartAsync(
             NodeStatusBuilder.Primary(clock) with
             {
@@ -464,7 +464,7 @@ public class HealthCheckTests
     [InlineData(true, true, -600, 200)]
     public async Task LivenessFails_WhenLoopIsOverdue(bool paused, bool primary, int nextRunInSeconds, int expected)
     {
-        var clock = new ManualClock();
+        var clock = FakeClocks.AtBoot();
         clock.Advance(TimeSpan.FromHours(1));
         var node = primary ? NodeStatusBuilder.Primary(clock) : NodeStatusBuilder.Replica(clock);
         node = node.WithSettings(s => s with { Pause = paused }) with
