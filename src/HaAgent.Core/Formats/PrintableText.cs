@@ -6,7 +6,7 @@ namespace HaAgent.Core.Formats;
 /// <summary>Makes text from outside the process safe to show in a terminal or on one line of the log.</summary>
 public static class PrintableText
 {
-    /// <summary>How many characters <see cref="Excerpt"/> keeps.</summary>
+    /// <summary>How many characters <see cref="Excerpt"/> keeps by default.</summary>
     public const int ExcerptLength = 100;
 
     /// <summary>The most characters that <see cref="IsName"/> accepts.</summary>
@@ -54,10 +54,19 @@ public static class PrintableText
     }
 
     /// <summary>Returns the escaped beginning of a text, for quoting in a message.</summary>
-    public static string Excerpt(string text)
+    /// <param name="maxLength">How many characters to keep. A longer text ends with <c>...</c>.</param>
+    public static string Excerpt(string text, int maxLength = ExcerptLength) => Escape(Truncate(text, maxLength));
+
+    /// <summary>
+    /// Like <see cref="Excerpt"/>, but escapes everything except printable ASCII, as a JSON string does. Use it for
+    /// setting names and values in which an invisible or look-alike character would hide the error.
+    /// </summary>
+    public static string AsciiExcerpt(string text, int maxLength) => JsonText.Quote(Truncate(text, maxLength))[1..^1];
+
+    private static string Truncate(string text, int maxLength)
     {
         ArgumentNullException.ThrowIfNull(text);
-        return text.Length <= ExcerptLength ? Escape(text) : Escape(text[..ExcerptLength]) + "...";
+        return text.Length <= maxLength ? text : text[..maxLength] + "...";
     }
 
     private static bool NeedsEscape(ReadOnlySpan<char> text, int i) =>

@@ -1,3 +1,5 @@
+using HaAgent.Core.Formats;
+
 namespace HaAgent.Core.Settings;
 
 /// <summary>
@@ -41,9 +43,7 @@ public sealed class ConfigurationException : Exception
     public static string ToPrintable(string value)
     {
         const int MaxLength = 300;
-        var masked = MaskAfterPassword(MaskUserInfo(value));
-        var shown = masked.Length > MaxLength ? masked[..MaxLength] + "..." : masked;
-        return string.Concat(shown.Select(c => char.IsControl(c) ? $"\\x{(int)c:x2}" : c.ToString()));
+        return PrintableText.Excerpt(MaskAfterPassword(MaskUserInfo(value)), MaxLength);
     }
 
     private static string MaskAfterPassword(string value)

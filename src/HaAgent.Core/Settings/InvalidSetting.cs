@@ -41,6 +41,5 @@ public sealed record InvalidSetting(ImmutableArray<string> Path, string? Value, 
     }
 
     /// <summary>Shortens a text, and escapes everything except printable ASCII.</summary>
-    internal static string ToPrintable(string text) =>
-        JsonText.Quote(text.Length > MaxTextLength ? text[..MaxTextLength] + "..." : text)[1..^1];
+    internal static string ToPrintable(string text) => PrintableText.AsciiExcerpt(text, MaxTextLength);
 }

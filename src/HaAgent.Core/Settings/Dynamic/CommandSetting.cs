@@ -32,7 +32,7 @@ public sealed record CommandSetting(ImmutableArray<string> Path, JsonNode Value)
     }
 
     internal static string FormatPath(ImmutableArray<string> path) =>
-        string.Join('.', path.Select(key => JsonText.Quote(key[..Math.Min(key.Length, MaxKeyLength)])[1..^1]));
+        string.Join('.', path.Select(key => PrintableText.AsciiExcerpt(key, MaxKeyLength)));
 
     internal JsonObject? FindSection(JsonObject? document) =>
         Path[..^1].Aggregate(document, (section, key) => section?[key] as JsonObject);
