@@ -16,8 +16,8 @@ namespace HaAgent.Core.Loop;
 /// </summary>
 public static class Decider
 {
-    /// <summary>The rule id that is reported when a rule has thrown an exception.</summary>
-    private const string FailedRuleId = "E10";
+    /// <summary>The rule id that is reported when a rule has thrown an exception. No rule has this id.</summary>
+    internal const string FailedRuleId = "D10";
 
     /// <summary>The rule sets in evaluation order. The first decision wins.</summary>
     public static ImmutableArray<RuleSet> RuleSets { get; } =

@@ -181,6 +181,10 @@ public class FaultBarrierTests
     }
 
     [Fact]
+    public void ReportsFailedRuleId_WhenRuleThrows() =>
+        Assert.Equal(Decider.FailedRuleId, DecideWithBroken("Running primary", Given.Primary()).RuleId);
+
+    [Fact]
     public void PassesOnException_WhenWaitingWouldKeepLockWithoutPrimary() =>
         Assert.Throws<OverflowException>(() =>
             DecideWithBroken("Stopped server", Given.Stopped("a").WithLease(TimeSpan.Zero).WithLeader("a"))

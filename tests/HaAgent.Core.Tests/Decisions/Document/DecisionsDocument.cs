@@ -20,6 +20,18 @@ internal static class DecisionsDocument
 
         """;
 
+    private const string RuleFailureSection = $"""
+
+        ## Rule failure
+
+        The agent reports this id when a rule has thrown an exception. This is a bug; the log contains the exception.
+
+        | Rule | Description | During a pause |
+        | --- | --- | --- |
+        | {Decider.FailedRuleId} | Do nothing in this iteration, because later rules may rely on the failed check. |  |
+
+        """;
+
     public static string Render()
     {
         var text = new StringBuilder(Introduction);
@@ -33,6 +45,6 @@ internal static class DecisionsDocument
             }
         }
 
-        return text.ToString();
+        return text.Append(RuleFailureSection).ToString();
     }
 }

@@ -94,6 +94,7 @@ public class RuleTests
     {
         // Rule sets may share a rule, but then it must be the same one.
         Assert.All(Rules.GroupBy(rule => rule.Id), rules => Assert.Single(rules.Distinct()));
+        Assert.DoesNotContain(Rules, rule => rule.Id == Decider.FailedRuleId);
     }
 
     [Fact]
