@@ -5,6 +5,7 @@ using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
+using HaAgent.Core.Requests;
 using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Decisions;
@@ -113,8 +114,9 @@ public abstract record Decision
     /// <summary>Carry out a request from the REST API.</summary>
     public sealed record AdmitRequest(long RequestId, Reason Reason) : Decision(Reason);
 
-    /// <summary>Reject a request from the REST API with an HTTP status and a response text.</summary>
-    public sealed record RejectRequest(long RequestId, int Code, string Text, Reason Reason) : Decision(Reason);
+    /// <summary>Reject a request from the REST API with an outcome and a response text.</summary>
+    public sealed record RejectRequest(long RequestId, RequestOutcome Outcome, string Text, Reason Reason)
+        : Decision(Reason);
 
     /// <summary>Exit the agent process.</summary>
     /// <param name="Code">The exit code.</param>

@@ -108,11 +108,11 @@ internal sealed class FailsafeEffects(
     {
         if (!await file.SaveAsync(promise, CancellationToken.None))
         {
-            pending.Finish(503, "The promise could not be saved");
+            pending.Finish(RequestOutcome.Failed, "The promise could not be saved");
             return;
         }
 
-        pending.Finish(200, "Accepted");
+        pending.Finish(RequestOutcome.Done, "Accepted");
         await DeleteWhenExpiredAsync(promise);
     }
 

@@ -37,15 +37,15 @@ internal sealed class RequestEffects(
         }
     }
 
-    public void Refuse(Decision.RejectRequest refuse) => Find(refuse.RequestId)?.Reject(refuse.Code, refuse.Text);
+    public void Refuse(Decision.RejectRequest refuse) => Find(refuse.RequestId)?.Reject(refuse.Outcome, refuse.Text);
 
     /// <summary>Responds to the request that started the job, if any.</summary>
     public void OnJobEnded(JobSpec job, JobResult result)
     {
         if (job is JobSpec.CheckPromotion check)
         {
-            var (code, text) = PromotionCheck.ToResponse(result);
-            Find(check.RequestId)?.Finish(code, text);
+            var (outcome, text) = PromotionCheck.ToResponse(result);
+            Find(check.RequestId)?.Finish(outcome, text);
         }
     }
 
@@ -59,17 +59,17 @@ internal sealed class RequestEffects(
         {
             if (
                 view.Cluster is { } cluster
-                && RequestResults.ForLeaderChange(cluster, pending.Request, leader) is var (code, text)
+                && RequestResults.ForLeaderChange(cluster, pending.Request, leader) is var (outcome, text)
             )
             {
                 _written.Remove(pending);
-                pending.Finish(code, text);
+                pending.Finish(outcome, text);
             }
             else if (view.At - pending.ReceivedAt > HandoverTimeout)
             {
                 // The client has timed out by now, so free the request's place in the queue.
                 _written.Remove(pending);
-                pending.Finish(503, "status unknown: the request did not finish in time");
+                pending.Finish(RequestOutcome.Failed, "status unknown: the request did not finish in time");
             }
         }
     }
@@ -80,7 +80,7 @@ internal sealed class RequestEffects(
         {
             case OperatorRequest.Reload:
                 settings.ReloadLocal();
-                pending.Finish(202, "reload scheduled");
+                pending.Finish(RequestOutcome.Scheduled, "reload scheduled");
                 break;
             case OperatorRequest.Switchover { At: { } at } scheduled:
                 var record = FailoverRecordWriter.Write(
@@ -101,15 +101,15 @@ internal sealed class RequestEffects(
                 loop.Node.Apply(
                     new RestartScheduled(schedule.Plan with { PostmasterStart = view.Sql()?.PostmasterStartTime })
                 );
-                pending.Finish(202, "Restart scheduled");
+                pending.Finish(RequestOutcome.Scheduled, "Restart scheduled");
                 break;
             case OperatorRequest.CancelRestart:
                 loop.Node.Apply(new RestartScheduled(Plan: null));
-                pending.Finish(200, "scheduled restart deleted");
+                pending.Finish(RequestOutcome.Done, "scheduled restart deleted");
                 break;
             case OperatorRequest.Reinitialize reinit:
                 loop.Node.Apply(new OperationStarted(new Reinitialization(reinit.FromLeader)));
-                pending.Finish(200, "reinitialize started");
+                pending.Finish(RequestOutcome.Done, "reinitialize started");
                 break;
             case OperatorRequest.CheckPromotion:
                 // admitted only on a standby leader
@@ -136,12 +136,12 @@ internal sealed class RequestEffects(
                 && (view.State.Operation as Restart)?.RequestId != pending.Id
             )
             {
-                var outcome =
+                var restartOutcome =
                     view.State.LastOperation is Restart { Outcome: { } ended } last && last.RequestId == pending.Id
                         ? ended
                         : RestartOutcome.Failed;
-                var (code, text) = RequestResults.ForRestart(outcome);
-                pending.Finish(code, text);
+                var (outcome, text) = RequestResults.ForRestart(restartOutcome);
+                pending.Finish(outcome, text);
             }
         }
     }
@@ -150,7 +150,7 @@ internal sealed class RequestEffects(
     {
         var outcome = await PutAsync(view, value);
         pending.Finish(
-            outcome == WriteOutcome.Written ? 202 : 503,
+            outcome == WriteOutcome.Written ? RequestOutcome.Scheduled : RequestOutcome.Failed,
             outcome == WriteOutcome.Written ? "Switchover scheduled" : DescribeFailure(outcome)
         );
     }
@@ -173,7 +173,7 @@ internal sealed class RequestEffects(
         }
         else
         {
-            pending.Finish(503, DescribeFailure(outcome));
+            pending.Finish(RequestOutcome.Failed, DescribeFailure(outcome));
         }
 
         loop.Node.Wake();

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Election;
+using HaAgent.Core.Requests;
 
 namespace HaAgent.Core.Operations;
 
@@ -10,8 +11,8 @@ internal abstract record AdmissionResult
 
     public sealed record Admitted : AdmissionResult;
 
-    /// <summary>The request is rejected with this HTTP status and response text.</summary>
-    public sealed record Rejected(int Code, string Text) : AdmissionResult;
+    /// <summary>The request is rejected with this outcome and response text.</summary>
+    public sealed record Rejected(RequestOutcome Outcome, string Text) : AdmissionResult;
 
     /// <summary>The request can be decided only after these members have been polled.</summary>
     public sealed record PollFirst(ImmutableArray<PeerAddress> Peers) : AdmissionResult;

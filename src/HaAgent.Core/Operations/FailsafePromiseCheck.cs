@@ -1,6 +1,7 @@
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
+using HaAgent.Core.Requests;
 using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Operations;
@@ -17,12 +18,12 @@ internal static class FailsafePromiseCheck
     {
         if (!view.Settings.Failsafe)
         {
-            return new AdmissionResult.Rejected(502, "failsafe mode is not enabled");
+            return new AdmissionResult.Rejected(RequestOutcome.FailsafeDisabled, "failsafe mode is not enabled");
         }
 
         if (view.MayBeWritable() || view.State.Server.IsBeingFenced)
         {
-            return new AdmissionResult.Rejected(500, "Running as a leader");
+            return new AdmissionResult.Rejected(RequestOutcome.NotAllowed, "Running as a leader");
         }
 
         var hasAuthority = view.HasLeaderKey() || view.State.Leadership.Authority is not WriteAuthority.None;
@@ -31,11 +32,11 @@ internal static class FailsafePromiseCheck
             || view.Job is { Spec: JobSpec.Promote or JobSpec.StartPrimary or JobSpec.Bootstrap };
         if (hasAuthority || isBecomingPrimary)
         {
-            return new AdmissionResult.Rejected(503, "About to run as a leader");
+            return new AdmissionResult.Rejected(RequestOutcome.Unavailable, "About to run as a leader");
         }
 
         return view.HasOtherLeader() && view.LeaderName() != requester
-            ? new AdmissionResult.Rejected(503, $"{view.LeaderName()} holds the leader key")
+            ? new AdmissionResult.Rejected(RequestOutcome.Unavailable, $"{view.LeaderName()} holds the leader key")
             : new AdmissionResult.Admitted();
     }
 }

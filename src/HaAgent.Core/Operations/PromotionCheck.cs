@@ -1,4 +1,5 @@
 using HaAgent.Core.Node;
+using HaAgent.Core.Requests;
 using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Operations;
@@ -12,7 +13,10 @@ internal static class PromotionCheck
     {
         if (!view.IsStandbyLeader() || !view.IsReplica())
         {
-            return new AdmissionResult.Rejected(503, $"{view.Self} is not a running standby leader");
+            return new AdmissionResult.Rejected(
+                RequestOutcome.Unavailable,
+                $"{view.Self} is not a running standby leader"
+            );
         }
 
         // While the source is down, timeline comparisons run back to back and each one times out.
@@ -24,12 +28,12 @@ internal static class PromotionCheck
         return RequestAdmission.CheckBusy(view) ?? new AdmissionResult.Admitted();
     }
 
-    /// <summary>Converts the result of the check job to an HTTP status and a response text.</summary>
-    public static (int Code, string Text) ToResponse(JobResult result) =>
+    /// <summary>Converts the result of the check job to an outcome and a response text.</summary>
+    public static (RequestOutcome Outcome, string Text) ToResponse(JobResult result) =>
         result switch
         {
-            JobResult.Done => (200, "all commits of the source have been received"),
-            JobResult.Failed failed => (412, failed.Detail),
-            _ => (503, "the check was cancelled"),
+            JobResult.Done => (RequestOutcome.Done, "all commits of the source have been received"),
+            JobResult.Failed failed => (RequestOutcome.PreconditionFailed, failed.Detail),
+            _ => (RequestOutcome.Failed, "the check was cancelled"),
         };
 }

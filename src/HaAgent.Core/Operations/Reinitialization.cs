@@ -1,5 +1,6 @@
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
+using HaAgent.Core.Requests;
 using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Operations;
@@ -30,7 +31,7 @@ public sealed record Reinitialization(bool FromLeader) : Operation
     {
         if (FindObstacle(view) is { } message)
         {
-            return new AdmissionResult.Rejected(503, message);
+            return new AdmissionResult.Rejected(RequestOutcome.Unavailable, message);
         }
 
         if (force && view.Job is { IsCancelRequested: false, Spec.IsCancelable: true })

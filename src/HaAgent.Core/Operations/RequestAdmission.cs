@@ -18,7 +18,10 @@ internal static class RequestAdmission
             OperatorRequest.Failsafe promise => FailsafePromiseCheck.Evaluate(view, promise.Leader),
 
             // The remaining requests need a current reading of the DCS.
-            _ when view.IsDcsUnavailable() => new AdmissionResult.Rejected(503, "DCS is not accessible"),
+            _ when view.IsDcsUnavailable() => new AdmissionResult.Rejected(
+                RequestOutcome.Unavailable,
+                "DCS is not accessible"
+            ),
             OperatorRequest.Reinitialize reinitialize => Reinitialization.Evaluate(view, reinitialize.Force),
             OperatorRequest.Restart restart => Restart.Evaluate(view, restart.Filter),
             OperatorRequest.CheckPromotion => PromotionCheck.Evaluate(view),
@@ -40,7 +43,7 @@ internal static class RequestAdmission
         }
 
         return GetCurrentActivity(view, force) is { } activity
-            ? new AdmissionResult.Rejected(503, $"{activity} already in progress")
+            ? new AdmissionResult.Rejected(RequestOutcome.Unavailable, $"{activity} already in progress")
             : null;
     }
 
@@ -64,16 +67,19 @@ internal static class RequestAdmission
     {
         if (view.IsPaused())
         {
-            return new AdmissionResult.Rejected(500, "Can't schedule restart in the paused state");
+            return new AdmissionResult.Rejected(
+                RequestOutcome.NotAllowed,
+                "Can't schedule restart in the paused state"
+            );
         }
 
         return view.State.ScheduledRestart is not null
-            ? new AdmissionResult.Rejected(409, "Another restart is already scheduled")
+            ? new AdmissionResult.Rejected(RequestOutcome.Conflict, "Another restart is already scheduled")
             : new AdmissionResult.Admitted();
     }
 
     private static AdmissionResult EvaluateCancelRestart(NodeView view) =>
         view.State.ScheduledRestart is null
-            ? new AdmissionResult.Rejected(404, "no restarts are scheduled")
+            ? new AdmissionResult.Rejected(RequestOutcome.NotFound, "no restarts are scheduled")
             : new AdmissionResult.Admitted();
 }

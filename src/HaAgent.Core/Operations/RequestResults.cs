@@ -5,22 +5,22 @@ using HaAgent.Core.Requests;
 namespace HaAgent.Core.Operations;
 
 /// <summary>
-/// Builds the REST response for a request that has finished. The status codes and texts are Patroni's; see
+/// Derives the outcome and the response text of a request that has finished. The texts are Patroni's; see
 /// docs/rest-api.md.
 /// </summary>
 internal static class RequestResults
 {
-    public static (int Code, string Text) ForRestart(RestartOutcome outcome) =>
+    public static (RequestOutcome Outcome, string Text) ForRestart(RestartOutcome outcome) =>
         outcome switch
         {
-            RestartOutcome.Done => (200, "restarted successfully"),
-            RestartOutcome.StillStarting => (503, "postgres is still starting"),
-            _ => (503, "restart failed"),
+            RestartOutcome.Done => (RequestOutcome.Done, "restarted successfully"),
+            RestartOutcome.StillStarting => (RequestOutcome.Failed, "postgres is still starting"),
+            _ => (RequestOutcome.Failed, "restart failed"),
         };
 
     /// <summary>Derives the result of a switchover or manual failover from the state of the cluster.</summary>
     /// <returns>Null while the request is still in progress.</returns>
-    public static (int Code, string Text)? ForLeaderChange(
+    public static (RequestOutcome Outcome, string Text)? ForLeaderChange(
         ClusterState cluster,
         OperatorRequest request,
         NodeName oldLeader
@@ -34,7 +34,7 @@ internal static class RequestResults
 
         if (leader != oldLeader)
         {
-            return (200, DescribeSuccess(request, leader));
+            return (RequestOutcome.Done, DescribeSuccess(request, leader));
         }
 
         if (cluster.Failover.IsPresent)
@@ -43,7 +43,7 @@ internal static class RequestResults
         }
 
         // The request was cleared, but the leader has not changed.
-        return (503, request is OperatorRequest.Switchover ? "Switchover failed" : "Failover failed");
+        return (RequestOutcome.Failed, request is OperatorRequest.Switchover ? "Switchover failed" : "Failover failed");
     }
 
     private static string DescribeSuccess(OperatorRequest request, NodeName leader) =>

@@ -50,7 +50,7 @@ public sealed record Restart(long RequestId, bool AsPrimary, TimeSpan? Timeout) 
     {
         if (!MatchesFilter(view, filter))
         {
-            return new AdmissionResult.Rejected(503, "restart conditions are not satisfied");
+            return new AdmissionResult.Rejected(RequestOutcome.Unavailable, "restart conditions are not satisfied");
         }
 
         if (RequestAdmission.CheckBusy(view) is { } busy)
@@ -64,7 +64,7 @@ public sealed record Restart(long RequestId, bool AsPrimary, TimeSpan? Timeout) 
         if (wouldStartAsPrimary && !view.HasLease())
         {
             return new AdmissionResult.Rejected(
-                503,
+                RequestOutcome.Unavailable,
                 "restart failed: PostgreSQL is a primary here and this node does not hold the leader key"
             );
         }
@@ -72,7 +72,7 @@ public sealed record Restart(long RequestId, bool AsPrimary, TimeSpan? Timeout) 
         if (!view.IsRunning() && !view.MayBeStarted())
         {
             return new AdmissionResult.Rejected(
-                503,
+                RequestOutcome.Unavailable,
                 "restart failed: PostgreSQL cannot be started from this data directory (see the member's log); it may need a reinitialize"
             );
         }

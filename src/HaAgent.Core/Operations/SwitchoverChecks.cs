@@ -24,13 +24,13 @@ internal static class SwitchoverChecks
         // A second request would change the candidate of the first one.
         if (GetActionInProgress(view) is { } action)
         {
-            return new AdmissionResult.Rejected(503, $"{action} already in progress");
+            return new AdmissionResult.Rejected(RequestOutcome.Unavailable, $"{action} already in progress");
         }
 
         return request.Request switch
         {
             OperatorRequest.Switchover { At: not null } when view.IsPaused() => new AdmissionResult.Rejected(
-                400,
+                RequestOutcome.Invalid,
                 "Can't schedule switchover in the paused state"
             ),
 
@@ -93,20 +93,20 @@ internal static class SwitchoverChecks
     {
         if (view.Cluster is not { } cluster)
         {
-            return new AdmissionResult.Rejected(503, "DCS is not accessible");
+            return new AdmissionResult.Rejected(RequestOutcome.Unavailable, "DCS is not accessible");
         }
 
         if (view.IsPaused() && candidate.IsNone)
         {
             return new AdmissionResult.Rejected(
-                400,
+                RequestOutcome.Invalid,
                 "Switchover is possible only to a specific candidate in a paused state"
             );
         }
 
         if (FindMemberProblem(view, cluster, action, leader, candidate) is { } message)
         {
-            return new AdmissionResult.Rejected(412, message);
+            return new AdmissionResult.Rejected(RequestOutcome.PreconditionFailed, message);
         }
 
         var candidates = GetEligibleMembers(cluster, candidate);
@@ -122,7 +122,10 @@ internal static class SwitchoverChecks
         return
             (isSelfCandidate && isSelfHealthy) || peers.Any(peer => IsHealthy(Candidates.GetReading(view, peer.Name)))
             ? EvaluateSlots(view, request, candidates)
-            : new AdmissionResult.Rejected(412, $"{action} is not possible: no good candidates have been found");
+            : new AdmissionResult.Rejected(
+                RequestOutcome.PreconditionFailed,
+                $"{action} is not possible: no good candidates have been found"
+            );
     }
 
     /// <summary>Checks the names in the request against the DCS.</summary>
@@ -186,7 +189,7 @@ internal static class SwitchoverChecks
                 && !SyncElection.MayLackCommits(view, name)
             );
         return SlotCopies.GetRequired(view).CheckSwitchover([.. candidates]) is { } message
-            ? new AdmissionResult.Rejected(412, message)
+            ? new AdmissionResult.Rejected(RequestOutcome.PreconditionFailed, message)
             : new AdmissionResult.Admitted();
     }
 

@@ -67,17 +67,15 @@ public abstract record RequestStatus
     public sealed record Admitted : RequestStatus;
 
     /// <summary>The request was rejected.</summary>
-    /// <param name="Code">The HTTP status, such as 412.</param>
     /// <param name="Text">The response text, which is Patroni's where Patroni has one.</param>
-    public sealed record Rejected(int Code, string Text) : RequestStatus;
+    public sealed record Rejected(RequestOutcome Outcome, string Text) : RequestStatus;
 
     /// <summary>The client gave up before the request was evaluated, so it will not be carried out.</summary>
     public sealed record Withdrawn : RequestStatus;
 
     /// <summary>The request has been carried out, successfully or not.</summary>
-    /// <param name="Code">The HTTP status, such as 200.</param>
     /// <param name="Text">The response text.</param>
-    public sealed record Finished(int Code, string Text) : RequestStatus;
+    public sealed record Finished(RequestOutcome Outcome, string Text) : RequestStatus;
 }
 
 /// <summary>
@@ -116,27 +114,28 @@ public sealed class PendingRequest(long id, OperatorRequest request, Instant rec
         return _evaluated.TrySetResult(withdrawn) && _finished.TrySetResult(withdrawn);
     }
 
-    internal void Reject(int code, string text)
+    internal void Reject(RequestOutcome outcome, string text)
     {
-        var rejected = new RequestStatus.Rejected(code, text);
+        var rejected = new RequestStatus.Rejected(outcome, text);
         _evaluated.TrySetResult(rejected);
         _finished.TrySetResult(rejected);
     }
 
-    internal void Finish(int code, string text)
+    internal void Finish(RequestOutcome outcome, string text)
     {
         _evaluated.TrySetResult(new RequestStatus.Admitted());
-        _finished.TrySetResult(new RequestStatus.Finished(code, text));
+        _finished.TrySetResult(new RequestStatus.Finished(outcome, text));
     }
 
-    /// <summary>
-    /// Runs work for this request. If the work throws, the client gets status 500 and the agent continues.
-    /// </summary>
+    /// <summary>Runs work for this request. If the work throws, the request fails and the agent continues.</summary>
     internal async Task FailOnExceptionAsync(FaultBarrier faults, Func<Task> work)
     {
         if (!await faults.RunAsync($"a request ({Request.GetType().Name})", work))
         {
-            Finish(500, "Internal error: see the log of the agent, and check GET /cluster before you retry");
+            Finish(
+                RequestOutcome.InternalError,
+                "Internal error: see the log of the agent, and check GET /cluster before you retry"
+            );
         }
     }
 }

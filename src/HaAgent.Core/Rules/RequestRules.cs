@@ -45,7 +45,7 @@ internal static class RequestRules
     private static RejectRequest Reject(RequestView request, AdmissionResult.Rejected refusal)
     {
         var reason = new Reason(ReasonId.RequestRejected, new Facts { Text = refusal.Text });
-        return new RejectRequest(request.Id, refusal.Code, refusal.Text, reason);
+        return new RejectRequest(request.Id, refusal.Outcome, refusal.Text, reason);
     }
 
     private static CancelJob CancelJobFor(RequestView request, JobView job)

@@ -21,7 +21,7 @@ public class LogicalSlotRuleTests
         var refusal = Primary(b: false, c: otherHasCopy)
             .WithRestRequest(new OperatorRequest.Switchover(new("a"), new(candidate)))
             .AssertDecision<Decision.RejectRequest>(ReasonId.RequestRejected);
-        Assert.Equal(412, refusal.Code);
+        Assert.Equal(RequestOutcome.PreconditionFailed, refusal.Outcome);
         Assert.Contains("b has no usable copy of the logical slot cdc", refusal.Text, StringComparison.Ordinal);
         Primary(b: false, c: otherHasCopy)
             .WithFailoverRequest("a", candidate)

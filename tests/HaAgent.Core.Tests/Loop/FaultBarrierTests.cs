@@ -123,7 +123,10 @@ public class FaultBarrierTests
 
         AssertHealthy(node);
         Assert.True(pending!.Finished.IsCompleted);
-        Assert.Equal(500, Assert.IsType<RequestStatus.Finished>(await pending.Finished).Code);
+        Assert.Equal(
+            RequestOutcome.InternalError,
+            Assert.IsType<RequestStatus.Finished>(await pending.Finished).Outcome
+        );
     }
 
     [Fact]

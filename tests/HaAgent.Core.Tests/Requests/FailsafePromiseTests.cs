@@ -21,21 +21,23 @@ public class FailsafePromiseTests
     private static readonly TimeSpan Ttl = TimeSpan.FromSeconds(30);
 
     [Fact]
-    public void IsRejected_WhenFailsafeModeIsOff() => Assert.Equal(502, GetStatusCode(Given.Replica()));
+    public void IsRejected_WhenFailsafeModeIsOff() =>
+        Assert.Equal(RequestOutcome.FailsafeDisabled, GetOutcome(Given.Replica()));
 
     [Fact]
-    public void IsRejected_OnPrimary() => Assert.Equal(500, GetStatusCode(Given.Primary().WithFailsafeMode("a", "b")));
+    public void IsRejected_OnPrimary() =>
+        Assert.Equal(RequestOutcome.NotAllowed, GetOutcome(Given.Primary().WithFailsafeMode("a", "b")));
 
     [Fact]
     public void IsRejected_OnUnresponsivePrimary() => // Invariant S6
-        Assert.Equal(500, GetStatusCode(Given.Primary().WithFailsafeMode("a", "b").NotResponding()));
+        Assert.Equal(RequestOutcome.NotAllowed, GetOutcome(Given.Primary().WithFailsafeMode("a", "b").NotResponding()));
 
     [Fact]
     public void IsRejected_WhenNodeHasLeaderKeyOrLease()
     {
         Assert.Equal(
-            503,
-            GetStatusCode(
+            RequestOutcome.Unavailable,
+            GetOutcome(
                 Given
                     .Replica()
                     .WithFailsafeMode("a", "b")
@@ -44,16 +46,16 @@ public class FailsafePromiseTests
             )
         );
         Assert.Equal(
-            503,
-            GetStatusCode(Given.Stopped().WithFailsafeMode("a", "b").WithLease(TimeSpan.Zero).WithDcsUnavailable())
+            RequestOutcome.Unavailable,
+            GetOutcome(Given.Stopped().WithFailsafeMode("a", "b").WithLease(TimeSpan.Zero).WithDcsUnavailable())
         );
     }
 
     [Fact]
     public void IsRejected_DuringPromotion() =>
         Assert.Equal(
-            503,
-            GetStatusCode(
+            RequestOutcome.Unavailable,
+            GetOutcome(
                 Given
                     .Replica()
                     .WithFailsafeMode("a", "b")
@@ -64,7 +66,10 @@ public class FailsafePromiseTests
 
     [Fact]
     public void IsRejected_WhenAnotherMemberLeads() =>
-        Assert.Equal(503, GetStatusCode(Given.Replica().WithFailsafeMode("a", "b").WithLeader("c")));
+        Assert.Equal(
+            RequestOutcome.Unavailable,
+            GetOutcome(Given.Replica().WithFailsafeMode("a", "b").WithLeader("c"))
+        );
 
     /// <summary>The pending request could acquire the lock after the promise has been made.</summary>
     [Fact]
@@ -98,7 +103,7 @@ public class FailsafePromiseTests
         var request = new OperatorRequest.Failsafe(new("a"), Ttl);
         var pending = new PendingRequest(1, request, Given.Now);
         effects.GivePromise(pending, request);
-        Assert.Equal(503, Assert.IsType<RequestStatus.Finished>(await pending.Finished).Code);
+        Assert.Equal(RequestOutcome.Failed, Assert.IsType<RequestStatus.Finished>(await pending.Finished).Outcome);
     }
 
     [Fact]
@@ -188,11 +193,11 @@ public class FailsafePromiseTests
         );
     }
 
-    private static int GetStatusCode(Given given) =>
+    private static RequestOutcome GetOutcome(Given given) =>
         Decide(given) switch
         {
-            Decision.RejectRequest rejection => rejection.Code,
-            Decision.AdmitRequest => 200,
+            Decision.RejectRequest rejection => rejection.Outcome,
+            Decision.AdmitRequest => RequestOutcome.Done,
             var other => throw new InvalidOperationException($"{other}"),
         };
 

@@ -41,6 +41,6 @@ public class RequestEffectsTests
         background.ThrowIfFaulted();
         Assert.Equal(0, background.Faults.Count);
         Assert.True(pending.Finished.IsCompleted);
-        Assert.Equal(503, Assert.IsType<RequestStatus.Finished>(await pending.Finished).Code);
+        Assert.Equal(RequestOutcome.Failed, Assert.IsType<RequestStatus.Finished>(await pending.Finished).Outcome);
     }
 }

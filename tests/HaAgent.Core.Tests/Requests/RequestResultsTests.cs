@@ -8,23 +8,29 @@ namespace HaAgent.Core.Tests.Requests;
 public class RequestResultsTests
 {
     [Theory]
-    [InlineData(RestartOutcome.Done, 200, "restarted successfully")]
-    [InlineData(RestartOutcome.StillStarting, 503, "postgres is still starting")]
-    [InlineData(RestartOutcome.Failed, 503, "restart failed")]
-    public void DescribesRestartOutcome(RestartOutcome outcome, int code, string text) =>
-        Assert.Equal((code, text), RequestResults.ForRestart(outcome));
+    [InlineData(RestartOutcome.Done, RequestOutcome.Done, "restarted successfully")]
+    [InlineData(RestartOutcome.StillStarting, RequestOutcome.Failed, "postgres is still starting")]
+    [InlineData(RestartOutcome.Failed, RequestOutcome.Failed, "restart failed")]
+    public void DescribesRestartOutcome(RestartOutcome outcome, RequestOutcome expected, string text) =>
+        Assert.Equal((expected, text), RequestResults.ForRestart(outcome));
 
     [Theory]
-    [InlineData(true, "b", "b", 200, "Successfully switched over to \"b\"")]
-    [InlineData(true, "", "b", 200, "Successfully switched over to \"b\"")]
-    [InlineData(true, "c", "b", 200, "Switched over to \"b\" instead of \"c\"")]
-    [InlineData(false, "b", "b", 200, "Successfully failed over to \"b\"")]
-    [InlineData(false, "c", "b", 200, "Failed over to \"b\" instead of \"c\"")]
-    [InlineData(true, "b", "a", 503, "Switchover failed")]
-    [InlineData(false, "b", "a", 503, "Failover failed")]
-    public void DescribesLeaderChange(bool isSwitchover, string candidate, string leader, int code, string text) =>
+    [InlineData(true, "b", "b", RequestOutcome.Done, "Successfully switched over to \"b\"")]
+    [InlineData(true, "", "b", RequestOutcome.Done, "Successfully switched over to \"b\"")]
+    [InlineData(true, "c", "b", RequestOutcome.Done, "Switched over to \"b\" instead of \"c\"")]
+    [InlineData(false, "b", "b", RequestOutcome.Done, "Successfully failed over to \"b\"")]
+    [InlineData(false, "c", "b", RequestOutcome.Done, "Failed over to \"b\" instead of \"c\"")]
+    [InlineData(true, "b", "a", RequestOutcome.Failed, "Switchover failed")]
+    [InlineData(false, "b", "a", RequestOutcome.Failed, "Failover failed")]
+    public void DescribesLeaderChange(
+        bool isSwitchover,
+        string candidate,
+        string leader,
+        RequestOutcome expected,
+        string text
+    ) =>
         Assert.Equal(
-            (code, text),
+            (expected, text),
             RequestResults.ForLeaderChange(
                 ((NodeView)Given.Replica().WithLeader(leader)).Cluster!,
                 CreateRequest(isSwitchover, candidate),

@@ -27,14 +27,20 @@ public class RestartRequestTests
             .Decision;
         Assert.Equal(matches, decision is Decision.AdmitRequest);
         Assert.True(
-            matches || decision is Decision.RejectRequest { Code: 503, Text: "restart conditions are not satisfied" }
+            matches
+                || decision
+                    is Decision.RejectRequest
+                    {
+                        Outcome: RequestOutcome.Unavailable,
+                        Text: "restart conditions are not satisfied"
+                    }
         );
     }
 
     [Fact]
     public void IsRejected_WhileJobRuns() =>
         Assert.Equal(
-            (503, "running pg_rewind from a already in progress"),
+            (RequestOutcome.Unavailable, "running pg_rewind from a already in progress"),
             GetRejection(
                 Given
                     .Stopped()
@@ -46,7 +52,7 @@ public class RestartRequestTests
     [Fact]
     public void IsRejected_DuringAnotherRestart() =>
         Assert.Equal(
-            (503, "restart already in progress"),
+            (RequestOutcome.Unavailable, "restart already in progress"),
             GetRejection(
                 Given
                     .Primary()
@@ -147,7 +153,7 @@ public class RestartRequestTests
     [Fact]
     public void IsRejected_ForStoppedPrimaryWithoutLockInPause() =>
         Assert.Equal(
-            503,
+            RequestOutcome.Unavailable,
             GetRejection(
                 Given
                     .Stopped("a")
@@ -167,7 +173,7 @@ public class RestartRequestTests
                         }
                     )
                     .WithRestRequest(Unconditional)
-            ).Code
+            ).Outcome
         );
 
     [Fact]
@@ -230,6 +236,8 @@ public class RestartRequestTests
         );
     }
 
-    private static (int Code, string Text) GetRejection(Given given) =>
-        Decider.Decide(given).Decision is Decision.RejectRequest rejection ? (rejection.Code, rejection.Text) : default;
+    private static (RequestOutcome Outcome, string Text) GetRejection(Given given) =>
+        Decider.Decide(given).Decision is Decision.RejectRequest rejection
+            ? (rejection.Outcome, rejection.Text)
+            : default;
 }

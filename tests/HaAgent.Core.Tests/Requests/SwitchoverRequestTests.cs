@@ -35,13 +35,13 @@ public class SwitchoverRequestTests
             .AssertDecision<Decision.AdmitRequest>(ReasonId.RequestAdmitted);
 
     [Theory]
-    [InlineData("c", "b", 412, "leader name does not match")]
-    [InlineData("a", "z", 412, "candidate does not exists")]
-    public void IsRejectedWithPatroniMessages(string leader, string candidate, int code, string text)
+    [InlineData("c", "b", RequestOutcome.PreconditionFailed, "leader name does not match")]
+    [InlineData("a", "z", RequestOutcome.PreconditionFailed, "candidate does not exists")]
+    public void IsRejectedWithPatroniMessages(string leader, string candidate, RequestOutcome expected, string text)
     {
         var rejection = RequestSwitchover(leader, candidate)
             .AssertDecision<Decision.RejectRequest>(ReasonId.RequestRejected);
-        Assert.Equal((code, text), (rejection.Code, rejection.Text));
+        Assert.Equal((expected, text), (rejection.Outcome, rejection.Text));
     }
 
     [Theory]
@@ -55,7 +55,7 @@ public class SwitchoverRequestTests
             .WithSyncStandbys(quorum: 0, standbys)
             .WithRestRequest(new OperatorRequest.Switchover(new("a"), new(candidate)))
             .AssertDecision<Decision.RejectRequest>(ReasonId.RequestRejected);
-        Assert.Equal((412, text), (rejection.Code, rejection.Text));
+        Assert.Equal((RequestOutcome.PreconditionFailed, text), (rejection.Outcome, rejection.Text));
     }
 
     /// <summary>The pause may have begun after the REST handler checked for it.</summary>
@@ -74,7 +74,7 @@ public class SwitchoverRequestTests
             .Paused()
             .WithRestRequest(request)
             .AssertDecision<Decision.RejectRequest>(ReasonId.RequestRejected);
-        Assert.Equal((400, text), (rejection.Code, rejection.Text));
+        Assert.Equal((RequestOutcome.Invalid, text), (rejection.Outcome, rejection.Text));
     }
 
     [Fact]
@@ -100,11 +100,11 @@ public class SwitchoverRequestTests
     [Fact]
     public void IsRejected_WhenDcsIsUnavailable() =>
         Assert.Equal(
-            503,
+            RequestOutcome.Unavailable,
             RequestSwitchover("a", "b")
                 .WithDcsUnavailable()
                 .AssertDecision<Decision.RejectRequest>(ReasonId.RequestRejected)
-                .Code
+                .Outcome
         );
 
     [Fact]
@@ -201,7 +201,7 @@ public class SwitchoverRequestTests
         );
 
         var result = Assert.IsType<RequestStatus.Finished>(await pending.Finished);
-        Assert.Equal(503, result.Code);
+        Assert.Equal(RequestOutcome.Failed, result.Outcome);
         Assert.Contains(
             "did not confirm the request, but it may still be executed",
             result.Text,
@@ -222,6 +222,6 @@ public class SwitchoverRequestTests
     private static void AssertRejected(string text, Given given)
     {
         var rejection = given.AssertDecision<Decision.RejectRequest>(ReasonId.RequestRejected);
-        Assert.Equal((503, text), (rejection.Code, rejection.Text));
+        Assert.Equal((RequestOutcome.Unavailable, text), (rejection.Outcome, rejection.Text));
     }
 }

@@ -160,7 +160,7 @@ internal sealed class SimAgent
 
     private async Task ReplyAsync(PendingRequest pending, TimeSpan ttl, Action<TimeSpan?, string> reply)
     {
-        var isAccepted = await pending.Finished is RequestStatus.Finished { Code: 200 };
+        var isAccepted = await pending.Finished is RequestStatus.Finished { Outcome: RequestOutcome.Done };
         reply(isAccepted ? ttl : null, isAccepted ? "" : "refused");
     }
 

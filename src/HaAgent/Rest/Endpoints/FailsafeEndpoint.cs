@@ -84,12 +84,9 @@ internal sealed class FailsafeEndpoint(
         {
             return await pending.Finished.WaitAsync(LoopTimeout, clock, cancellationToken) switch
             {
-                RequestStatus.Finished { Code: 200 } finished => HttpReply.Text(200, finished.Text) with
-                {
-                    ExtraHeader = BuildHeaders(ttl),
-                },
-                RequestStatus.Finished finished => HttpReply.Text(finished.Code, finished.Text),
-                RequestStatus.Rejected refused => HttpReply.Text(refused.Code, refused.Text),
+                RequestStatus.Finished { Outcome: RequestOutcome.Done } done => Acknowledge(done, ttl),
+                RequestStatus.Finished finished => OutcomeReply.Create(finished.Outcome, finished.Text),
+                RequestStatus.Rejected refused => OutcomeReply.Create(refused.Outcome, refused.Text),
                 _ => HttpReply.Text(503, "The request was withdrawn"),
             };
         }
@@ -99,6 +96,12 @@ internal sealed class FailsafeEndpoint(
             return HttpReply.Text(503, "The HA loop is busy and did not acknowledge the request in time");
         }
     }
+
+    private HttpReply Acknowledge(RequestStatus.Finished done, TimeSpan ttl) =>
+        OutcomeReply.Create(done.Outcome, done.Text) with
+        {
+            ExtraHeader = BuildHeaders(ttl),
+        };
 
     /// <summary>
     /// Returns the <c>lsn</c> and <c>ttl</c> headers. <c>ttl</c> is the duration of the promise in seconds; Patroni

@@ -41,7 +41,7 @@ internal sealed class OperatorRequestDispatcher(RequestQueue requestQueue, TimeP
 
         if (await pending.Evaluated is RequestStatus.Rejected refused)
         {
-            return HttpReply.Text(refused.Code, refused.Text);
+            return OutcomeReply.Create(refused.Outcome, refused.Text);
         }
 
         return await WaitOrNullAsync(
@@ -50,8 +50,8 @@ internal sealed class OperatorRequestDispatcher(RequestQueue requestQueue, TimeP
             cancellationToken
         ) switch
         {
-            RequestStatus.Finished finished => HttpReply.Text(finished.Code, finished.Text),
-            RequestStatus.Rejected late => HttpReply.Text(late.Code, late.Text),
+            RequestStatus.Finished finished => OutcomeReply.Create(finished.Outcome, finished.Text),
+            RequestStatus.Rejected late => OutcomeReply.Create(late.Outcome, late.Text),
             _ => HttpReply.Text(503, timeout!.Value.Text), // Only a wait with a timeout gets here.
         };
     }

@@ -1,3 +1,4 @@
+using HaAgent.Core.Requests;
 using HaAgent.Tests.Support;
 
 namespace HaAgent.Tests.Rest.AccessControl;
@@ -18,7 +19,7 @@ public class CrossOriginTests
     {
         await using var api = await SecuredApi.StartAsync();
         api.RequestQueue.Enqueued += () =>
-            api.RequestQueue.GetPending()[0].Reject(503, "The request reached the HA loop.");
+            api.RequestQueue.GetPending()[0].Reject(RequestOutcome.Unavailable, "The request reached the HA loop.");
         Assert.Equal(403, (await api.SendBodyAsync("POST", "/restart", "{}", ToHeaderLines(headers))).Code);
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Requests;
 using HaAgent.Core.Status;
 using HaAgent.Tests.Support;
 
@@ -143,7 +144,7 @@ public class FailsafeCallerTests
         api.RequestQueue.Enqueued += () =>
         {
             _promises++;
-            api.RequestQueue.GetPending()[^1].Finish(200, "Accepted");
+            api.RequestQueue.GetPending()[^1].Finish(RequestOutcome.Done, "Accepted");
         };
         return api;
     }

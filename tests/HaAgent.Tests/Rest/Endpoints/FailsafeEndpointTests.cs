@@ -20,7 +20,7 @@ public class FailsafeEndpointTests
         await using var api = await StartMemberAsync(pending =>
         {
             received = pending.Request;
-            pending.Finish(200, "Accepted");
+            pending.Finish(RequestOutcome.Done, "Accepted");
         });
         var response = await api.SendBodyAsync("POST", "/failsafe", FailsafeBody);
         var promise = Assert.IsType<OperatorRequest.Failsafe>(received);
@@ -33,7 +33,7 @@ public class FailsafeEndpointTests
     [Fact]
     public async Task ReportsPromiseDurationAndLsnToLeader()
     {
-        await using var api = await StartMemberAsync(pending => pending.Finish(200, "Accepted"));
+        await using var api = await StartMemberAsync(pending => pending.Finish(RequestOutcome.Done, "Accepted"));
         var response = await RequestAcknowledgementAsync($"http://127.0.0.1:{api.Port}/patroni", RequestTimeout);
         Assert.Equal((TimeSpan.FromSeconds(30), new Lsn(67108960)), (response.PromisedFor, response.Position));
     }
@@ -48,7 +48,7 @@ public class FailsafeEndpointTests
             received.Enqueue(pending);
             if (received.Count == 2)
             {
-                Array.ForEach([.. received], each => each.Finish(200, "Accepted"));
+                Array.ForEach([.. received], each => each.Finish(RequestOutcome.Done, "Accepted"));
             }
         }
 
@@ -70,7 +70,9 @@ public class FailsafeEndpointTests
     [Fact]
     public async Task ReportsReason_WhenMemberRefuses()
     {
-        await using var api = await StartMemberAsync(pending => pending.Reject(500, "Running as a leader"));
+        await using var api = await StartMemberAsync(pending =>
+            pending.Reject(RequestOutcome.NotAllowed, "Running as a leader")
+        );
         Assert.Equal(
             new FailsafeResponse(new("n1"), null, "500 Running as a leader"),
             await RequestAcknowledgementAsync($"http://127.0.0.1:{api.Port}/patroni", RequestTimeout)

@@ -129,7 +129,7 @@ public class RestartEndpointsTests
         var pendingRequest = await api.WaitForPendingRequestAsync();
         Assert.IsType(request, pendingRequest.Request);
         pendingRequest.Admit();
-        pendingRequest.Finish(200, "done");
+        pendingRequest.Finish(RequestOutcome.Done, "done");
         var response = await responseTask;
         Assert.Equal((200, "done"), (response.Code, response.Body));
     }
@@ -144,7 +144,7 @@ public class RestartEndpointsTests
         var responseTask = api.SendBodyAsync("POST", "/reinitialize", body);
         var pendingRequest = await api.WaitForPendingRequestAsync();
         Assert.Equal(new OperatorRequest.Reinitialize(force, fromLeader), pendingRequest.Request);
-        pendingRequest.Reject(503, "I am the leader, can not reinitialize");
+        pendingRequest.Reject(RequestOutcome.Unavailable, "I am the leader, can not reinitialize");
         var response = await responseTask;
         Assert.Equal((503, "I am the leader, can not reinitialize"), (response.Code, response.Body));
     }

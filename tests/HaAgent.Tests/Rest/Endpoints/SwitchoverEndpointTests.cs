@@ -1,4 +1,5 @@
 using System.Text.Json;
+using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
 using HaAgent.Core.Requests;
 using HaAgent.Rest.Parsing;
@@ -155,7 +156,7 @@ public class SwitchoverEndpointTests
         var sending = api.SendBodyAsync("POST", "/switchover", "{\"leader\":\"n1\",\"candidate\":\"n2\"}");
         var pending = await api.WaitForPendingRequestAsync();
         pending.Admit();
-        pending.Finish(200, "Successfully switched over to \"n2\"");
+        pending.Finish(RequestOutcome.Done, "Successfully switched over to \"n2\"");
         var response = await sending;
         Assert.Equal((200, "Successfully switched over to \"n2\""), (response.Code, response.Body));
     }
@@ -165,7 +166,7 @@ public class SwitchoverEndpointTests
     {
         await using var api = await TestApiServer.StartAsync(NodeStatusBuilder.Primary(TestApiServer.Clock));
         var sending = api.SendBodyAsync("POST", "/failover", "{\"candidate\":\"n9\"}");
-        (await api.WaitForPendingRequestAsync()).Reject(412, "candidate does not exists");
+        (await api.WaitForPendingRequestAsync()).Reject(RequestOutcome.PreconditionFailed, "candidate does not exists");
         var response = await sending;
         Assert.Equal((412, "candidate does not exists"), (response.Code, response.Body));
     }
@@ -226,7 +227,7 @@ public class SwitchoverEndpointTests
         var pending = await api.WaitForPendingRequestAsync();
         pending.Admit();
         Assert.True(pending.IsAdmitted);
-        pending.Finish(200, "done");
+        pending.Finish(RequestOutcome.Done, "done");
         await Eventually.HoldsAsync(
             "the connection to be released",
             TimeSpan.FromSeconds(20),
@@ -245,7 +246,7 @@ public class SwitchoverEndpointTests
         };
         var response = await api.SendAsync("DELETE", "/switchover");
         Assert.Equal((200, "scheduled switchover deleted"), (response.Code, response.Body));
-        Assert.Equal((HaAgent.Core.Cluster.DcsRecord.Failover, "{}", new(12)), Assert.Single(api.Dcs.Writes));
+        Assert.Equal((DcsRecord.Failover, "{}", new(12)), Assert.Single(api.Dcs.Writes));
         api.Dcs.Cluster = api.Dcs.Cluster with
         {
             Failover = new(NodeStatusBuilder.Self, NodeStatusBuilder.Other, Now, new(13)),
