@@ -93,7 +93,7 @@ internal sealed class Given
         With(view => view with { Dcs = new DcsReading.Unavailable(DcsFailure.TimedOut) });
 
     public Given WithoutOldPrimary() =>
-        WithCluster(c => c with { Members = [.. c.Members.Where(m => m.Role != "primary")] });
+        WithCluster(c => c with { Members = [.. c.Members.Where(m => m.Role != PostgresRole.Primary)] });
 
     public Given WithLeader(string leader) =>
         WithCluster(c => c with { Leader = new(new(leader), new(10), 77, 10) }).WithStoppedPrimaries(except: leader);
@@ -114,7 +114,7 @@ internal sealed class Given
 
     /// <summary>Makes the member key of a show a running primary, regardless of who holds the lock.</summary>
     public Given WithOldPrimaryRunning() =>
-        WithCluster(c => c with { Members = c.Members.SetItem(0, CreateMember("a", "primary")) });
+        WithCluster(c => c with { Members = c.Members.SetItem(0, CreateMember("a", PostgresRole.Primary)) });
 
     public Given WithLockOrigin(LockOrigin origin) => WithState(s => s.With(new() { Origin = origin }));
 
@@ -125,7 +125,7 @@ internal sealed class Given
                 Members =
                 [
                     .. c.Members.Select(m =>
-                        m.IsPrimaryByRole && m.Name.Value != except ? m with { State = "stopped" } : m
+                        m.IsPrimaryByRole && m.Name.Value != except ? m with { State = PostgresState.Stopped } : m
                     ),
                 ],
             }
@@ -154,7 +154,7 @@ internal sealed class Given
                         Flushed = inRecovery ? default : new(position),
                         Received = inRecovery ? new(position) : default,
                         Replayed = inRecovery ? new(position) : default,
-                        ReplicationState = inRecovery ? "streaming" : null,
+                        ReplicationState = inRecovery ? ReplicationState.Streaming : ReplicationState.None,
                     },
                 },
                 State = view.State.With(
@@ -240,7 +240,9 @@ internal sealed class Given
                 {
                     Members =
                     [
-                        .. c.Members.Select(m => m.Name == c.LeaderName ? m with { Role = "standby_leader" } : m),
+                        .. c.Members.Select(m =>
+                            m.Name == c.LeaderName ? m with { Role = PostgresRole.StandbyLeader } : m
+                        ),
                     ],
                 }
             );
@@ -293,10 +295,9 @@ internal sealed class Given
             inRecovery,
             new(position),
             new(timeline),
-            tags is null ? Core.Settings.Tags.None : tags(Core.Settings.Tags.None),
+            tags is null ? Tags.None : tags(Tags.None),
             false,
-            "running",
-            inRecovery ? "replica" : "primary"
+            PostgresState.Running
         )
         {
             ReplayPaused = paused,
@@ -325,7 +326,12 @@ internal sealed class Given
         {
             Initialize = SystemId,
             Config = new("""{"ttl":30}""", new(1)),
-            Members = [CreateMember("a", "primary"), CreateMember("b", "replica"), CreateMember("c", "replica")],
+            Members =
+            [
+                CreateMember("a", PostgresRole.Primary),
+                CreateMember("b", PostgresRole.Replica),
+                CreateMember("c", PostgresRole.Replica),
+            ],
             Status = ClusterStatus.Empty with { Optime = DefaultLsn },
             Leader = new(new("a"), new(10), 77, 10),
         };
@@ -379,13 +385,13 @@ internal sealed class Given
             }
         );
 
-    public static Member CreateMember(string name, string role) =>
+    public static Member CreateMember(string name, PostgresRole role) =>
         new()
         {
             Name = new(name),
             ConnUrl = $"postgres://10.0.0.1:5432/{name}",
             ApiUrl = $"http://{name}:8008/patroni",
-            State = "running",
+            State = PostgresState.Running,
             Role = role,
             Timeline = new(1),
             Position = DefaultLsn,

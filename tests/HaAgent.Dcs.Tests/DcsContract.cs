@@ -154,7 +154,7 @@ public abstract class DcsContract
             var members = (await ReadFreshAsync(a)).Members;
             Assert.Equal(["a", "b"], members.Select(member => member.Name.Value));
             Assert.All(members, member => Assert.NotEqual(0, member.LeaseId));
-            Assert.All(members, member => Assert.Equal("running", member.State));
+            Assert.All(members, member => Assert.Equal(PostgresState.Running, member.State));
         });
 
     [Fact]

@@ -44,7 +44,7 @@ public class LocalPostgresServerTests
         await Eventually.HoldsAsync(
             "b streams",
             TestServer.WaitTimeout,
-            async () => (await b.ProbeAsync()).ReplicationState == "streaming",
+            async () => (await b.ProbeAsync()).IsStreaming,
             TestServer.Cancellation
         );
         var replica = await b.ProbeAsync();
@@ -52,7 +52,10 @@ public class LocalPostgresServerTests
         Assert.Equal(1u, replica.Timeline.Value);
         Assert.True(replica.Received.IsKnown);
         var sender = Assert.Single((await a.ProbeAsync()).WalSenders);
-        Assert.Equal(("b", "replicator", "streaming"), (sender.ApplicationName, sender.User, sender.State));
+        Assert.Equal(
+            ("b", "replicator", WalSenderState.Streaming),
+            (sender.ApplicationName, sender.User, sender.State)
+        );
         Assert.True((await a.ProbeAsync()).Slots.Single(slot => slot.Name == "b").Active);
 
         await a.StopAsync();

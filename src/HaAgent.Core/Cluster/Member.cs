@@ -17,13 +17,17 @@ public sealed record Member
     /// <summary>The REST API URL, <c>http://host:port/patroni</c>; null if not published.</summary>
     public string? ApiUrl { get; init; }
 
-    /// <summary>The published state; <c>unknown</c> if missing.</summary>
-    public string State { get; init; } = "unknown";
+    /// <summary>The published state; null if it is missing or unknown to this version.</summary>
+    public PostgresState? State { get; init; }
 
-    /// <summary>
-    /// The published role; empty if missing. The <c>master</c> of older Patroni versions is read as <c>primary</c>.
-    /// </summary>
-    public string Role { get; init; } = "";
+    /// <summary>The state as it was published, for display only; <c>unknown</c> if missing.</summary>
+    public string StateText { get; init; } = "unknown";
+
+    /// <summary>The published role; null if it is missing or unknown to this version.</summary>
+    public PostgresRole? Role { get; init; }
+
+    /// <summary>The role as it was published, for display only; null if missing.</summary>
+    public string? RoleText { get; init; }
 
     /// <summary>The Patroni version that the member reports; null if missing.</summary>
     public string? Version { get; init; }
@@ -36,8 +40,10 @@ public sealed record Member
     public Lsn ReplayLsn { get; init; }
     public Timeline Timeline { get; init; }
 
-    /// <summary><c>streaming</c>, <c>in archive recovery</c>, or null.</summary>
-    public string? ReplicationState { get; init; }
+    public ReplicationState ReplicationState { get; init; }
+
+    /// <summary>The replication state as it was published, for display only; null if missing.</summary>
+    public string? ReplicationStateText { get; init; }
 
     /// <summary>False while a new leader has not finished its first checkpoint; null when not published.</summary>
     public bool? CheckpointAfterPromote { get; init; }
@@ -83,6 +89,7 @@ public sealed record Member
     /// <summary>The stored JSON, for listings that show fields which this type does not parse.</summary>
     public string Raw { get; init; } = "{}";
 
-    public bool IsRunning => State == "running";
-    public bool IsPrimaryByRole => Role == "primary";
+    public bool IsRunning => State == PostgresState.Running;
+    public bool IsPrimaryByRole => Role == PostgresRole.Primary;
+    public bool IsStreaming => ReplicationState == ReplicationState.Streaming;
 }

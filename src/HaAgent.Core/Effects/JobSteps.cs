@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Diagnostics;
 using HaAgent.Core.Model;
 using HaAgent.Core.Server;
 
@@ -520,7 +521,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
             JobResult.Rewound rewound => rewound.Detail.Length > 0
                 ? $"{rewound.Outcome}: {rewound.Detail}"
                 : $"{rewound.Outcome}",
-            _ => throw new System.Diagnostics.UnreachableException(),
+            _ => throw new UnreachableException(),
         };
 
     private async Task<JobResult> ReadShutdownResultAsync(ImmutableArray<NodeName> standbys)
@@ -539,7 +540,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
             ?
             [
                 .. answered
-                    .WalSenders.Where(sender => sender.State == "streaming")
+                    .WalSenders.Where(sender => sender.State == WalSenderState.Streaming)
                     .Select(sender => new NodeName(sender.ApplicationName)),
             ]
             : [];

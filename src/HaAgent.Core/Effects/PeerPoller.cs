@@ -56,6 +56,6 @@ internal sealed class PeerPoller(IPeers peers, IPostgresServer postgres, LoopSer
         }
 
         var role = status.InRecovery ? "in recovery" : "primary";
-        return $"{role} at {status.Timeline}:{status.Position}, {status.State}";
+        return $"{role} at {status.Timeline}:{status.Position}, {status.StateText}";
     }
 }

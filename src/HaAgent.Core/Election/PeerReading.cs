@@ -15,16 +15,19 @@ public abstract record PeerResponse
     /// <param name="Position">
     /// The flush LSN of a primary, or the greater of a standby's receive LSN and replay LSN.
     /// </param>
+    /// <param name="State">Null if the state is missing or unknown to this version.</param>
     public sealed record Answered(
         bool InRecovery,
         Lsn Position,
         Timeline Timeline,
         Tags Tags,
         bool WatchdogFailed,
-        string State,
-        string Role
+        PostgresState? State
     ) : PeerResponse
     {
+        /// <summary>The state as it was reported, for the log only; empty if missing.</summary>
+        public string StateText { get; init; } = "";
+
         /// <summary>
         /// Whether WAL replay is paused. The member must replay the WAL that it has received before it can be promoted.
         /// </summary>

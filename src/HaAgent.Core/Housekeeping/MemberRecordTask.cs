@@ -101,7 +101,7 @@ internal static partial class MemberRecordTask
             XlogLocation = sql.Position,
             ReplayLsn = sql.InRecovery ? sql.Replayed : Lsn.Unknown,
             ReceiveLsn = sql.InRecovery ? sql.Received : Lsn.Unknown,
-            ReplicationState = sql.InRecovery ? sql.ReplicationState : null,
+            ReplicationState = sql.InRecovery ? sql.ReplicationState : ReplicationState.None,
             Timeline = sql.Timeline,
         };
 

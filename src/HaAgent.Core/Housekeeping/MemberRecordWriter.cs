@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
+using HaAgent.Core.Cluster;
 using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 using HaAgent.Core.Requests;
@@ -37,8 +38,7 @@ public sealed record MemberRecordFields
     public Lsn ReplayLsn { get; init; }
     public Lsn ReceiveLsn { get; init; }
 
-    /// <summary><c>streaming</c>, <c>in archive recovery</c> or null.</summary>
-    public string? ReplicationState { get; init; }
+    public ReplicationState ReplicationState { get; init; }
     public Timeline Timeline { get; init; }
     public ScheduledRestart? ScheduledRestart { get; init; }
     public bool Pause { get; init; }
@@ -58,10 +58,10 @@ public sealed record MemberRecordFields
     /// <inheritdoc cref="HaSettings.InvalidSettings"/>
     public ImmutableArray<InvalidSetting> InvalidSettings { get; init; } = [];
 
-    /// <inheritdoc cref="HaAgent.Core.Cluster.Member.ReportsDcsRollback"/>
+    /// <inheritdoc cref="Member.ReportsDcsRollback"/>
     public bool ReportsDcsRollback { get; init; }
 
-    /// <inheritdoc cref="HaAgent.Core.Cluster.Member.ClusterTimeline"/>
+    /// <inheritdoc cref="Member.ClusterTimeline"/>
     public Timeline ClusterTimeline { get; init; }
 
     /// <summary>
@@ -70,7 +70,7 @@ public sealed record MemberRecordFields
     /// </summary>
     public int RollbackReports { get; init; }
 
-    /// <inheritdoc cref="HaAgent.Core.Cluster.Member.IsDataUnverified"/>
+    /// <inheritdoc cref="Member.IsDataUnverified"/>
     public bool IsDataUnverified { get; init; }
 }
 
@@ -210,7 +210,7 @@ public static class MemberRecordWriter
         AddIfKnown(record, "xlog_location", fields.XlogLocation);
         AddIfKnown(record, "replay_lsn", fields.ReplayLsn);
         AddIfKnown(record, "receive_lsn", fields.ReceiveLsn);
-        if (fields.ReplicationState is { } replicationState)
+        if (WireFormat.ReplicationStateText(fields.ReplicationState) is { } replicationState)
         {
             record["replication_state"] = replicationState;
         }

@@ -102,7 +102,7 @@ internal static class NodeProblem
         if (
             view.State.ReplicationStall is { } stall
             && view.At >= stall.Since + view.Settings.Ttl
-            && view.Sql() is not { ReplicationState: "streaming" }
+            && view.Sql() is not { IsStreaming: true }
         )
         {
             return $"no WAL has arrived after {stall.Position}; see the PostgreSQL log. "

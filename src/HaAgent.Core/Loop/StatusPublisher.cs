@@ -26,7 +26,7 @@ internal sealed class StatusPublisher(
 {
     private DateTimeOffset? _dcsLastSeen;
     private DcsReading.Available? _lastSnapshot;
-    private (int Pid, string? State) _replication;
+    private (int Pid, ReplicationState State) _replication;
 
     public void Publish(NodeView view, RuleDecision result, Instant nextRun)
     {
@@ -92,19 +92,19 @@ internal sealed class StatusPublisher(
     /// <summary>
     /// Returns the last known replication state of the running postmaster. A restart or a promotion invalidates it.
     /// </summary>
-    private string? GetLastReplicationState(NodeView view)
+    private ReplicationState GetLastReplicationState(NodeView view)
     {
         if (view.Postgres.Process is not ServerProcess.Running { Pid: var pid } || view.State.Server.IsPromotionIssued)
         {
-            return null;
+            return ReplicationState.None;
         }
 
         if (view.Sql() is { } sql)
         {
-            _replication = (pid, sql.InRecovery ? sql.ReplicationState : null);
+            _replication = (pid, sql.InRecovery ? sql.ReplicationState : ReplicationState.None);
         }
 
-        return _replication.Pid == pid ? _replication.State : null;
+        return _replication.Pid == pid ? _replication.State : ReplicationState.None;
     }
 
     /// <summary>

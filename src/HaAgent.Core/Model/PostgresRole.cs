@@ -43,40 +43,13 @@ public enum PostgresState
     Diverged = 100,
 }
 
-/// <summary>The text of roles and states in member records, the REST API and the CLI.</summary>
-public static class WireFormat
+/// <summary>How a standby currently obtains WAL.</summary>
+public enum ReplicationState
 {
-    public static string RoleText(PostgresRole role) =>
-        role switch
-        {
-            PostgresRole.Uninitialized => "uninitialized",
-            PostgresRole.Replica => "replica",
-            PostgresRole.Promoted => "promoted",
-            PostgresRole.Primary => "primary",
-            PostgresRole.Demoted => "demoted",
-            PostgresRole.StandbyLeader => "standby_leader",
-            _ => throw new System.Diagnostics.UnreachableException(),
-        };
+    /// <summary>The server is a primary, has no source of WAL, or has not reported a known state.</summary>
+    None,
+    Streaming,
 
-    public static string StateText(PostgresState state) =>
-        state switch
-        {
-            PostgresState.InitializingNewCluster => "initializing new cluster",
-            PostgresState.InitdbFailed => "initdb failed",
-            PostgresState.RunningCustomBootstrap => "running custom bootstrap script",
-            PostgresState.CustomBootstrapFailed => "custom bootstrap failed",
-            PostgresState.CreatingReplica => "creating replica",
-            PostgresState.Running => "running",
-            PostgresState.Starting => "starting",
-            PostgresState.StartingAfterCustomBootstrap => "starting after custom bootstrap",
-            PostgresState.StartFailed => "start failed",
-            PostgresState.Restarting => "restarting",
-            PostgresState.RestartFailed => "restart failed",
-            PostgresState.Stopping => "stopping",
-            PostgresState.Stopped => "stopped",
-            PostgresState.StopFailed => "stop failed",
-            PostgresState.Crashed => "crashed",
-            PostgresState.Diverged => "diverged",
-            _ => throw new System.Diagnostics.UnreachableException(),
-        };
+    /// <summary>The standby is not streaming and has a <c>restore_command</c>.</summary>
+    InArchiveRecovery,
 }

@@ -149,7 +149,7 @@ public sealed partial record NodeState
             case { InRecovery: false, Timeline.IsKnown: true } sql:
                 return this with { Divergence = Divergence.WithPrimaryTimeline(sql.Timeline) };
 
-            case { ReplicationState: "streaming" } sql:
+            case { IsStreaming: true } sql:
                 var isOnLeadersTimeline =
                     view.IsLeaderRunningPrimary()
                     && sql.Timeline.IsKnown
@@ -212,7 +212,7 @@ public sealed partial record NodeState
 
         var followsPrimary =
             view.GetUpstream() is { } source && (source.Name == view.LeaderName() || source.Remote is not null);
-        return followsPrimary && (sql.ReplicationState != "streaming" || IsStreamingWithoutReplay(sql));
+        return followsPrimary && (!sql.IsStreaming || IsStreamingWithoutReplay(sql));
     }
 
     /// <summary>Tracks whether WAL arrives.</summary>
@@ -227,8 +227,7 @@ public sealed partial record NodeState
                 ? WalMovement.Update(Wal, view.Sql()?.QueriedAt ?? view.At, view.Position(), view.Settings.LoopWait)
                 : null;
         var hasNewWal = wal is { HasMoved: true } && wal != Wal;
-        var followsRemote =
-            view.Settings.Standby is not null && hasNewWal && view.Sql() is { ReplicationState: "streaming" };
+        var followsRemote = view.Settings.Standby is not null && hasNewWal && view.Sql() is { IsStreaming: true };
         var standstill = view.Sql() is { InRecovery: true } sql ? WalStandstill.Update(Standstill, sql) : Standstill;
         return this with
         {

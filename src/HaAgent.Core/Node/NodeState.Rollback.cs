@@ -88,7 +88,8 @@ public sealed partial record NodeState
             || view.At >= rollback.NoticedAt + (2 * view.Settings.Ttl);
         return isLive
             && leader.LeaseId == key.LeaseId
-            && leader is { IsRunning: true, Role: "primary" or "standby_leader", ReportsDcsRollback: false };
+            && leader is { IsRunning: true, ReportsDcsRollback: false }
+            && leader.Role is PostgresRole.Primary or PostgresRole.StandbyLeader;
     }
 
     private NodeState AfterLockOrigin(NodeView view)
@@ -257,7 +258,7 @@ public sealed partial record NodeState
     }
 
     private bool IsStreamingWithoutDivergence(NodeView view) =>
-        view.Sql() is { ReplicationState: "streaming" } && Divergence.State is (RewindState.Idle or RewindState.Done);
+        view.Sql() is { IsStreaming: true } && Divergence.State is (RewindState.Idle or RewindState.Done);
 
     /// <summary>Records whether a divergence check found local history that is newer than the leader's.</summary>
     /// <param name="facts">The result of the check.</param>

@@ -88,11 +88,7 @@ internal static class WantedSlots
             return [];
         }
 
-        if (
-            !view.IsLeaderRunningPrimary()
-            || view.Sql() is not { ReplicationState: "streaming" }
-            || !IsInRestartWindow(view)
-        )
+        if (!view.IsLeaderRunningPrimary() || view.Sql() is not { IsStreaming: true } || !IsInRestartWindow(view))
         {
             return [];
         }
@@ -174,7 +170,8 @@ internal static class WantedSlots
         }
 
         var isAnotherRestarting = replicas.Exists(other =>
-            other.Name != view.Self && other.State is "stopping" or "starting" or "restarting"
+            other.Name != view.Self
+            && other.State is PostgresState.Stopping or PostgresState.Starting or PostgresState.Restarting
         );
         var window = 3 * view.Settings.LoopWait;
         return !isAnotherRestarting

@@ -118,7 +118,10 @@ internal static class AbandonedBranch
     /// </remarks>
     private static bool HasLeaderExpiredDuringPromotion(NodeView view) =>
         view.State.Dcs
-            is { LastWithLeader.LeaderMember: { Role: "replica" or "promoted" } leader, Loss: { ByExpiry: true } loss }
+            is {
+                LastWithLeader.LeaderMember: { Role: PostgresRole.Replica or PostgresRole.Promoted } leader,
+                Loss: { ByExpiry: true } loss
+            }
         && leader.Name == loss.Leader
         && leader.Name != view.Self;
 

@@ -209,8 +209,7 @@ internal static class Eligibility
     public static IEnumerable<(NodeName Name, PeerResponse.Answered Answer)> GetFreshResponses(NodeView view) =>
         GetResponses(view).Where(peer => Candidates.IsFresh(view, peer.Name, since: default));
 
-    public static bool IsDiverged(PeerResponse.Answered response) =>
-        response.State == WireFormat.StateText(PostgresState.Diverged);
+    public static bool IsDiverged(PeerResponse.Answered response) => response.State == PostgresState.Diverged;
 
     private static IEnumerable<(NodeName Name, PeerResponse.Answered Answer)> GetResponses(NodeView view) =>
         from reading in view.State.Peers.Readings.Values
@@ -261,7 +260,9 @@ internal static class Eligibility
     {
         var wasRunning = view.State.Dcs.LastWithLeader?.FindMember(member.Name) is { IsRunning: true };
         var isBeingFenced = wasRunning && view.At < view.State.Dcs.Loss?.At + view.Settings.RetryTimeout;
-        var isUp = member.State is "running" or "restarting" || (member.State == "stopping" && isBeingFenced);
+        var isUp =
+            member.State is PostgresState.Running or PostgresState.Restarting
+            || (member.State == PostgresState.Stopping && isBeingFenced);
         return member.IsPrimaryByRole && isUp;
     }
 
@@ -300,7 +301,7 @@ internal static class Eligibility
     private static bool IsReceivingWal(NodeView view)
     {
         var idleTime = TimeSpan.FromTicks(Math.Min(MaxWalIdleTime.Ticks, view.Settings.Ttl.Ticks / 4));
-        return view.Sql() is { ReplicationState: "streaming" } sql
+        return view.Sql() is { IsStreaming: true } sql
             && view.State.Standstill is { } standstill
             && sql.QueriedAt < standstill.Since + idleTime;
     }
@@ -321,8 +322,7 @@ internal static class Eligibility
             return false;
         }
 
-        var isLocalStreaming =
-            view.Sql() is { ReplicationState: "streaming" } && view.State.Server.Applied?.Follow?.Name == leader;
+        var isLocalStreaming = view.Sql() is { IsStreaming: true } && view.State.Server.Applied?.Follow?.Name == leader;
         return isLocalStreaming
             || GetFreshResponses(view)
                 .Any(peer => peer.Answer is { IsStreaming: true, Tags.ReplicateFrom.IsNone: true });

@@ -50,6 +50,6 @@ internal static class LockReclaim
 
         var localTimeline = Timeline.Max(view.Timeline(), view.State.Divergence.LastPrimaryTimeline);
         var isHolderPrimary = holder is { IsRunning: true, IsPrimaryByRole: true } && holder.Timeline >= localTimeline;
-        return cluster.HighestTimeline > localTimeline || holder.Role == "promoted" || isHolderPrimary;
+        return cluster.HighestTimeline > localTimeline || holder.Role == PostgresRole.Promoted || isHolderPrimary;
     }
 }

@@ -171,7 +171,7 @@ internal static class SyncElection
     /// its upstream.
     /// </summary>
     private static bool HasReplayedAllWal(SqlReading.Answered? sql) =>
-        sql is { IsReplayingLocalWal: false, HasMoreToReplay: false, ReplicationState: not "streaming" };
+        sql is { IsReplayingLocalWal: false, HasMoreToReplay: false, IsStreaming: false };
 
     /// <summary>The last leader may have failed before it could write its name to <c>/sync</c>.</summary>
     private static bool WasLastLeader(NodeView view, SyncState sync)

@@ -52,19 +52,14 @@ internal static class StandbyTrust
     /// <remarks>Older versions of Patroni publish no replication state.</remarks>
     public static bool DeniesStreaming(Member member) =>
         member
-            is { State: "stopped" or "crashed" or "start failed" }
-                or {
-                    SupportsShortTiming: true,
-                    IsRunning: true,
-                    Position.IsKnown: true,
-                    ReplicationState: not "streaming"
-                };
+            is { State: PostgresState.Stopped or PostgresState.Crashed or PostgresState.StartFailed }
+                or { SupportsShortTiming: true, IsRunning: true, Position.IsKnown: true, IsStreaming: false };
 
     /// <summary>
     /// Whether the member's data directory is being replaced or may lack commits that were acknowledged under its name.
     /// </summary>
     public static bool HasUnverifiedData(Member member) =>
-        member.IsDataUnverified || member.State == WireFormat.StateText(PostgresState.CreatingReplica);
+        member.IsDataUnverified || member.State == PostgresState.CreatingReplica;
 
     private static string GetAddress(WalSender sender) => sender.ClientAddress ?? "a local socket";
 }

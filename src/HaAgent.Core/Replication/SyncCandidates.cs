@@ -29,8 +29,8 @@ internal static class SyncCandidates
     {
         var eligible = WithoutLaggards(GetEligible(sql, cluster, self), settings.MaximumLag, sql.Position)
             .OrderByDescending(candidate => candidate.Member.Tags.SyncPriority)
-            // "sync" and "quorum" sort before "potential" and "async", so current synchronous standbys are kept.
-            .ThenByDescending(candidate => candidate.Sender.SyncState, StringComparer.Ordinal)
+            // Prefer the standbys that are already synchronous.
+            .ThenByDescending(candidate => candidate.Sender.SyncState)
             .ThenByDescending(candidate => candidate.ConfirmedLsn.Value)
             .OrderBy(candidate => candidate.Member.Tags.NoFailover)
             .OrderBy(candidate => hasStalled(candidate.Member.Name.Value))

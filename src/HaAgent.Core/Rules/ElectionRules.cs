@@ -445,7 +445,7 @@ internal static class ElectionRules
             return null;
         }
 
-        if (view.State.Wal is not { } wal || view.Sql() is not { ReplicationState: "streaming" })
+        if (view.State.Wal is not { } wal || view.Sql() is not { IsStreaming: true })
         {
             return null;
         }

@@ -113,7 +113,7 @@ internal static class EmptyDirectoryRules
     private static Decision? WaitForLeader(NodeView view) => new Wait(ReasonId.WaitingForLeader);
 
     private static bool MayBeBootstrapping(Member member) =>
-        BootstrapStates.Any(state => member.State == WireFormat.StateText(state));
+        member.State is { } state && BootstrapStates.Contains(state);
 
     /// <summary>
     /// The DCS may have lost its data. A node that has seen the cluster before, or that sees a running member, must not
@@ -123,6 +123,5 @@ internal static class EmptyDirectoryRules
         view.State.Dcs.HasJoined
         || view.Cluster?.Members.Any(member => member.Name != view.Self && HasRunningServer(member)) == true;
 
-    private static bool HasRunningServer(Member member) =>
-        member.IsRunning || member.State == WireFormat.StateText(PostgresState.Diverged);
+    private static bool HasRunningServer(Member member) => member.IsRunning || member.State == PostgresState.Diverged;
 }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Decisions;
+using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
 using HaAgent.Core.Reasons;
@@ -294,7 +295,7 @@ internal static class RepairRules
         // replica needs no comparison for that, unless its timeline ID is ambiguous.
         return MayRewindOrRemove(view)
             || HasLeadersTimelineId(view)
-            || view.Sql() is { InRecovery: true, ReplicationState: not "streaming" };
+            || view.Sql() is { InRecovery: true, IsStreaming: false };
     }
 
     /// <summary>
@@ -327,7 +328,7 @@ internal static class RepairRules
 
         // A streaming replica is probably healthy, and each rejected comparison (a failed login, a missing privilege)
         // is logged on both servers. Retry less often in that case, and for a remote primary.
-        var retriesSlowly = view.GetRemotePrimary() is not null || view.Sql() is { ReplicationState: "streaming" };
+        var retriesSlowly = view.GetRemotePrimary() is not null || view.Sql() is { IsStreaming: true };
         return retriesSlowly && view.At < failedAt + SlowRetryInterval;
     }
 
@@ -350,5 +351,6 @@ internal static class RepairRules
     private static bool IsLeaderAboutToBePrimary(NodeView view) =>
         view.HasOtherLeader()
         && view.GetRunningPrimary() is null
-        && view.Cluster?.LeaderMember is { ConnUrl: not null, Role: "replica" or "promoted" or "primary" };
+        && view.Cluster?.LeaderMember
+            is { ConnUrl: not null, Role: PostgresRole.Replica or PostgresRole.Promoted or PostgresRole.Primary };
 }

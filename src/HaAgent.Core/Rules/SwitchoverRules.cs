@@ -283,5 +283,7 @@ internal static class SwitchoverRules
         && !GetCandidates(view, request).Any(candidate => IsStreaming(sql, candidate.Name));
 
     private static bool IsStreaming(SqlReading.Answered sql, NodeName candidate) =>
-        sql.WalSenders.Any(sender => sender.State == "streaming" && sender.ApplicationName == candidate.Value);
+        sql.WalSenders.Any(sender =>
+            sender.State == WalSenderState.Streaming && sender.ApplicationName == candidate.Value
+        );
 }

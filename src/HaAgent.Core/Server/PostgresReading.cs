@@ -167,8 +167,8 @@ public abstract record SqlReading
         /// <summary>Whether a standby has received WAL since its start that it has not replayed yet.</summary>
         public bool HasMoreToReplay => InRecovery && Received > Replayed;
 
-        /// <summary><c>streaming</c>, <c>in archive recovery</c> or null.</summary>
-        public string? ReplicationState { get; init; }
+        public ReplicationState ReplicationState { get; init; }
+        public bool IsStreaming => ReplicationState == ReplicationState.Streaming;
         public string? RestoreCommand { get; init; }
         public DateTimeOffset? PostmasterStartTime { get; init; }
 
@@ -206,20 +206,50 @@ public abstract record SqlReading
     }
 }
 
+/// <summary>The column <c>pg_stat_replication.state</c>.</summary>
+public enum WalSenderState
+{
+    /// <summary>The column is NULL or has a value that is unknown to this version.</summary>
+    Unknown,
+    Startup,
+    Catchup,
+    Streaming,
+    Backup,
+    Stopping,
+}
+
+/// <summary>
+/// The column <c>pg_stat_replication.sync_state</c>. The order matters: when synchronous standbys are selected, a later
+/// value is preferred.
+/// </summary>
+public enum WalSenderSyncState
+{
+    /// <summary>The column is NULL or has a value that is unknown to this version.</summary>
+    Unknown,
+    Async,
+    Potential,
+    Quorum,
+    Sync,
+}
+
 /// <summary>A row of <c>pg_stat_replication</c>. An LSN is unknown if the client has not reported it.</summary>
-/// <param name="State">For example <c>streaming</c>, <c>catchup</c> or <c>backup</c>.</param>
-/// <param name="SyncState">One of <c>sync</c>, <c>quorum</c>, <c>potential</c> and <c>async</c>.</param>
 public sealed record WalSender(
     int Pid,
     string User,
     string ApplicationName,
     string? ClientAddress,
-    string State,
-    string SyncState,
+    WalSenderState State,
+    WalSenderSyncState SyncState,
     int SyncPriority,
     Lsn Flushed
 )
 {
+    /// <summary>The state as PostgreSQL reported it, for display only; empty if NULL.</summary>
+    public string StateText { get; init; } = "";
+
+    /// <summary>The synchronous state as PostgreSQL reported it, for display only; empty if NULL.</summary>
+    public string SyncStateText { get; init; } = "";
+
     /// <summary>The replication slot that the connection holds; null if it holds none.</summary>
     public string? Slot { get; init; }
 
@@ -227,7 +257,7 @@ public sealed record WalSender(
     public Lsn Replayed { get; init; }
 
     /// <summary>Whether the client streams and reports a flush LSN, so that it can acknowledge commits.</summary>
-    public bool CanAcknowledge => State == "streaming" && Flushed.IsKnown;
+    public bool CanAcknowledge => State == WalSenderState.Streaming && Flushed.IsKnown;
 }
 
 /// <summary>A row of <c>pg_replication_slots</c>. A NULL LSN is represented as unknown.</summary>

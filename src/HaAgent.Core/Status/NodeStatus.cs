@@ -72,11 +72,8 @@ public sealed record NodeStatus
     /// <summary>When <see cref="LastCluster"/> becomes older than <c>ttl</c>.</summary>
     public Instant LastClusterUntil { get; init; }
 
-    /// <summary>
-    /// The last replication state that the running server reported, kept while it does not respond. Null if it is
-    /// unknown or the server does not replicate.
-    /// </summary>
-    public string? LastReplicationState { get; init; }
+    /// <summary>The last replication state that the running server reported, kept while it does not respond.</summary>
+    public ReplicationState LastReplicationState { get; init; }
 
     /// <summary>When the DCS was last read successfully, or null if never.</summary>
     public DateTimeOffset? DcsLastSeen { get; init; }

@@ -1,8 +1,10 @@
+using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json.Nodes;
 using HaAgent.Configuration.Options;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Formats;
+using HaAgent.Core.Model;
 using HaAgent.Core.Settings.Dynamic;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.DcsAccess;
@@ -18,12 +20,12 @@ namespace HaAgent.Ctl.Commands;
 /// Implements <c>demote-cluster</c> and <c>promote-cluster</c>, which turn a cluster into a standby cluster and back.
 /// </summary>
 /// <param name="verb"><c>demote</c> or <c>promote</c>.</param>
-/// <param name="targetRole">The leader's role after the change: <c>standby_leader</c> or <c>primary</c>.</param>
-internal sealed class ClusterRoleChange(CtlContext context, string verb, string targetRole)
+/// <param name="targetRole">The leader's role after the change: standby leader or primary.</param>
+internal sealed class ClusterRoleChange(CtlContext context, string verb, PostgresRole targetRole)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
-    private bool IsDemotion => targetRole == "standby_leader";
+    private bool IsDemotion => targetRole == PostgresRole.StandbyLeader;
 
     private string Noun => IsDemotion ? "demotion" : "promotion";
 
@@ -103,7 +105,7 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, string 
             ),
             MemberApiResult.Unreachable(var reason) => reason,
             MemberApiResult.TimedOut timedOut => $"{timedOut.Reason}: see show-config",
-            _ => throw new System.Diagnostics.UnreachableException(),
+            _ => throw new UnreachableException(),
         };
         if (error is not null)
         {
@@ -168,9 +170,9 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, string 
 
     private static string DescribeProgress(Member? leader, Member? previous)
     {
-        var role = leader?.Role is { Length: > 0 } known ? known : "None";
+        var role = leader?.Role is { } known ? WireFormat.RoleText(known) : leader?.RoleText ?? "None";
         var progress =
-            $"cluster is unlocked: {leader is null}, leader role: {role}, leader state: {leader?.State ?? "None"}";
-        return previous is null ? progress : $"{progress}, previous leader state: '{previous.State}'";
+            $"cluster is unlocked: {leader is null}, leader role: {role}, leader state: {leader?.StateText ?? "None"}";
+        return previous is null ? progress : $"{progress}, previous leader state: '{previous.StateText}'";
     }
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
+using HaAgent.Core.Model;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
@@ -90,6 +91,10 @@ internal sealed class DemoteClusterCommand : CtlCommand
             standby["primary_slot_name"] = slot;
         }
 
-        return new ClusterRoleChange(context, "demote", "standby_leader").RunAsync(args, standby, cancellationToken);
+        return new ClusterRoleChange(context, "demote", PostgresRole.StandbyLeader).RunAsync(
+            args,
+            standby,
+            cancellationToken
+        );
     }
 }

@@ -1,3 +1,4 @@
+using HaAgent.Core.Model;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Execution;
 
@@ -39,5 +40,9 @@ internal sealed class PromoteClusterCommand : CtlCommand
         };
 
     public override Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken) =>
-        new ClusterRoleChange(context, "promote", "primary").RunAsync(args, standby: null, cancellationToken);
+        new ClusterRoleChange(context, "promote", PostgresRole.Primary).RunAsync(
+            args,
+            standby: null,
+            cancellationToken
+        );
 }

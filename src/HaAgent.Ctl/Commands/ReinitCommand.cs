@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Formats;
+using HaAgent.Core.Model;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.DcsAccess;
 using HaAgent.Ctl.Errors;
@@ -212,6 +213,6 @@ internal sealed class ReinitCommand : CtlCommand
         );
         return response is MemberApiResult.Responded(_, var body)
             && ValueParsers.GetText(LenientJson.ParseObject(body)["state"]) is { } state
-            && state != "creating replica";
+            && WireFormat.ParseState(state) != PostgresState.CreatingReplica;
     }
 }

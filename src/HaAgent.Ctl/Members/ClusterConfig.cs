@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Formats;
+using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
 using HaAgent.Core.Settings.Dynamic;
 using HaAgent.Ctl.DcsAccess;
@@ -53,7 +54,7 @@ internal sealed class ClusterConfig
 
     public bool IsStandbyCluster =>
         IsInvalid("standby_cluster")
-            ? _cluster.LeaderMember?.Role == "standby_leader"
+            ? _cluster.LeaderMember?.Role == PostgresRole.StandbyLeader
             : StandbyCluster.FindSection(_config) is not null;
 
     /// <summary>The settings as an agent reads them; null if an agent would reject them.</summary>

@@ -53,7 +53,7 @@ internal sealed record ListedMember
     {
         var published = LenientJson.ParseObject(member.Raw);
         var isLeader = member.Name == cluster.LeaderName;
-        var role = GetRole(member, isLeader, cluster, config);
+        var leadsAsPrimary = isLeader && !config.IsStandbyCluster;
         var state = ValueParsers.GetText(published["state"]) ?? "";
         var address = MemberAddress.From(member);
         var (received, replayed) = GetLsns(member);
@@ -61,8 +61,8 @@ internal sealed record ListedMember
         return new ListedMember
         {
             Name = member.Name.Value,
-            Role = role,
-            State = role == "leader" || string.IsNullOrEmpty(member.ReplicationState) ? state : member.ReplicationState,
+            Role = GetRole(member, isLeader, cluster, config),
+            State = leadsAsPrimary ? state : member.ReplicationStateText ?? state,
             Host = address?.Host,
             Port = address?.Port ?? 0,
             Timeline = member.Timeline,
@@ -105,6 +105,6 @@ internal sealed record ListedMember
             return (member.ReceiveLsn, member.ReplayLsn);
         }
 
-        return member.ReplicationState == "streaming" ? (member.Position, Lsn.Unknown) : (Lsn.Unknown, member.Position);
+        return member.IsStreaming ? (member.Position, Lsn.Unknown) : (Lsn.Unknown, member.Position);
     }
 }

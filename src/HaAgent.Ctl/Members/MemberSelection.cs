@@ -1,4 +1,6 @@
+using System.Diagnostics;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
 using HaAgent.Ctl.CommandLine;
 using HaAgent.Ctl.Errors;
 using HaAgent.Ctl.Execution;
@@ -90,10 +92,10 @@ internal static class MemberSelection
         {
             "any" => true,
             "leader" => isLeader,
-            "primary" => isLeader && member.Role != "standby_leader",
-            "standby-leader" => isLeader && member.Role != "primary",
+            "primary" => isLeader && member.Role != PostgresRole.StandbyLeader,
+            "standby-leader" => isLeader && member.Role != PostgresRole.Primary,
             "replica" or "standby" => !isLeader,
-            _ => throw new System.Diagnostics.UnreachableException(),
+            _ => throw new UnreachableException(),
         };
 }
 

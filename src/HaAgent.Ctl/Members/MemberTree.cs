@@ -10,7 +10,7 @@ internal static class MemberTree
     /// </summary>
     public static IEnumerable<ListedMember> Arrange(IReadOnlyList<ListedMember> members)
     {
-        var root = members.FirstOrDefault(member => member.Role.EndsWith("leader", StringComparison.Ordinal));
+        var root = members.FirstOrDefault(member => member.IsLeader);
         var replicas = members.Where(member => member != root).ToList();
         var names = replicas.Select(replica => new NodeName(replica.Name)).ToHashSet();
         var childrenByParent = replicas.ToLookup(replica =>

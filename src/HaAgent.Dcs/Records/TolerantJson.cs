@@ -52,11 +52,11 @@ internal static class TolerantJson
             : defaultValue;
 
     public static Lsn GetLsn(JsonElement? field) =>
-        GetInteger(field) is { } value and > 0 ? new((ulong)value) : Core.Model.Lsn.Unknown;
+        GetInteger(field) is { } value and > 0 ? new((ulong)value) : Lsn.Unknown;
 
     public static Lsn GetLsn(this JsonElement record, string name) => GetLsn(record.GetField(name));
 
-    public static Timeline GetTimeline(JsonElement? field) => Core.Model.Timeline.FromInput(GetInteger(field));
+    public static Timeline GetTimeline(JsonElement? field) => Timeline.FromInput(GetInteger(field));
 
     /// <summary>
     /// Returns a field that is an object or array, or a string that contains one as JSON; otherwise null.

@@ -38,7 +38,7 @@ internal static class ProbeRow
             ReplayedAt = ReadTimestamp(row, ProbeColumn.ReplayTimestamp),
             ReplayPaused = row.GetBoolean(ProbeColumn.IsReplayPaused),
             IsReplayingLocalWal = row.GetBoolean(ProbeColumn.IsReplayingLocalWal),
-            ReplicationState = inRecovery ? GetReplicationState(row, restoreCommand) : null,
+            ReplicationState = inRecovery ? GetReplicationState(row, restoreCommand) : ReplicationState.None,
             RestoreCommand = restoreCommand.Length > 0 ? restoreCommand : null,
             PostmasterStartTime = ReadTimestamp(row, ProbeColumn.PostmasterStartTime),
             CheckpointOnCurrentTimeline = !inRecovery && checkpointTimeline == timeline,
@@ -55,14 +55,14 @@ internal static class ProbeRow
     private static Timeline GetStandbyTimeline(DbDataReader row, Timeline received, Timeline checkpoint) =>
         received.IsKnown ? received : Timeline.Max(checkpoint, ReadTimeline(row, ProbeColumn.MinRecoveryTimeline));
 
-    private static string? GetReplicationState(DbDataReader row, string restoreCommand)
+    private static ReplicationState GetReplicationState(DbDataReader row, string restoreCommand)
     {
         if (!row.IsDBNull(ProbeColumn.ReceiverStatus) && row.GetString(ProbeColumn.ReceiverStatus) == "streaming")
         {
-            return "streaming";
+            return ReplicationState.Streaming;
         }
 
-        return restoreCommand.Length > 0 ? "in archive recovery" : null;
+        return restoreCommand.Length > 0 ? ReplicationState.InArchiveRecovery : ReplicationState.None;
     }
 
     private static ImmutableArray<WalSender> ReadWalSenders(DbDataReader row, int column) =>
@@ -71,16 +71,39 @@ internal static class ProbeRow
             ReadString(entry[1]) ?? "",
             ReadString(entry[2]) ?? "",
             ReadString(entry[3]),
-            ReadString(entry[4]) ?? "",
-            ReadString(entry[5]) ?? "",
+            ParseWalSenderState(ReadString(entry[4])),
+            ParseSyncState(ReadString(entry[5])),
             entry[6].ValueKind == JsonValueKind.Number ? entry[6].GetInt32() : 0,
             ReadLsn(entry[7])
         )
         {
+            StateText = ReadString(entry[4]) ?? "",
+            SyncStateText = ReadString(entry[5]) ?? "",
             Written = ReadLsn(entry[8]),
             Replayed = ReadLsn(entry[9]),
             Slot = ReadString(entry[10]),
         });
+
+    private static WalSenderState ParseWalSenderState(string? text) =>
+        text switch
+        {
+            "startup" => WalSenderState.Startup,
+            "catchup" => WalSenderState.Catchup,
+            "streaming" => WalSenderState.Streaming,
+            "backup" => WalSenderState.Backup,
+            "stopping" => WalSenderState.Stopping,
+            _ => WalSenderState.Unknown,
+        };
+
+    private static WalSenderSyncState ParseSyncState(string? text) =>
+        text switch
+        {
+            "async" => WalSenderSyncState.Async,
+            "potential" => WalSenderSyncState.Potential,
+            "quorum" => WalSenderSyncState.Quorum,
+            "sync" => WalSenderSyncState.Sync,
+            _ => WalSenderSyncState.Unknown,
+        };
 
     private static ImmutableArray<SlotReading> ReadSlots(DbDataReader row, int column) =>
         ReadJsonRows(row, column, entry => new SlotReading(

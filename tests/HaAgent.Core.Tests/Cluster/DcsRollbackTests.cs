@@ -1,6 +1,7 @@
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
 using HaAgent.Core.Policy;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Tests.Fakes;
@@ -58,7 +59,7 @@ public class DcsRollbackTests
             Wiped(c) with
             {
                 Leader = new(new("b"), new(3), 66, 3),
-                Members = [Given.CreateMember("b", "primary") with { Timeline = new(2) }],
+                Members = [Given.CreateMember("b", PostgresRole.Primary) with { Timeline = new(2) }],
             }
         );
         Assert.IsType<Decision.Fence>(node.Decision);
@@ -115,7 +116,11 @@ public class DcsRollbackTests
     [Fact]
     public void MemberThatCannotLeadKeepsOlderDataFromBeingElected()
     {
-        var witness = Given.CreateMember("c", "replica") with { ReportsDcsRollback = true, ClusterTimeline = new(2) };
+        var witness = Given.CreateMember("c", PostgresRole.Replica) with
+        {
+            ReportsDcsRollback = true,
+            ClusterTimeline = new(2),
+        };
         var node = new ObservedNode(Given.Replica().WithLeaderLost()).WithDcs(c => c with { Members = [witness] });
         Assert.Equal(ReasonId.NewerTimelineKnown, node.Decision.Reason.Id);
     }

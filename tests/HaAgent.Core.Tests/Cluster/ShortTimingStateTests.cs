@@ -58,7 +58,7 @@ public class ShortTimingStateTests
     public void Deactivates_WhenMemberWithoutSupportAppears()
     {
         var joined = ActiveLeader()
-            .WithCluster(c => c with { Members = [.. c.Members, Given.CreateMember("p", "replica")] })
+            .WithCluster(c => c with { Members = [.. c.Members, Given.CreateMember("p", PostgresRole.Replica)] })
             .Then(Second);
         Assert.Equal(
             (false, new NodeName("p")),
@@ -70,7 +70,7 @@ public class ShortTimingStateTests
     public void StaysInactive_ForAnHourAndTenTtlsAfterMemberLeft()
     {
         var joined = ActiveLeader()
-            .WithCluster(c => c with { Members = [.. c.Members, Given.CreateMember("p", "replica")] })
+            .WithCluster(c => c with { Members = [.. c.Members, Given.CreateMember("p", PostgresRole.Replica)] })
             .Then(Second);
         var gone = joined
             .WithCluster(c => c with { Members = [.. c.Members.Where(m => m.Name.Value != "p")] })
@@ -90,7 +90,7 @@ public class ShortTimingStateTests
     public void UsesLatestRecordOfEachMember()
     {
         var peer = Leader()
-            .WithCluster(c => c with { Members = [c.Members[0], Given.CreateMember("b", "replica")] })
+            .WithCluster(c => c with { Members = [c.Members[0], Given.CreateMember("b", PostgresRole.Replica)] })
             .Then();
         Assert.Equal(new NodeName("b"), peer.GetShortTiming().BlockingMember);
         var replaced = peer.WithCluster(c => c with { Members = [c.Members[0], SupportingMember("b")] }).Then(Second);
@@ -129,7 +129,7 @@ public class ShortTimingStateTests
     public void StaysInactiveOnReplica_WhenAnyMemberLacksSupport()
     {
         var replica = Replica(leaderTtl: Configured.Ttl)
-            .WithCluster(c => c with { Members = [.. c.Members, Given.CreateMember("p", "replica")] })
+            .WithCluster(c => c with { Members = [.. c.Members, Given.CreateMember("p", PostgresRole.Replica)] })
             .Then();
         Assert.False(replica.GetShortTiming().IsActive);
     }
@@ -206,7 +206,7 @@ public class ShortTimingStateTests
             );
 
     private static Member SupportingMember(string name) =>
-        Given.CreateMember(name, name == "a" ? "primary" : "replica") with
+        Given.CreateMember(name, name == "a" ? PostgresRole.Primary : PostgresRole.Replica) with
         {
             SupportsShortTiming = true,
         };

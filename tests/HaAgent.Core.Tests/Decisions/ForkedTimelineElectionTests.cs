@@ -1,5 +1,6 @@
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Loop;
+using HaAgent.Core.Model;
 using HaAgent.Core.Policy;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Server;
@@ -22,7 +23,11 @@ public class ForkedTimelineElectionTests
                 c with
                 {
                     History = [Fork],
-                    Members = [Given.CreateMember("b", "replica"), Given.CreateMember("c", "replica")],
+                    Members =
+                    [
+                        Given.CreateMember("b", PostgresRole.Replica),
+                        Given.CreateMember("c", PostgresRole.Replica),
+                    ],
                 }
             )
             .With(view =>
@@ -94,7 +99,13 @@ public class ForkedTimelineElectionTests
                                     {
                                         LastWithLeader = view.Cluster! with
                                         {
-                                            Members = [Given.CreateMember("c", "replica") with { Timeline = new(2) }],
+                                            Members =
+                                            [
+                                                Given.CreateMember("c", PostgresRole.Replica) with
+                                                {
+                                                    Timeline = new(2),
+                                                },
+                                            ],
                                         },
                                     }
                                 ),
@@ -134,7 +145,11 @@ public class ForkedTimelineElectionTests
                     {
                         LastWithLeader = s.Dcs.LastWithLeader! with
                         {
-                            Members = [Given.CreateMember("a", "replica"), Given.CreateMember("c", "replica")],
+                            Members =
+                            [
+                                Given.CreateMember("a", PostgresRole.Replica),
+                                Given.CreateMember("c", PostgresRole.Replica),
+                            ],
                         },
                     }
                 )

@@ -37,7 +37,7 @@ public class NextTimelineTests
                         {
                             LastWithLeader = s.Dcs.LastWithLeader! with
                             {
-                                Members = [Given.CreateMember("c", "primary") with { Timeline = new(7) }],
+                                Members = [Given.CreateMember("c", PostgresRole.Primary) with { Timeline = new(7) }],
                             },
                         }
                     )

@@ -1,4 +1,5 @@
 using HaAgent.Core.Loop;
+using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Server;
@@ -41,7 +42,10 @@ public class PrimaryRaceBackoffRuleTests
                         {
                             Postgres = view.Postgres with
                             {
-                                Sql = (SqlReading.Answered)view.Postgres.Sql with { ReplicationState = null },
+                                Sql = (SqlReading.Answered)view.Postgres.Sql with
+                                {
+                                    ReplicationState = ReplicationState.None,
+                                },
                             },
                         }
                     )

@@ -1,5 +1,6 @@
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Loop;
+using HaAgent.Core.Model;
 using HaAgent.Core.Policy;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Server;
@@ -47,7 +48,7 @@ public class QuorumElectionTests
             [
                 Election(2, DefaultLsn)
                     .WithPeer("c", DefaultLsn + 1, change: answer => answer with { HasMoreToReplay = true }),
-                Election(2, DefaultLsn, sql => sql with { ReplicationState = "streaming" })
+                Election(2, DefaultLsn, sql => sql with { ReplicationState = ReplicationState.Streaming })
                     .WithPeer("c", DefaultLsn + 1),
                 Election(2, DefaultLsn, sql => sql with { IsReplayingLocalWal = true }).WithPeer("c", DefaultLsn + 1),
                 Election(2, DefaultLsn, sql => sql with { Replayed = new(DefaultLsn - 1) })
@@ -133,7 +134,7 @@ public class QuorumElectionTests
                     Timeline = new(timeline),
                     Received = new(position),
                     Replayed = new(position),
-                    ReplicationState = null,
+                    ReplicationState = ReplicationState.None,
                 };
                 return view with { Postgres = view.Postgres with { Sql = change?.Invoke(sql) ?? sql } };
             });

@@ -35,7 +35,7 @@ public class StalledReplayTests
                             Replayed = replayed,
                             Received = new(DefaultLsn + 0x1000),
                             LatestEnd = new(DefaultLsn + 0x1000),
-                            ReplicationState = second % 2 == 0 ? null : "streaming",
+                            ReplicationState = second % 2 == 0 ? ReplicationState.None : ReplicationState.Streaming,
                         },
                     },
                 }

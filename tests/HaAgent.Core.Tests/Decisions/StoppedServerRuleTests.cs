@@ -38,7 +38,7 @@ public class StoppedServerRuleTests
         static Given StoppedFor(TimeSpan duration) =>
             Given
                 .Stopped()
-                .WithCluster(c => c with { Members = [Given.CreateMember("a", "replica")] })
+                .WithCluster(c => c with { Members = [Given.CreateMember("a", PostgresRole.Replica)] })
                 .WithSettings(s => s with { UsePgRewind = true })
                 .WithState(s => s.With(new() { Rewind = RewindState.CheckDue }))
                 .With(view =>
@@ -179,8 +179,8 @@ public class StoppedServerRuleTests
                     {
                         Members =
                         [
-                            Given.CreateMember("a", "primary"),
-                            Given.CreateMember("c", "replica") with
+                            Given.CreateMember("a", PostgresRole.Primary),
+                            Given.CreateMember("c", PostgresRole.Replica) with
                             {
                                 Tags = Tags.None with { CloneFrom = true },
                             },

@@ -124,7 +124,10 @@ internal sealed class VirtualDcs(NodeName self, VirtualClock time) : IDcs
             () =>
             {
                 OwnMemberRecord = JsonNode.Parse(json)!.AsObject();
-                var member = Given.CreateMember(self.Value, (string)OwnMemberRecord["role"]!) with
+                var member = Given.CreateMember(
+                    self.Value,
+                    WireFormat.ParseRole((string?)OwnMemberRecord["role"])!.Value
+                ) with
                 {
                     SupportsShortTiming = true,
                 };

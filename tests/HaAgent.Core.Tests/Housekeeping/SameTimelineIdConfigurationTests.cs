@@ -1,4 +1,5 @@
 using HaAgent.Core.Housekeeping;
+using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Server;
 
@@ -50,7 +51,7 @@ public class SameTimelineIdConfigurationTests
                         Sql = (SqlReading.Answered)current.Postgres.Sql with
                         {
                             Timeline = new(2),
-                            ReplicationState = null,
+                            ReplicationState = ReplicationState.None,
                         },
                     },
                 }

@@ -1,4 +1,5 @@
 using HaAgent.Core.Housekeeping;
+using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Server;
 
@@ -67,7 +68,12 @@ public class StartingStandbyConfigurationTests
         Assert.Null(
             Due(
                 Starting()
-                    .WithCluster(c => c with { Members = [Given.CreateMember("a", "primary") with { ConnUrl = null }] })
+                    .WithCluster(c =>
+                        c with
+                        {
+                            Members = [Given.CreateMember("a", PostgresRole.Primary) with { ConnUrl = null }],
+                        }
+                    )
             )
         );
 

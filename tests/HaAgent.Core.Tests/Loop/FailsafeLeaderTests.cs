@@ -1,4 +1,5 @@
 using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
 using HaAgent.Core.Policy;
 using HaAgent.Core.Tests.Fakes;
 
@@ -155,8 +156,8 @@ public class FailsafeLeaderTests
     private static VirtualNode Leader(string config = """{"ttl":30,"failsafe_mode":true}""")
     {
         var node = new VirtualNode(config);
-        node.Dcs.Join(Given.CreateMember("b", "replica"));
-        node.Dcs.Join(Given.CreateMember("c", "replica"));
+        node.Dcs.Join(Given.CreateMember("b", PostgresRole.Replica));
+        node.Dcs.Join(Given.CreateMember("c", PostgresRole.Replica));
         node.Started();
         node.Time.Run(TimeSpan.FromSeconds(5));
         return node;

@@ -252,7 +252,7 @@ public class NodeStateTransitionTests
                         .WithCluster(c =>
                             c with
                             {
-                                Members = [Given.CreateMember("a", "primary") with { Timeline = new(2) }],
+                                Members = [Given.CreateMember("a", PostgresRole.Primary) with { Timeline = new(2) }],
                             }
                         )
                 )

@@ -1,4 +1,5 @@
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
 using HaAgent.Core.Tests.Fakes;
 
@@ -19,7 +20,7 @@ public class ShortTimingLoopTests
         TimeSpan.FromSeconds(3)
     );
     private static readonly TimeSpan Wait = TimeSpan.FromSeconds(200);
-    private static readonly Member Peer = Given.CreateMember("p", "replica");
+    private static readonly Member Peer = Given.CreateMember("p", PostgresRole.Replica);
 
     [Fact]
     public void UsesPatroniMinimumsFirstAndShortTimingAfterTenTtls()

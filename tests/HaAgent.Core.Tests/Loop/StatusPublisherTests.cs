@@ -40,14 +40,16 @@ public class StatusPublisherTests
     [Fact]
     public void KeepsLastReplicationState_WhenReplicaHangs()
     {
-        Assert.Equal("streaming", Publish(Given.Replica()).LastReplicationState);
-        Assert.Equal("streaming", Publish(Given.Replica().NotResponding()).LastReplicationState);
-        Assert.Null(
+        Assert.Equal(ReplicationState.Streaming, Publish(Given.Replica()).LastReplicationState);
+        Assert.Equal(ReplicationState.Streaming, Publish(Given.Replica().NotResponding()).LastReplicationState);
+        Assert.Equal(
+            ReplicationState.None,
             Publish(
                 Given.Replica().NotResponding().WithState(s => s.With(new() { PromoteIssued = true }))
             ).LastReplicationState
         );
-        Assert.Null(
+        Assert.Equal(
+            ReplicationState.None,
             Publish(
                 Given
                     .Replica()

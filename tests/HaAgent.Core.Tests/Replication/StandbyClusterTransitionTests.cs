@@ -1,7 +1,10 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Policy;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Tests.Replication;
 
@@ -19,9 +22,9 @@ public class StandbyClusterTransitionTests
             .WithoutLeader()
             .WithSyncStandbys(0, "b")
             .InStandbyCluster()
-            .WithSettings(s => s with { Sync = Core.Settings.SyncSettings.Off });
+            .WithSettings(s => s with { Sync = SyncSettings.Off });
         Assert.True(SyncElection.MayLackCommits(view));
-        Assert.False(SyncElection.MayLackCommits(view.WithCluster(c => c with { Sync = Core.Cluster.SyncState.Off })));
+        Assert.False(SyncElection.MayLackCommits(view.WithCluster(c => c with { Sync = SyncState.Off })));
     }
 
     /// <summary>The last leader was rewound, but its position is still in <c>/status</c>.</summary>
@@ -120,7 +123,11 @@ public class StandbyClusterTransitionTests
                                 State = diverged,
                                 Postgres = view.Postgres with
                                 {
-                                    Sql = view.Sql()! with { QueriedAt = view.At, ReplicationState = "streaming" },
+                                    Sql = view.Sql()! with
+                                    {
+                                        QueriedAt = view.At,
+                                        ReplicationState = ReplicationState.Streaming,
+                                    },
                                 },
                             }
                         )

@@ -1,4 +1,5 @@
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
 using HaAgent.Core.Policy;
 using HaAgent.Core.Replication;
 using HaAgent.Core.Server;
@@ -13,8 +14,8 @@ public class StandbyTrustTests
         "replicator",
         "b",
         "10.0.0.2",
-        "streaming",
-        "sync",
+        WalSenderState.Streaming,
+        WalSenderSyncState.Sync,
         1,
         Given.DefaultLsn
     )
@@ -51,15 +52,17 @@ public class StandbyTrustTests
     public void EmptiesSync_WhenTheMemberKeepsDenyingThatItStreams()
     {
         var node = StrictPrimary()
-            .WithDcs(c => WithB(c, b => b with { SupportsShortTiming = true, ReplicationState = null }));
+            .WithDcs(c =>
+                WithB(c, b => b with { SupportsShortTiming = true, ReplicationState = ReplicationState.None })
+            );
         Assert.Null(node.Probe(sql => sql, seconds: 10).View.State.Replication.Distrusted.Problem);
         AssertEmptiesSync(node.Probe(sql => sql, seconds: 10));
     }
 
     [Theory]
-    [InlineData("creating replica", false)]
-    [InlineData("running", true)]
-    public void EmptiesSyncInStrictMode_WhenStandbyDataIsUnverified(string state, bool isUnverified) =>
+    [InlineData(PostgresState.CreatingReplica, false)]
+    [InlineData(PostgresState.Running, true)]
+    public void EmptiesSyncInStrictMode_WhenStandbyDataIsUnverified(PostgresState state, bool isUnverified) =>
         AssertEmptiesSync(
             StrictPrimary().WithDcs(c => WithB(c, b => b with { State = state, IsDataUnverified = isUnverified }))
         );

@@ -18,14 +18,19 @@ public class SyncCandidatesTests
 
     [Fact]
     public void KeepsCurrentSynchronousStandby() =>
-        Assert.Equal("c", Choose(One, tags => tags, Sender("b"), Sender("c", behind: 1, "sync")));
+        Assert.Equal("c", Choose(One, tags => tags, Sender("b"), Sender("c", behind: 1, WalSenderSyncState.Sync)));
 
     [Fact]
     public void SkipsMemberWithNosyncTag()
     {
         Assert.Equal(
             "c",
-            Choose(One, tags => tags with { NoSync = true }, Sender("b", state: "sync"), Sender("c", behind: 1))
+            Choose(
+                One,
+                tags => tags with { NoSync = true },
+                Sender("b", state: WalSenderSyncState.Sync),
+                Sender("c", behind: 1)
+            )
         );
         Assert.Equal("c", Choose(Quorum, tags => tags with { NoSync = true }, Sender("b"), Sender("c")));
     }
@@ -35,7 +40,12 @@ public class SyncCandidatesTests
     {
         Assert.Equal(
             "b",
-            Choose(One, tags => tags with { SyncPriority = 2 }, Sender("b", behind: 1), Sender("c", state: "sync"))
+            Choose(
+                One,
+                tags => tags with { SyncPriority = 2 },
+                Sender("b", behind: 1),
+                Sender("c", state: WalSenderSyncState.Sync)
+            )
         );
         Assert.Equal("", Choose(One, tags => tags with { SyncPriority = 0 }, Sender("b")));
     }
@@ -52,7 +62,7 @@ public class SyncCandidatesTests
                     MaximumLag = new ByteCount(100),
                 },
                 tags => tags,
-                Sender("b", 1000 + behind, "sync"),
+                Sender("b", 1000 + behind, WalSenderSyncState.Sync),
                 Sender("c", 1000)
             )
         );
@@ -63,11 +73,21 @@ public class SyncCandidatesTests
     public void MeasuresLagAgainstPrimary_ForOnlyStandby(ulong behind, string chosen) =>
         Assert.Equal(
             chosen,
-            Choose(One with { MaximumLag = new ByteCount(100) }, tags => tags, Sender("b", behind, "sync"))
+            Choose(
+                One with
+                {
+                    MaximumLag = new ByteCount(100),
+                },
+                tags => tags,
+                Sender("b", behind, WalSenderSyncState.Sync)
+            )
         );
 
-    private static WalSender Sender(string name, ulong behind = 0, string state = "async") =>
-        new(1, "replicator", name, null, "streaming", state, 0, new(Given.DefaultLsn.Value - behind));
+    private static WalSender Sender(
+        string name,
+        ulong behind = 0,
+        WalSenderSyncState state = WalSenderSyncState.Async
+    ) => new(1, "replicator", name, null, WalSenderState.Streaming, state, 0, new(Given.DefaultLsn.Value - behind));
 
     private static string Choose(SyncSettings settings, Func<Tags, Tags> tagsOfB, params WalSender[] senders)
     {

@@ -77,7 +77,12 @@ internal sealed class SynchronousNode
     public void Promote()
     {
         var cluster = _view.Cluster!;
-        var sql = _view.Sql()! with { InRecovery = false, Flushed = Given.DefaultLsn, ReplicationState = null };
+        var sql = _view.Sql()! with
+        {
+            InRecovery = false,
+            Flushed = Given.DefaultLsn,
+            ReplicationState = ReplicationState.None,
+        };
         _view = _view with
         {
             Dcs = new DcsReading.Available(
@@ -115,7 +120,7 @@ internal sealed class SynchronousNode
     private static WalSender Sender(string name, ulong behind, string names)
     {
         var position = new Lsn(Given.DefaultLsn.Value - behind);
-        var state = names.Contains(name, StringComparison.Ordinal) ? "sync" : "async";
-        return new(1, "replicator", name, null, "streaming", state, 0, position) { Replayed = position };
+        var state = names.Contains(name, StringComparison.Ordinal) ? WalSenderSyncState.Sync : WalSenderSyncState.Async;
+        return new(1, "replicator", name, null, WalSenderState.Streaming, state, 0, position) { Replayed = position };
     }
 }

@@ -80,7 +80,7 @@ public class ReinitializeRequestTests
         Given
             .Replica()
             .WithState(s => s.With(new() { Operation = new Reinitialization(false) }))
-            .WithCluster(c => c with { Members = [.. c.Members.Select(m => m with { Role = "replica" })] })
+            .WithCluster(c => c with { Members = [.. c.Members.Select(m => m with { Role = PostgresRole.Replica })] })
             .AssertDecision<Decision.Wait>(ReasonId.Following);
 
     /// <summary>

@@ -92,7 +92,7 @@ public class SwitchoverRequestTests
         Assert.Equal(
             "switchover is not possible: cluster does not have members except leader",
             RequestSwitchover("a", "")
-                .WithCluster(c => c with { Members = [Given.CreateMember("a", "primary")] })
+                .WithCluster(c => c with { Members = [Given.CreateMember("a", PostgresRole.Primary)] })
                 .AssertDecision<Decision.RejectRequest>(ReasonId.RequestRejected)
                 .Text
         );

@@ -1,4 +1,5 @@
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
@@ -115,7 +116,7 @@ public class DivergenceCheckSchedulingTests
         Assert.Equal(
             RewindState.Idle,
             StateAfter
-                .Readings(ReplicaOn(local: 1, published: 2).WithCluster(Publishing("a", 2, role: "replica")))
+                .Readings(ReplicaOn(local: 1, published: 2).WithCluster(Publishing("a", 2, role: PostgresRole.Replica)))
                 .Divergence.State
         );
 
@@ -174,7 +175,11 @@ public class DivergenceCheckSchedulingTests
             .WithCluster(Publishing(leader, published))
             .WithLeader(leader);
 
-    private static Func<ClusterState, ClusterState> Publishing(string leader, uint timeline, string role = "primary") =>
+    private static Func<ClusterState, ClusterState> Publishing(
+        string leader,
+        uint timeline,
+        PostgresRole role = PostgresRole.Primary
+    ) =>
         cluster =>
             cluster with
             {

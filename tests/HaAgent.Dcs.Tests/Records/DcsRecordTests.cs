@@ -25,7 +25,10 @@ public sealed class DcsRecordTests
             "receive_lsn":67108960,"replication_state":"streaming","timeline":1}
             """
         );
-        Assert.Equal(("running", "replica", "4.1.4"), (member.State, member.Role, member.Version));
+        Assert.Equal(
+            (PostgresState.Running, PostgresRole.Replica, "4.1.4"),
+            (member.State, member.Role, member.Version)
+        );
         Assert.Equal(
             ("postgres://10.0.0.1:5432/postgres", "http://10.0.0.1:8008/patroni"),
             (member.ConnUrl, member.ApiUrl)
@@ -39,12 +42,23 @@ public sealed class DcsRecordTests
     }
 
     [Fact]
+    public void KeepsPublishedText_WhenRoleAndStatesAreUnknown()
+    {
+        var member = ParseMember("""{"role":"witness","state":"upgrading","replication_state":"waiting"}""");
+        Assert.Equal((null, null, ReplicationState.None), (member.Role, member.State, member.ReplicationState));
+        Assert.Equal(
+            ("witness", "upgrading", "waiting"),
+            (member.RoleText, member.StateText, member.ReplicationStateText)
+        );
+    }
+
+    [Fact]
     public void ReadsMember_FromOldPatroniVersion()
     {
         var member = ParseMember(
             """{"role":"master","xlog_location":"67108960","timeline":"3","pause":"true","conn_url":null,"later":{}}"""
         );
-        Assert.Equal(("primary", "unknown"), (member.Role, member.State));
+        Assert.Equal((PostgresRole.Primary, "unknown"), (member.Role, member.StateText));
         Assert.Equal((new Lsn(67108960), new Timeline(3), true), (member.Position, member.Timeline, member.Pause));
         Assert.Null(member.ConnUrl);
         Assert.Null(member.CheckpointAfterPromote);
@@ -71,7 +85,7 @@ public sealed class DcsRecordTests
     public void ReadsMemberAsUnknown_WhenValueIsInvalid(string value)
     {
         var member = ParseMember(value);
-        Assert.Equal(("unknown", "", null), (member.State, member.Role, member.ConnUrl));
+        Assert.Equal((null, null, null), (member.State, member.Role, member.ConnUrl));
     }
 
     [Theory]
@@ -344,7 +358,7 @@ public sealed class DcsRecordTests
         Member Reparse(StoredKey now) => Assert.Single(ClusterStateParser.Parse([now], previous).Members);
 
         Assert.Same(previous.Members[0], Reparse(key));
-        Assert.Equal("stopped", Reparse(key with { Value = """{"state":"stopped"}""" }).State);
+        Assert.Equal(PostgresState.Stopped, Reparse(key with { Value = """{"state":"stopped"}""" }).State);
         Assert.Equal(new DcsVersion(8), Reparse(key with { ModRevision = 8 }).KeyVersion);
         Assert.Equal(2, Reparse(key with { Lease = 2 }).LeaseId);
     }

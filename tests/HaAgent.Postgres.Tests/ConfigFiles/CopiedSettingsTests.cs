@@ -158,7 +158,7 @@ public class CopiedSettingsTests
         await Eventually.HoldsAsync(
             "b streams",
             TestServer.WaitTimeout,
-            async () => (await b.ProbeAsync()).ReplicationState == "streaming",
+            async () => (await b.ProbeAsync()).IsStreaming,
             TestServer.Cancellation
         );
     }

@@ -80,7 +80,7 @@ public sealed class DebianLayoutTests : IAsyncDisposable
         await Eventually.HoldsAsync(
             "b streams",
             TestServer.WaitTimeout,
-            async () => (await b.ProbeAsync()).ReplicationState == "streaming",
+            async () => (await b.ProbeAsync()).IsStreaming,
             TestServer.Cancellation
         );
         var listed = (await RunDebianToolAsync(a.RootDirectory, "pg_lsclusters", "--start-conf")).Output.Split('\n');

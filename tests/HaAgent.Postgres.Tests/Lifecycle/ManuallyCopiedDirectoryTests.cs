@@ -47,7 +47,7 @@ public class ManuallyCopiedDirectoryTests
             "b is streaming and has the new table",
             TestServer.WaitTimeout,
             async () =>
-                (await b.ProbeAsync()) is { InRecovery: true, ReplicationState: "streaming" } sql
+                (await b.ProbeAsync()) is { InRecovery: true, IsStreaming: true } sql
                 && sql.Replayed >= (await a.ProbeAsync()).Flushed,
             TestServer.Cancellation
         );

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
+using HaAgent.Core.Model;
 using HaAgent.Core.Server;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Tests.Support;
@@ -135,7 +136,7 @@ public class PostmasterStarterTests
 
         var sql = await a.ProbeAsync();
         Assert.True(sql.InRecovery);
-        Assert.Null(sql.ReplicationState);
+        Assert.Equal(ReplicationState.None, sql.ReplicationState);
         Assert.Equal("", await a.QueryAsync("SHOW primary_conninfo"));
         var late = await a.Server.PromoteAsync(default, TestServer.DeadlineIn(-0.001), TestServer.Cancellation);
         Assert.False(late.Succeeded);

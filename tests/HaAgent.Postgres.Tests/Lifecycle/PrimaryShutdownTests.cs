@@ -199,7 +199,7 @@ public class PrimaryShutdownTests
         Eventually.HoldsAsync(
             "the primary is streaming to its replica",
             TestServer.WaitTimeout,
-            async () => (await primary.ProbeAsync()).WalSenders.Any(sender => sender.State == "streaming"),
+            async () => (await primary.ProbeAsync()).WalSenders.Any(sender => sender.State == WalSenderState.Streaming),
             TestServer.Cancellation
         );
 }

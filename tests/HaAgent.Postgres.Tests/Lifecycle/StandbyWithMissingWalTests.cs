@@ -174,7 +174,7 @@ public class StandbyWithMissingWalTests
             TestServer.WaitTimeout,
             async () =>
                 (await b.Server.ProbeAsync(TestServer.DeadlineIn(5), TestServer.Cancellation)).Sql
-                    is SqlReading.Answered { ReplicationState: "streaming" },
+                    is SqlReading.Answered { IsStreaming: true },
             TestServer.Cancellation
         );
         Assert.Equal(pid, b.Pid);

@@ -184,7 +184,9 @@ public class ConfigurationApplierTests
             "c streams from b",
             TestServer.WaitTimeout,
             async () =>
-                (await b.ProbeAsync()).WalSenders.Any(sender => sender is { ApplicationName: "c", State: "streaming" }),
+                (await b.ProbeAsync()).WalSenders.Any(sender =>
+                    sender is { ApplicationName: "c", State: WalSenderState.Streaming }
+                ),
             TestServer.Cancellation
         );
         Assert.Equal(pid, c.Pid);

@@ -218,7 +218,12 @@ public class SyncStandbyNamesUpdaterTests
                     (await a.Server.ProbeAsync(TestServer.DeadlineIn(5), TestServer.Cancellation)).Sql
                         is SqlReading.Answered { WalSenders: { Length: 4 } senders }
                     && senders.All(sender =>
-                        sender.SyncState == (sender.ApplicationName == "unlisted" ? "async" : "quorum")
+                        sender.SyncState
+                            == (
+                                sender.ApplicationName == "unlisted"
+                                    ? WalSenderSyncState.Async
+                                    : WalSenderSyncState.Quorum
+                            )
                         && sender.Flushed.IsKnown
                     ),
                 TestServer.Cancellation

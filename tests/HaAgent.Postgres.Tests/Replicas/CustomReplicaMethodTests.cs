@@ -38,7 +38,7 @@ public class CustomReplicaMethodTests
         await Eventually.HoldsAsync(
             "b streams",
             TestServer.WaitTimeout,
-            async () => (await b.ProbeAsync()).ReplicationState == "streaming",
+            async () => (await b.ProbeAsync()).IsStreaming,
             TestServer.Cancellation
         );
         var arguments = await File.ReadAllLinesAsync(

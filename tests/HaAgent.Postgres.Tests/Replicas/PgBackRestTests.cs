@@ -152,7 +152,7 @@ public class PgBackRestTests
         Eventually.HoldsAsync(
             "the replica is streaming",
             TestServer.WaitTimeout,
-            async () => (await replica.ProbeAsync()).ReplicationState == "streaming",
+            async () => (await replica.ProbeAsync()).IsStreaming,
             TestServer.Cancellation
         );
 }

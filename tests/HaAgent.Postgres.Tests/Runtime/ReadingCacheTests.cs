@@ -49,7 +49,13 @@ public class ReadingCacheTests
                 before,
                 before with
                 {
-                    Sql = answered with { WalSenders = [new(1, "u", "b", null, "streaming", "async", 0, Lsn.Unknown)] },
+                    Sql = answered with
+                    {
+                        WalSenders =
+                        [
+                            new(1, "u", "b", null, WalSenderState.Streaming, WalSenderSyncState.Async, 0, Lsn.Unknown),
+                        ],
+                    },
                 }
             )
         );

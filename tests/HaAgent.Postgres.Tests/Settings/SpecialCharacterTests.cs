@@ -28,7 +28,7 @@ public class SpecialCharacterTests
             await Eventually.HoldsAsync(
                 "the replica streams",
                 TestServer.WaitTimeout,
-                async () => (await b.ProbeAsync()).ReplicationState == "streaming",
+                async () => (await b.ProbeAsync()).IsStreaming,
                 TestServer.Cancellation
             );
             await a.StopAsync();

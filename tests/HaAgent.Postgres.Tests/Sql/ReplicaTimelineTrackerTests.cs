@@ -18,7 +18,7 @@ public class ReplicaTimelineTrackerTests
         await Eventually.HoldsAsync(
             "b streams",
             TestServer.WaitTimeout,
-            async () => (await b.ProbeAsync()).ReplicationState == "streaming",
+            async () => (await b.ProbeAsync()).IsStreaming,
             TestServer.Cancellation
         );
         await a.StopAsync();

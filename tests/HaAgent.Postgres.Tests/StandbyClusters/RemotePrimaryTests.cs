@@ -206,7 +206,7 @@ public class RemotePrimaryTests
         Eventually.HoldsAsync(
             "the standby is streaming",
             TestServer.WaitTimeout,
-            async () => (await server.ProbeAsync()).ReplicationState == "streaming",
+            async () => (await server.ProbeAsync()).IsStreaming,
             TestServer.Cancellation
         );
 }

@@ -73,7 +73,7 @@ internal static class DivergenceSetup
             TestServer.WaitTimeout,
             async () =>
                 (await leader.ProbeAsync()).WalSenders.Any(sender =>
-                    sender.ApplicationName == replica.Options.Name && sender.State == "streaming"
+                    sender.ApplicationName == replica.Options.Name && sender.State == WalSenderState.Streaming
                 ),
             TestServer.Cancellation
         );

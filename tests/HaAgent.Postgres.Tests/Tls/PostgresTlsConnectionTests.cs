@@ -130,7 +130,7 @@ public sealed class PostgresTlsConnectionTests
         await using var a = await TestServer.StartPrimaryAsync("p", Change, rootDirectory: folder.RootDirectory);
         await using var b = await a.StartReplicaAsync("b", Change);
 
-        Assert.Equal("streaming", (await b.ProbeAsync()).ReplicationState ?? await WaitForStreamingAsync(b));
+        await WaitForStreamingAsync(b);
         Assert.Equal(
             "t",
             (
@@ -190,15 +190,14 @@ public sealed class PostgresTlsConnectionTests
         return directory;
     }
 
-    private static async Task<string?> WaitForStreamingAsync(TestServer server)
+    private static async Task WaitForStreamingAsync(TestServer server)
     {
         await Eventually.HoldsAsync(
             "the replica is streaming",
             TestServer.WaitTimeout,
-            async () => (await server.ProbeAsync()).ReplicationState == "streaming",
+            async () => (await server.ProbeAsync()).IsStreaming,
             TestServer.Cancellation
         );
-        return "streaming";
     }
 
     private static Task<ProcessResult> ConnectWithLibpqAsync(TestServer server, string options) =>

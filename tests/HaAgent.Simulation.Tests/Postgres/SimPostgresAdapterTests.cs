@@ -255,7 +255,7 @@ public class SimPostgresAdapterTests
         cluster.RunFor(1);
         var remembered = (SqlReading.Answered)
             cluster.Await(adapter.ProbeAsync(InOneSecond(cluster.C, cluster), SimPostgresFixture.NoCancellation)).Sql;
-        Assert.Equal((2u, (string?)null), (remembered.Timeline.Value, remembered.ReplicationState));
+        Assert.Equal((2u, ReplicationState.None), (remembered.Timeline.Value, remembered.ReplicationState));
         // A new adapter falls back to the replay timeline.
         Assert.Equal(2u, cluster.Query(cluster.C).Timeline.Value);
     }

@@ -1,3 +1,4 @@
+using HaAgent.Core.Model;
 using HaAgent.Core.Server;
 using HaAgent.Simulation.Postgres;
 
@@ -26,7 +27,7 @@ public class SimPrimaryFailureTests
         var adapter = cluster.CreateAdapter(cluster.A);
         var started = adapter.StartAsync(
             new(AsPrimary: true, Follow: null),
-            Core.Model.Instant.Never,
+            Instant.Never,
             TimeSpan.FromSeconds(2),
             SimPostgresFixture.NoCancellation
         );

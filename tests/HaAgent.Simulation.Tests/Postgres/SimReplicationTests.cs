@@ -1,3 +1,4 @@
+using HaAgent.Core.Model;
 using HaAgent.Core.Server;
 
 namespace HaAgent.Simulation.Tests.Postgres;
@@ -13,7 +14,7 @@ public class SimReplicationTests
         Assert.True(cluster.A.Contains(ack));
         cluster.RunFor(1);
         Assert.True(cluster.B.Contains(ack) && cluster.C.Contains(ack));
-        Assert.Equal("streaming", cluster.Query(cluster.B).ReplicationState);
+        Assert.Equal(ReplicationState.Streaming, cluster.Query(cluster.B).ReplicationState);
         Assert.Equal(2, cluster.Query(cluster.A).WalSenders.Length);
     }
 

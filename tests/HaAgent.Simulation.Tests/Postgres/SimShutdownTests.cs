@@ -1,3 +1,4 @@
+using HaAgent.Core.Model;
 using HaAgent.Core.Server;
 
 namespace HaAgent.Simulation.Tests.Postgres;
@@ -137,6 +138,5 @@ public class SimShutdownTests
         Assert.True(facts.FinalPosition < facts.Checkpoint.Lsn);
     }
 
-    private static Core.Model.Instant InOneSecond(SimPostgresFixture cluster) =>
-        cluster.Now(cluster.A) + TimeSpan.FromSeconds(1);
+    private static Instant InOneSecond(SimPostgresFixture cluster) => cluster.Now(cluster.A) + TimeSpan.FromSeconds(1);
 }

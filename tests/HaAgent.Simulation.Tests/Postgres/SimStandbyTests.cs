@@ -1,3 +1,4 @@
+using HaAgent.Core.Model;
 using HaAgent.Core.Server;
 using HaAgent.Simulation.Postgres;
 
@@ -263,7 +264,7 @@ public class SimStandbyTests
         Stop(cluster, cluster.A);
         cluster.Start(cluster.B, asPrimary: false, cluster.A);
         cluster.RunUntil(() => cluster.B.Contains(ack), 10);
-        Assert.Equal("in archive recovery", cluster.Query(cluster.B).ReplicationState);
+        Assert.Equal(ReplicationState.InArchiveRecovery, cluster.Query(cluster.B).ReplicationState);
     }
 
     [Fact]

@@ -182,14 +182,14 @@ internal sealed class SimAgent
             sql.Timeline,
             status.Settings.Tags,
             WatchdogFailed: false,
-            WireFormat.StateText(status.State),
-            WireFormat.RoleText(status.Role)
+            status.State
         )
         {
+            StateText = WireFormat.StateText(status.State),
             ReplayPaused = sql.ReplayPaused,
             IsReplayingLocalWal = sql.IsReplayingLocalWal,
             HasMoreToReplay = sql.HasMoreToReplay,
-            IsStreaming = sql.ReplicationState == "streaming",
+            IsStreaming = sql.IsStreaming,
             ClusterTimeline = status.ClusterTimeline,
         };
     }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using HaAgent.Core.Model;
+using HaAgent.Core.Server;
 
 namespace HaAgent.Simulation.Postgres;
 
@@ -73,19 +74,19 @@ internal sealed record SimSyncRepConfig(bool IsQuorum, int RequiredCount, IReadO
     }
 
     /// <summary>Returns the value of <c>pg_stat_replication.sync_state</c>.</summary>
-    public string GetSyncState(IReadOnlyList<SimReplicationStream> streams, SimReplicationStream sender)
+    public WalSenderSyncState GetSyncState(IReadOnlyList<SimReplicationStream> streams, SimReplicationStream sender)
     {
         if (sender.Priority == 0 || RequiredCount == 0)
         {
-            return "async";
+            return WalSenderSyncState.Async;
         }
 
         if (IsQuorum)
         {
-            return "quorum";
+            return WalSenderSyncState.Quorum;
         }
 
-        return IsSynchronous(streams, sender) ? "sync" : "potential";
+        return IsSynchronous(streams, sender) ? WalSenderSyncState.Sync : WalSenderSyncState.Potential;
     }
 
     /// <summary>With <c>FIRST</c>, only the streaming standbys with the highest priorities are synchronous.</summary>

@@ -1,3 +1,4 @@
+using HaAgent.Core.Model;
 using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Postgres;
@@ -28,7 +29,7 @@ internal sealed class SimSyncRepState(SimServerInstance instance)
     /// <summary>
     /// Returns the number of standbys that have confirmed an LSN, or null if the commit must still wait.
     /// </summary>
-    public int? CountConfirmations(Core.Model.Lsn lsn)
+    public int? CountConfirmations(Lsn lsn)
     {
         if (!IsEnabled)
         {

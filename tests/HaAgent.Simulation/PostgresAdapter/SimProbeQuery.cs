@@ -44,19 +44,19 @@ internal static class SimProbeQuery
         };
     }
 
-    private static string? GetReplicationState(SimServerInstance instance, bool hasArchive)
+    private static ReplicationState GetReplicationState(SimServerInstance instance, bool hasArchive)
     {
         if (!instance.IsInRecovery)
         {
-            return null;
+            return ReplicationState.None;
         }
 
         if (instance.Receiver.IsStreaming)
         {
-            return "streaming";
+            return ReplicationState.Streaming;
         }
 
-        return hasArchive ? "in archive recovery" : null;
+        return hasArchive ? ReplicationState.InArchiveRecovery : ReplicationState.None;
     }
 
     private static Timeline GetStandbyTimeline(
@@ -94,7 +94,7 @@ internal static class SimProbeQuery
                     "replicator",
                     stream.Name,
                     stream.ClientAddress,
-                    stream.IsStreaming ? "streaming" : "catchup",
+                    stream.IsStreaming ? WalSenderState.Streaming : WalSenderState.Catchup,
                     sync.GetSyncState(instance.Senders.Streams, stream),
                     stream.Priority,
                     stream.Flushed

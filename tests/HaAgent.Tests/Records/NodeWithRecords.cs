@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Cluster.Records;
@@ -91,7 +92,7 @@ internal sealed class NodeWithRecords
 
     /// <summary>The response of every other replica to a poll.</summary>
     public PeerResponse PeerResponse { get; set; } =
-        new PeerResponse.Answered(true, Lsn, new(1), Tags.None, false, "running", "replica");
+        new PeerResponse.Answered(true, Lsn, new(1), Tags.None, false, PostgresState.Running);
 
     /// <summary>False after the leader is lost, because no more WAL arrives.</summary>
     private bool IsStreaming { get; set; } = true;
@@ -191,7 +192,7 @@ internal sealed class NodeWithRecords
         JsonDocument.Parse(ClusterDocument.RenderHistory(Cluster)).Dispose();
         JsonDocument.Parse(StatusDocument.Render(nodeState, 0, 0)).Dispose();
         var metrics = new MetricsDocument(nodeState, "demo", Self.Value, new(0, 0, DelayHistogram.Empty, null));
-        return System.Text.Encoding.UTF8.GetString(metrics.Render(_now));
+        return Encoding.UTF8.GetString(metrics.Render(_now));
     }
 
     private static string BuildHealthyMemberRecord(string name) =>
@@ -299,10 +300,19 @@ internal sealed class NodeWithRecords
             Flushed = isPrimary ? Lsn : default,
             Received = isPrimary ? default : Lsn,
             Replayed = isPrimary ? default : Lsn,
-            ReplicationState = !isPrimary && IsStreaming ? "streaming" : null,
+            ReplicationState = !isPrimary && IsStreaming ? ReplicationState.Streaming : ReplicationState.None,
             SynchronousStandbyNames = _settings.Sync.IsOn ? "b" : "",
             IsCheckpointerIdle = _settings.Sync.IsOn,
-            WalSenders = isPrimary ? [new(4711, "replicator", "b", "10.0.0.2", "streaming", "sync", 1, Lsn)] : [],
+            WalSenders = isPrimary
+                ?
+                [
+                    new(4711, "replicator", "b", "10.0.0.2", WalSenderState.Streaming, WalSenderSyncState.Sync, 1, Lsn)
+                    {
+                        StateText = "streaming",
+                        SyncStateText = "sync",
+                    },
+                ]
+                : [],
         };
         return new(
             new DataDirectory.Initialized(SystemIdentifier, state, new(new(1), Lsn), !isPrimary, false, false),

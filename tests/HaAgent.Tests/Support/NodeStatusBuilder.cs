@@ -41,7 +41,23 @@ internal static class NodeStatusBuilder
             Timeline = new(3),
             Flushed = new(0x4000060),
             PostmasterStartTime = new DateTimeOffset(2026, 1, 31, 12, 0, 0, TimeSpan.Zero).AddTicks(3757700),
-            WalSenders = [new(4711, "replicator", "n2", "10.0.0.2", "streaming", "async", 0, new(0x4000060))],
+            WalSenders =
+            [
+                new(
+                    4711,
+                    "replicator",
+                    "n2",
+                    "10.0.0.2",
+                    WalSenderState.Streaming,
+                    WalSenderSyncState.Async,
+                    0,
+                    new(0x4000060)
+                )
+                {
+                    StateText = "streaming",
+                    SyncStateText = "async",
+                },
+            ],
         };
 
     public static SqlReading.Answered ReplicaSql(TimeProvider clock) =>
@@ -54,7 +70,7 @@ internal static class NodeStatusBuilder
             Replayed = new(0x4000000),
             LatestEnd = new(0x4000060),
             ReplayedAt = new DateTimeOffset(2026, 1, 31, 12, 0, 1, TimeSpan.Zero),
-            ReplicationState = "streaming",
+            ReplicationState = ReplicationState.Streaming,
             PostmasterStartTime = new DateTimeOffset(2026, 1, 31, 12, 0, 0, TimeSpan.Zero),
         };
 

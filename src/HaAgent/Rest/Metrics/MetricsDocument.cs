@@ -26,6 +26,8 @@ internal sealed class MetricsDocument
         var metrics = new MetricsWriter(scope, name);
         metrics.WriteGauge("patroni_version", "Version of the emulated Patroni as one number.", GetPaddedVersion());
         WriteServer(metrics, node);
+        WriteRecovery(metrics, node);
+        WriteServerVersion(metrics, node);
         WriteCluster(metrics, node);
         var tags = node?.Status.Settings.Tags ?? Tags.None;
         metrics.WriteGauge(
@@ -50,15 +52,18 @@ internal sealed class MetricsDocument
     private static void WriteServer(MetricsWriter metrics, ReportedNodeState? node)
     {
         var sql = node?.Sql;
-        var standby = sql is { InRecovery: true } ? sql : null;
-        var role = node?.Role ?? "";
-        metrics.WriteFlag("patroni_postgres_running", "1 if PostgreSQL runs and answers.", node?.State == "running");
+        var role = node?.Role;
+        metrics.WriteFlag(
+            "patroni_postgres_running",
+            "1 if PostgreSQL runs and answers.",
+            node?.State == PostgresState.Running
+        );
         metrics.WriteGauge(
             "patroni_postmaster_start_time",
             "Start of the postmaster, seconds since the epoch.",
             MetricsWriter.FormatUnixTime(sql?.PostmasterStartTime)
         );
-        metrics.WriteFlag("patroni_primary", "1 if PostgreSQL is the primary.", role == "primary");
+        metrics.WriteFlag("patroni_primary", "1 if PostgreSQL is the primary.", role == PostgresRole.Primary);
         metrics.WriteCounter(
             "patroni_xlog_location",
             "Flushed WAL position of the primary, 0 on a replica.",
@@ -67,9 +72,9 @@ internal sealed class MetricsDocument
         metrics.WriteFlag(
             "patroni_standby_leader",
             "1 if this node leads a standby cluster.",
-            role == "standby_leader"
+            role == PostgresRole.StandbyLeader
         );
-        metrics.WriteFlag("patroni_replica", "1 if PostgreSQL is a replica.", role == "replica");
+        metrics.WriteFlag("patroni_replica", "1 if PostgreSQL is a replica.", role == PostgresRole.Replica);
         metrics.WriteFlag(
             "patroni_sync_standby",
             "1 if this node is a synchronous standby.",
@@ -80,6 +85,12 @@ internal sealed class MetricsDocument
             "1 if this node is a quorum standby.",
             node?.IsQuorumStandby == true
         );
+    }
+
+    private static void WriteRecovery(MetricsWriter metrics, ReportedNodeState? node)
+    {
+        var sql = node?.Sql;
+        var standby = sql is { InRecovery: true } ? sql : null;
         metrics.WriteCounter(
             "patroni_xlog_received_location",
             "Received WAL position of a replica.",
@@ -101,21 +112,22 @@ internal sealed class MetricsDocument
             metrics.WriteFlag(
                 "patroni_postgres_streaming",
                 "1 if the replica streams.",
-                node.ReplicationState == "streaming"
+                node.ReplicationState == ReplicationState.Streaming
             );
             metrics.WriteFlag(
                 "patroni_postgres_in_archive_recovery",
                 "1 if the replica recovers from the archive.",
-                node.ReplicationState == "in archive recovery"
+                node.ReplicationState == ReplicationState.InArchiveRecovery
             );
         }
+    }
 
+    private static void WriteServerVersion(MetricsWriter metrics, ReportedNodeState? node) =>
         metrics.WriteGauge(
             "patroni_postgres_server_version",
             "Version of PostgreSQL as a number.",
-            (sql is null ? 0 : node!.Reading.ServerVersion).ToString(CultureInfo.InvariantCulture)
-        ); // A SQL reading implies that the node status exists.
-    }
+            (node?.Sql is null ? 0 : node.Reading.ServerVersion).ToString(CultureInfo.InvariantCulture)
+        );
 
     private static void WriteCluster(MetricsWriter metrics, ReportedNodeState? node)
     {
@@ -156,13 +168,12 @@ internal sealed class MetricsDocument
             status?.PendingRestart.IsDefaultOrEmpty == false
         );
         metrics.WriteFlag("patroni_is_paused", "1 if the cluster is paused.", status?.IsPaused == true);
-        var isUnknown = node is null || node.State == "unknown";
         metrics.WriteGauge(
             "patroni_postgres_state",
             "State of PostgreSQL as a number.",
-            (isUnknown ? -1 : (int)node!.Status.State).ToString(CultureInfo.InvariantCulture),
+            ((int?)node?.State ?? -1).ToString(CultureInfo.InvariantCulture),
             StateValues
-        ); // A null status counts as unknown.
+        );
     }
 
     private const string StateValues =

@@ -30,8 +30,9 @@ internal static class PeerStatusParser
 
     private static PeerResponse.Answered ParseStatus(JsonElement root, JsonElement position)
     {
-        var role = ReadText(root, "role");
-        var inRecovery = !position.TryGetProperty("location", out _) && role is not ("primary" or "master");
+        var role = WireFormat.ParseRole(ReadText(root, "role"));
+        var stateText = ReadText(root, "state");
+        var inRecovery = !position.TryGetProperty("location", out _) && role != PostgresRole.Primary;
         return new PeerResponse.Answered(
             inRecovery,
             inRecovery
@@ -40,16 +41,17 @@ internal static class PeerStatusParser
             Timeline.FromInput(root.TryGetProperty("timeline", out var timeline) ? timeline.TryAsUInt32() : null),
             root.TryGetProperty("tags", out var tags) ? TagsReader.ReadPublished(tags) : Tags.None,
             WatchdogFailed: root.TryGetProperty("watchdog_failed", out var failed) && IsTruthy(failed),
-            ReadText(root, "state"),
-            role
+            WireFormat.ParseState(stateText)
         )
         {
+            StateText = stateText,
             ReplayPaused = position.TryGetProperty("paused", out var paused) && paused.ValueKind == JsonValueKind.True,
             HasMoreToReplay = ReadLsn(position, "received_location") > ReadLsn(position, "replayed_location"),
             IsReplayingLocalWal =
                 position.TryGetProperty(StatusDocument.ReplaysOwnWalKey, out var replaysOwnWal)
                 && replaysOwnWal.ValueKind == JsonValueKind.True,
-            IsStreaming = ReadText(root, "replication_state") == "streaming",
+            IsStreaming =
+                WireFormat.ParseReplicationState(ReadText(root, "replication_state")) == ReplicationState.Streaming,
             ClusterTimeline = ReadClusterTimeline(root),
         };
     }

@@ -85,7 +85,7 @@ internal static class ClusterDocument
     {
         var stored = JsonInput.ParseObject(member.Raw, allowDuplicates: true) ?? [];
         var isLeader = cluster.LeaderName == member.Name && !member.Name.IsNone;
-        var role = GetRole(member, isLeader, cluster, modes);
+        var leadsAsPrimary = isLeader && !modes.IsStandbyCluster;
         var publishedState =
             stored["state"] is JsonValue state && state.GetValueKind() == JsonValueKind.String
                 ? state.GetValue<string>()
@@ -93,8 +93,8 @@ internal static class ClusterDocument
         var described = new JsonObject
         {
             ["name"] = member.Name.Value,
-            ["role"] = role,
-            ["state"] = role == "leader" ? publishedState : member.ReplicationState ?? publishedState,
+            ["role"] = GetRole(member, isLeader, cluster, modes),
+            ["state"] = leadsAsPrimary ? publishedState : member.ReplicationStateText ?? publishedState,
             ["api_url"] = member.ApiUrl,
         };
         if (Uri.TryCreate(member.ConnUrl, UriKind.Absolute, out var url) && url.Host.Length > 0)

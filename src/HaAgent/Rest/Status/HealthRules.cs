@@ -39,7 +39,9 @@ internal static class HealthRules
 
         if (path.Contains("leader", StringComparison.Ordinal))
         {
-            return ToStatusCode(IsPausedWithoutDcs(node) ? node.Role is "primary" or "standby_leader" : isLeader);
+            return ToStatusCode(
+                IsPausedWithoutDcs(node) ? node.Role is PostgresRole.Primary or PostgresRole.StandbyLeader : isLeader
+            );
         }
 
         if (
@@ -83,7 +85,7 @@ internal static class HealthRules
         if (
             node.Status.State != PostgresState.Running
             || node.Status.IsUnsafeForReads
-            || node.ReplicationState != "streaming"
+            || node.ReplicationState != ReplicationState.Streaming
         )
         {
             return false;
@@ -100,12 +102,12 @@ internal static class HealthRules
     }
 
     private static bool IsPrimary(ReportedNodeState node, bool isLeader) =>
-        IsPausedWithoutDcs(node) ? node.Role == "primary" : isLeader && !node.IsStandbyCluster;
+        IsPausedWithoutDcs(node) ? node.Role == PostgresRole.Primary : isLeader && !node.IsStandbyCluster;
 
     private static bool IsStandbyLeader(ReportedNodeState node, bool isLeader) =>
         IsPausedWithoutDcs(node)
-            ? node.Role == "standby_leader"
-            : isLeader && node.IsStandbyCluster && (node.Role is "replica" or "standby_leader");
+            ? node.Role == PostgresRole.StandbyLeader
+            : isLeader && node.IsStandbyCluster && (node.Role is PostgresRole.Replica or PostgresRole.StandbyLeader);
 
     /// <summary>
     /// While the cluster is paused and the DCS is unreachable, the operator is in control and only the role of the
@@ -133,7 +135,7 @@ internal static class HealthRules
 
         if (path.Contains("health", StringComparison.Ordinal))
         {
-            return node.State == "running";
+            return node.State == PostgresState.Running;
         }
 
         return node.Cluster is not null
@@ -155,7 +157,7 @@ internal static class HealthRules
     private static bool IsReplica(ReportedNodeState node, bool isLeader, RequestTarget target)
     {
         var isExcluded = node.Status.Settings.Tags.NoLoadBalance || node.Status.IsUnsafeForReads;
-        if (isExcluded || node.Role != "replica" || node.State != "running")
+        if (isExcluded || node.Role != PostgresRole.Replica || node.State != PostgresState.Running)
         {
             return false;
         }
@@ -167,7 +169,8 @@ internal static class HealthRules
         }
 
         var filter = target.GetParameter("replication_state");
-        return !IsLagging(node, target) && (filter is null || filter == node.ReplicationState);
+        return !IsLagging(node, target)
+            && (filter is null || filter == WireFormat.ReplicationStateText(node.ReplicationState));
     }
 
     private static bool IsLagging(ReportedNodeState node, RequestTarget target) =>

@@ -11,8 +11,6 @@ namespace HaAgent.Rest.Status;
 /// </summary>
 internal sealed class ReportedNodeState
 {
-    private const string UnknownState = "unknown";
-
     private readonly bool _isStale;
 
     /// <param name="cluster">The cluster state if it is recent enough for health checks; otherwise null.</param>
@@ -36,19 +34,18 @@ internal sealed class ReportedNodeState
         // Patroni queries PostgreSQL only in these states. Otherwise it reports only the state.
         var canBeQueried = status.State is PostgresState.Running or PostgresState.Restarting or PostgresState.Starting;
         Sql = canBeQueried && !isStale ? Reading.Sql as SqlReading.Answered : null;
-        State =
-            isStale || (status.State == PostgresState.Running && Sql is null)
-                ? UnknownState
-                : WireFormat.StateText(status.State);
+        State = isStale || (status.State == PostgresState.Running && Sql is null) ? null : status.State;
         Role = Sql switch
         {
-            null => WireFormat.RoleText(status.Role),
-            { InRecovery: false } => "primary",
-            _ when status.Role == PostgresRole.StandbyLeader => "standby_leader",
-            _ => "replica",
+            null => status.Role,
+            { InRecovery: false } => PostgresRole.Primary,
+            _ when status.Role == PostgresRole.StandbyLeader => PostgresRole.StandbyLeader,
+            _ => PostgresRole.Replica,
         };
         var isVoter =
-            Role == "replica" && cluster is not null && Modes.CountsAsSynchronous(cluster.Sync, status.Name.Value);
+            Role == PostgresRole.Replica
+            && cluster is not null
+            && Modes.CountsAsSynchronous(cluster.Sync, status.Name.Value);
         IsSyncStandby = isVoter && !Modes.IsQuorum;
         IsQuorumStandby = isVoter && Modes.IsQuorum;
         LeaderLsn = Lsn.Max(cluster?.Status.Optime ?? Lsn.Unknown, Sql?.LatestEnd ?? Lsn.Unknown);
@@ -64,27 +61,27 @@ internal sealed class ReportedNodeState
     /// <summary>The result of the SQL probe; null if there is none.</summary>
     public SqlReading.Answered? Sql { get; }
 
-    /// <summary>
-    /// The published state, or <c>unknown</c> if the status is stale or a running server cannot be queried.
-    /// </summary>
-    public string State { get; }
+    /// <summary>The published state; null if the status is stale or a running server cannot be queried.</summary>
+    public PostgresState? State { get; }
 
     /// <summary>
     /// Derived from the recovery state of the server if that is known; otherwise the role that the agent assigned.
     /// </summary>
-    public string Role { get; }
+    public PostgresRole Role { get; }
 
     public bool IsSyncStandby { get; }
     public bool IsQuorumStandby { get; }
-    public string? ReplicationState => Sql is { InRecovery: true } ? Sql.ReplicationState : null;
+    public ReplicationState ReplicationState =>
+        Sql is { InRecovery: true } ? Sql.ReplicationState : ReplicationState.None;
 
     /// <summary>
     /// Falls back to the last known state while the server is unresponsive. For display only: health checks must not
     /// route clients based on old data.
     /// </summary>
-    public string? DisplayedReplicationState =>
-        ReplicationState
-        ?? (Status.State == PostgresState.Running && Sql is null && !_isStale ? Status.LastReplicationState : null);
+    public ReplicationState DisplayedReplicationState =>
+        Status.State == PostgresState.Running && Sql is null && !_isStale
+            ? Status.LastReplicationState
+            : ReplicationState;
 
     /// <summary>The highest known LSN of the leader.</summary>
     public Lsn LeaderLsn { get; }

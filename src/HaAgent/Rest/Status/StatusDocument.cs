@@ -33,6 +33,8 @@ internal static class StatusDocument
     /// </summary>
     public const string ClusterTimelineKey = "cluster_timeline";
 
+    private const string UnknownState = "unknown";
+
     /// <summary>As in Patroni, the length of the log queue is reported only if it exceeds this value.</summary>
     public const int MaxUnreportedLogQueueLength = 2;
 
@@ -41,7 +43,10 @@ internal static class StatusDocument
     public static byte[] Render(ReportedNodeState node, int logQueueLength, long logRecordsLost)
     {
         var status = node.Status;
-        var document = new JsonObject { ["state"] = node.State };
+        var document = new JsonObject
+        {
+            ["state"] = node.State is { } state ? WireFormat.StateText(state) : UnknownState,
+        };
         AddServer(document, node);
         if (status.IsPaused)
         {
@@ -147,7 +152,7 @@ internal static class StatusDocument
     {
         var document = new JsonObject
         {
-            ["state"] = "unknown",
+            ["state"] = UnknownState,
             ["role"] = WireFormat.RoleText(PostgresRole.Uninitialized),
             ["cluster_unlocked"] = true,
             ["dcs_last_seen"] = 0,
@@ -169,7 +174,7 @@ internal static class StatusDocument
             document["postmaster_start_time"] = IsoTime.FormatWithSpace(started);
         }
 
-        document["role"] = node.Role;
+        document["role"] = WireFormat.RoleText(node.Role);
         if (node.Sql is not { } sql)
         {
             AddReplicationState(document, node);
@@ -190,7 +195,7 @@ internal static class StatusDocument
 
     private static void AddReplicationState(JsonObject document, ReportedNodeState node)
     {
-        if (node.DisplayedReplicationState is { } state)
+        if (WireFormat.ReplicationStateText(node.DisplayedReplicationState) is { } state)
         {
             document["replication_state"] = state;
         }
@@ -236,8 +241,8 @@ internal static class StatusDocument
                 ["usename"] = sender.User,
                 ["application_name"] = sender.ApplicationName,
                 ["client_addr"] = sender.ClientAddress,
-                ["state"] = sender.State,
-                ["sync_state"] = sender.SyncState,
+                ["state"] = sender.StateText,
+                ["sync_state"] = sender.SyncStateText,
                 ["sync_priority"] = sender.SyncPriority,
             }),
         ]);

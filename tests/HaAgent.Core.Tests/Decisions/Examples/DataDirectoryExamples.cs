@@ -251,7 +251,7 @@ internal static class DataDirectoryExamples
                     c with
                     {
                         Initialize = "",
-                        Members = [.. c.Members.Select(m => m with { State = "stopped" })],
+                        Members = [.. c.Members.Select(m => m with { State = PostgresState.Stopped })],
                     }
                 )
         ),
@@ -270,7 +270,7 @@ internal static class DataDirectoryExamples
                     c with
                     {
                         Initialize = null,
-                        Members = [.. c.Members.Select(m => m with { State = "stopped" })],
+                        Members = [.. c.Members.Select(m => m with { State = PostgresState.Stopped })],
                     }
                 )
         ),
@@ -290,8 +290,8 @@ internal static class DataDirectoryExamples
                     {
                         Members =
                         [
-                            Given.CreateMember("a", "primary"),
-                            Given.CreateMember("c", "replica") with
+                            Given.CreateMember("a", PostgresRole.Primary),
+                            Given.CreateMember("c", PostgresRole.Replica) with
                             {
                                 Tags = Tags.None with { CloneFrom = true },
                             },
@@ -334,7 +334,7 @@ internal static class DataDirectoryExamples
                     c with
                     {
                         Initialize = null,
-                        Members = [.. c.Members.Select(m => m with { State = "stopped" })],
+                        Members = [.. c.Members.Select(m => m with { State = PostgresState.Stopped })],
                     }
                 )
         ),

@@ -525,8 +525,22 @@ internal static class RandomViews
     private static Member ChangeMember(Member member, Random random) =>
         member with
         {
-            Role = Pick(random, "primary", "replica", "promoted", "demoted", ""),
-            State = Pick(random, "running", "running", "stopped", "starting", "initializing new cluster"),
+            Role = Pick<PostgresRole?>(
+                random,
+                PostgresRole.Primary,
+                PostgresRole.Replica,
+                PostgresRole.Promoted,
+                PostgresRole.Demoted,
+                null
+            ),
+            State = Pick(
+                random,
+                PostgresState.Running,
+                PostgresState.Running,
+                PostgresState.Stopped,
+                PostgresState.Starting,
+                PostgresState.InitializingNewCluster
+            ),
             Timeline = new((uint)random.Next(3)),
             CheckpointAfterPromote = Pick<bool?>(random, null, null, false),
             ApiUrl = random.Next(4) == 0 ? null : member.ApiUrl,

@@ -1,5 +1,6 @@
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
 using HaAgent.Core.Operations;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Server;
@@ -70,7 +71,12 @@ internal static class RestartAndReinitExamples
             ReasonId.ReinitAwaitsLeader,
             "A reinitialization has been admitted, and the leader is not a primary yet",
             Reinitializing(Given.Stopped())
-                .WithCluster(c => c with { Members = [.. c.Members.Select(m => m with { Role = "replica" })] })
+                .WithCluster(c =>
+                    c with
+                    {
+                        Members = [.. c.Members.Select(m => m with { Role = PostgresRole.Replica })],
+                    }
+                )
         ),
         Expect<JobSpec.BaseBackup>(
             ReasonId.CloneFromLeader,
@@ -90,11 +96,7 @@ internal static class RestartAndReinitExamples
         given.WithState(s => s.With(new() { Operation = new Restart(1, asPrimary, null).WithStopped(stopped) }));
 
     private static Given StoppedLeaderInPause(TimeSpan renewedAgo) =>
-        Given
-            .Stopped("a")
-            .Paused()
-            .WithLease(renewedAgo)
-            .WithState(s => s.With(new() { RenewAt = Model.Instant.Never }));
+        Given.Stopped("a").Paused().WithLease(renewedAgo).WithState(s => s.With(new() { RenewAt = Instant.Never }));
 
     private static Given Reinitializing(Given given) =>
         given.WithState(s => s.With(new() { Operation = new Reinitialization(FromLeader: false) }));

@@ -1,5 +1,6 @@
 using HaAgent.Core.Decisions;
 using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Server;
 using static HaAgent.Core.Tests.Decisions.Examples.RuleExample;
@@ -133,7 +134,13 @@ internal static class StoppedServerExamples
                 .WithCluster(c =>
                     c with
                     {
-                        Members = [Given.CreateMember("a", "primary") with { CheckpointAfterPromote = false }],
+                        Members =
+                        [
+                            Given.CreateMember("a", PostgresRole.Primary) with
+                            {
+                                CheckpointAfterPromote = false,
+                            },
+                        ],
                     }
                 )
         ),
@@ -159,14 +166,19 @@ internal static class StoppedServerExamples
             ReasonId.RewindNeeded,
             "A server has diverged, and the leader is not a primary yet", // Invariant S5
             StoppedReplica(RewindState.Needed)
-                .WithCluster(c => c with { Members = [Given.CreateMember("a", "replica")] })
+                .WithCluster(c => c with { Members = [Given.CreateMember("a", PostgresRole.Replica)] })
         ),
         Expect<JobSpec.Rewind>(
             ReasonId.RewindNeeded,
             "A former primary has crashed, and the leader is on a newer timeline",
             StoppedReplica(RewindState.CheckDue)
                 .WithDirectory(Crashed)
-                .WithCluster(c => c with { Members = [Given.CreateMember("a", "primary") with { Timeline = new(2) }] })
+                .WithCluster(c =>
+                    c with
+                    {
+                        Members = [Given.CreateMember("a", PostgresRole.Primary) with { Timeline = new(2) }],
+                    }
+                )
         ),
         Expect<JobSpec.CheckDivergence>(
             ReasonId.CheckingDivergence,
@@ -186,7 +198,7 @@ internal static class StoppedServerExamples
             ReasonId.CheckingDivergence,
             "A divergence check is due, and the leader is still being promoted",
             StoppedReplica(RewindState.CheckDue)
-                .WithCluster(c => c with { Members = [Given.CreateMember("a", "replica")] })
+                .WithCluster(c => c with { Members = [Given.CreateMember("a", PostgresRole.Replica)] })
         ),
         Expect<Decision.Wait>(
             ReasonId.StartFailedBackoff,

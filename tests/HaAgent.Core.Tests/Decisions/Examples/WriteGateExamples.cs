@@ -138,7 +138,13 @@ internal static class WriteGateExamples
                 .WithCluster(c =>
                     c with
                     {
-                        Members = c.Members.SetItem(0, Given.CreateMember("a", "primary") with { State = "stopping" }),
+                        Members = c.Members.SetItem(
+                            0,
+                            Given.CreateMember("a", PostgresRole.Primary) with
+                            {
+                                State = PostgresState.Stopping,
+                            }
+                        ),
                     }
                 )
         ),

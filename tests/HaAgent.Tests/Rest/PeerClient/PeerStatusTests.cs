@@ -187,7 +187,7 @@ public class PeerStatusTests
         var answered = Assert.IsType<PeerResponse.Answered>(readings[0].Response);
         Assert.False(answered.InRecovery);
         Assert.True(answered.Position.IsKnown);
-        Assert.Equal((3u, "running", "primary"), (answered.Timeline.Value, answered.State, answered.Role));
+        Assert.Equal((3u, PostgresState.Running), (answered.Timeline.Value, answered.State));
         Assert.Equal(
             [PeerFailure.NoPosition, PeerFailure.TimedOut, PeerFailure.Refused, PeerFailure.TimedOut],
             readings[1..].Select(reading => Assert.IsType<PeerResponse.Unreachable>(reading.Response).Failure)

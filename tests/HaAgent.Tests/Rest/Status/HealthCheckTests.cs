@@ -92,13 +92,19 @@ public class HealthCheckTests
         (
             "replica in archive recovery",
             "...++.+...+.",
-            clock => NodeStatusBuilder.Replica(clock).WithSql(s => s with { ReplicationState = "in archive recovery" }),
+            clock =>
+                NodeStatusBuilder
+                    .Replica(clock)
+                    .WithSql(s => s with { ReplicationState = ReplicationState.InArchiveRecovery }),
             ""
         ),
         (
             "replica in archive recovery, streaming required",
             "..........+.",
-            clock => NodeStatusBuilder.Replica(clock).WithSql(s => s with { ReplicationState = "in archive recovery" }),
+            clock =>
+                NodeStatusBuilder
+                    .Replica(clock)
+                    .WithSql(s => s with { ReplicationState = ReplicationState.InArchiveRecovery }),
             "?replication_state=streaming"
         ),
         (
@@ -303,7 +309,7 @@ public class HealthCheckTests
             clock =>
                 NodeStatusBuilder
                     .Replica(clock)
-                    .WithSql(s => s with { ReplicationState = null, LatestEnd = Lsn.Unknown }) with
+                    .WithSql(s => s with { ReplicationState = ReplicationState.None, LatestEnd = Lsn.Unknown }) with
                 {
                     Cluster = null,
                 },
@@ -315,7 +321,7 @@ public class HealthCheckTests
             clock =>
                 NodeStatusBuilder
                     .Replica(clock)
-                    .WithSql(s => s with { ReplicationState = null, LatestEnd = Lsn.Unknown }) with
+                    .WithSql(s => s with { ReplicationState = ReplicationState.None, LatestEnd = Lsn.Unknown }) with
                 {
                     Cluster = null,
                     Role = PostgresRole.Demoted,

@@ -152,9 +152,9 @@ public class StatusDocumentsTests
                 new Member
                 {
                     Name = new("n3"),
-                    State = "running",
-                    Role = "replica",
-                    ReplicationState = "streaming",
+                    State = PostgresState.Running,
+                    Role = PostgresRole.Replica,
+                    ReplicationStateText = "streaming",
                     Timeline = new(3),
                     ConnUrl = "postgres://[fd00::3]:5433/postgres",
                     ApiUrl = "http://[fd00::3]:8008/patroni",
@@ -166,8 +166,8 @@ public class StatusDocumentsTests
                 new Member
                 {
                     Name = new("n2"),
-                    State = "running",
-                    Role = "primary",
+                    State = PostgresState.Running,
+                    Role = PostgresRole.Primary,
                     Timeline = new(3),
                     ConnUrl = "postgres://10.0.0.2/postgres",
                     ApiUrl = "http://10.0.0.2:8008/patroni",
@@ -251,7 +251,7 @@ public class StatusDocumentsTests
     {
         var node = NodeStatusBuilder.Replica(TestApiServer.Clock).WithUnresponsiveServer() with
         {
-            LastReplicationState = "streaming",
+            LastReplicationState = ReplicationState.Streaming,
         };
         await using var api = await TestApiServer.StartAsync(node);
         api.Postgres.IsHung = true;
