@@ -174,7 +174,7 @@ internal static class SyncElection
     /// of its last WAL record; a streaming server reports the timeline of its upstream server.
     /// </summary>
     private static bool HasReplayedAllWal(SqlReading.Answered? sql) =>
-        sql is { IsReplayingLocalWal: false, HasMoreToReplay: false, ReplicationState: not "streaming" };
+        sql is { IsReplayingLocalWal: false, HasMoreToReplay: false, IsStreaming: false };
 
     /// <summary>
     /// Returns whether this node was the last leader. Its name may be missing from <c>/sync</c>, because a leader can

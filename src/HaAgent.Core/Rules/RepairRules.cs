@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Decisions;
+using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
 using HaAgent.Core.Reasons;
@@ -301,7 +302,7 @@ internal static class RepairRules
         // replica may serve reads without a comparison, unless its timeline ID is ambiguous.
         return MayRewindOrRemove(view)
             || HasLeadersTimelineId(view)
-            || view.Sql() is { InRecovery: true, ReplicationState: not "streaming" };
+            || view.Sql() is { InRecovery: true, IsStreaming: false };
     }
 
     /// <summary>
@@ -338,7 +339,7 @@ internal static class RepairRules
         // A streaming replica is probably healthy, and each rejected comparison (a failed login, a missing privilege)
         // is logged on both servers. So retry less often if the replica is streaming or if the cluster follows a remote
         // primary.
-        var retriesSlowly = view.GetRemotePrimary() is not null || view.Sql() is { ReplicationState: "streaming" };
+        var retriesSlowly = view.GetRemotePrimary() is not null || view.Sql() is { IsStreaming: true };
         return retriesSlowly && view.At < failedAt + SlowRetryInterval;
     }
 
@@ -361,5 +362,6 @@ internal static class RepairRules
     private static bool IsLeaderAboutToBePrimary(NodeView view) =>
         view.HasOtherLeader()
         && view.GetRunningPrimary() is null
-        && view.Cluster?.LeaderMember is { ConnUrl: not null, Role: "replica" or "promoted" or "primary" };
+        && view.Cluster?.LeaderMember
+            is { ConnUrl: not null, Role: PostgresRole.Replica or PostgresRole.Promoted or PostgresRole.Primary };
 }

@@ -123,7 +123,10 @@ public class FaultBarrierTests
 
         AssertHealthy(node);
         Assert.True(pending!.Finished.IsCompleted);
-        Assert.Equal(500, Assert.IsType<RequestStatus.Finished>(await pending.Finished).Code);
+        Assert.Equal(
+            RequestOutcome.InternalError,
+            Assert.IsType<RequestStatus.Finished>(await pending.Finished).Outcome
+        );
     }
 
     [Fact]
@@ -179,6 +182,10 @@ public class FaultBarrierTests
             DecideWithBroken("Preconditions", Given.Replica().WithoutLeader().WithAllPeersPolled()).Decision
         );
     }
+
+    [Fact]
+    public void ReportsFailedRuleId_WhenRuleThrows() =>
+        Assert.Equal(Decider.FailedRuleId, DecideWithBroken("Running primary", Given.Primary()).RuleId);
 
     [Fact]
     public void PassesOnException_WhenWaitingWouldKeepLockWithoutPrimary() =>

@@ -160,7 +160,7 @@ internal sealed class SimAgent
 
     private async Task ReplyAsync(PendingRequest pending, TimeSpan ttl, Action<TimeSpan?, string> reply)
     {
-        var isAccepted = await pending.Finished is RequestStatus.Finished { Code: 200 };
+        var isAccepted = await pending.Finished is RequestStatus.Finished { Outcome: RequestOutcome.Done };
         reply(isAccepted ? ttl : null, isAccepted ? "" : "refused");
     }
 
@@ -182,14 +182,14 @@ internal sealed class SimAgent
             sql.Timeline,
             status.Settings.Tags,
             WatchdogFailed: false,
-            WireFormat.StateText(status.State),
-            WireFormat.RoleText(status.Role)
+            status.State
         )
         {
+            StateText = WireFormat.StateText(status.State),
             ReplayPaused = sql.ReplayPaused,
             IsReplayingLocalWal = sql.IsReplayingLocalWal,
             HasMoreToReplay = sql.HasMoreToReplay,
-            IsStreaming = sql.ReplicationState == "streaming",
+            IsStreaming = sql.IsStreaming,
             ClusterTimeline = status.ClusterTimeline,
         };
     }
