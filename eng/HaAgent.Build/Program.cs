@@ -31,7 +31,7 @@ catch (BuildException e)
     return 1;
 }
 
-// The process keeps running after a signal until every step has stopped its servers.
+// After a signal, this process keeps running until every step has stopped its servers.
 PosixSignalRegistration CancelOn(PosixSignal signal, int exitCode) => PosixSignalRegistration.Create(signal, context =>
     {
         context.Cancel = true;

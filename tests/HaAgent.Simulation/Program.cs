@@ -20,7 +20,9 @@ internal static class Program
             Run a scenario and print its log.
         """;
 
-    /// <summary>The history being replayed. A timer prints its progress, which helps to diagnose a hang.</summary>
+    /// <summary>
+    /// The history (seeded run) being replayed. A timer prints its progress, which helps to diagnose a hang.
+    /// </summary>
     private static SimHistoryRun? _replayedHistory;
 
     private static int Main(string[] args)

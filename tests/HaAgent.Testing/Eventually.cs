@@ -95,8 +95,8 @@ public static class Eventually
     }
 
     /// <summary>
-    /// Checks that <paramref name="condition"/> stays true for a period. Use it to verify that something does not
-    /// happen.
+    /// Checks that <paramref name="condition"/> stays true for a period. Use this method to verify that something does
+    /// not happen.
     /// </summary>
     /// <exception cref="InvalidOperationException">The condition was false in one of the polls.</exception>
     public static async Task AssertHoldsForAsync(

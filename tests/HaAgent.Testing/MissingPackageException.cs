@@ -1,12 +1,12 @@
 namespace HaAgent.Testing;
 
-/// <summary>A test needs a program that is not installed.</summary>
+/// <summary>Thrown when a test needs a program that is not installed.</summary>
 /// <remarks>
 /// xUnit.net reports the test as skipped. If <c>HAAGENT_TEST_REQUIRE_SERVERS</c> is set, as it is by <c>build.sh</c>,
 /// the test fails instead.
 /// </remarks>
 /// <param name="program">The missing program.</param>
-/// <param name="package">The Debian package that provides it.</param>
+/// <param name="package">The Debian package that provides the program.</param>
 public sealed class MissingPackageException(string program, string package)
     : Exception($"{SkipPrefix}{program} is not installed. Install the package \"{package}\".")
 {

@@ -6,14 +6,14 @@ namespace HaAgent.Testing;
 
 /// <summary>Allocates free TCP ports, so that concurrent test runs never choose the same one.</summary>
 /// <remarks>
-/// The ports are below the kernel's ephemeral range, so an outgoing connection cannot take one before it is used. A
-/// port is leased by locking a file, so the lease ends at the latest when the process exits.
+/// The ports are below the kernel's ephemeral range, so no outgoing connection can take a port before its server binds
+/// it. A port is leased by locking a file, so the lease ends at the latest when the process exits.
 /// </remarks>
 public static class Ports
 {
     /// <summary>
-    /// The start of the port range. Each user has a separate lock directory, and tests that have dropped root's
-    /// privileges run concurrently with tests that have not, so the two groups need separate ranges.
+    /// The start of the port range. Root and other users need separate ranges, because their tests run concurrently and
+    /// each user has a separate lock directory.
     /// </summary>
     private static readonly int First = Environment.UserName == "root" ? 20000 : 26000;
     private static readonly int Last = First + 5999;

@@ -4,10 +4,12 @@ using System.Runtime.InteropServices;
 
 namespace HaAgent.Testing;
 
-/// <summary>The unprivileged user that runs the servers and the agents. PostgreSQL refuses to run as root.</summary>
+/// <summary>
+/// The unprivileged user that runs the servers and the agents, because PostgreSQL refuses to run as root.
+/// </summary>
 /// <remarks>
-/// Under root this is <c>postgres</c>, or <c>nobody</c> if no package has created that user. Otherwise it is the
-/// current user.
+/// If the tests run as root, this is <c>postgres</c>, or <c>nobody</c> if no package has created <c>postgres</c>. If
+/// they do not run as root, this is the current user.
 /// </remarks>
 public static partial class ServiceUser
 {
@@ -23,7 +25,9 @@ public static partial class ServiceUser
 
     public static string Name => IsRoot ? AccountForRoot.Value.Name : Environment.UserName;
 
-    /// <summary>The arguments to put before a command so that it runs as this user. Empty unless under root.</summary>
+    /// <summary>
+    /// The arguments to put before a command so that it runs as this user. Empty unless the tests run as root.
+    /// </summary>
     public static IReadOnlyList<string> CommandPrefix =>
         IsRoot ? ["setpriv", $"--reuid={Name}", $"--regid={AccountForRoot.Value.Gid}", "--init-groups", "--"] : [];
 
@@ -45,7 +49,10 @@ public static partial class ServiceUser
         return path;
     }
 
-    /// <summary>Changes the current process from root to this user. Its children cannot become root again.</summary>
+    /// <summary>
+    /// Switches the current process from root to this user. <see cref="Revert"/> can undo the switch, but child
+    /// processes cannot become root again.
+    /// </summary>
     public static void Become()
     {
         var (name, uid, gid, home) = AccountForRoot.Value;
@@ -53,7 +60,7 @@ public static partial class ServiceUser
         Check(setresgid(gid, gid, gid), "setresgid");
         Check(setresuid(uid, uid, saved: 0), "setresuid");
 
-        // A change of user makes root the owner of /proc/self, which the runtime and the tests read.
+        // A change of user makes root the owner of /proc/self. Undo that, because the runtime and the tests read it.
         Check(prctl(PrSetDumpable, 1, 0, 0, 0), "prctl");
         Environment.SetEnvironmentVariable("HOME", home);
         Environment.SetEnvironmentVariable("USER", name);

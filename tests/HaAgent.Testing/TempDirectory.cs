@@ -1,11 +1,11 @@
 namespace HaAgent.Testing;
 
 /// <summary>
-/// A temporary directory for one test. <see cref="ServiceUser"/> owns it, and disposing it deletes it.
+/// A temporary directory for one test. The directory belongs to <see cref="ServiceUser"/> and is deleted on disposal.
 /// </summary>
 /// <remarks>
-/// It is created in <c>HAAGENT_TEST_ROOT</c>, which <c>build.sh</c> creates and later searches for leaked processes. If
-/// <c>HAAGENT_TEST_KEEP</c> is set, the directory is not deleted.
+/// The parent directory is <c>HAAGENT_TEST_ROOT</c>. <c>build.sh</c> creates that directory, and afterwards looks for
+/// leaked processes that run in it. If <c>HAAGENT_TEST_KEEP</c> is set, nothing is deleted.
 /// </remarks>
 public sealed class TempDirectory : IDisposable
 {
@@ -32,7 +32,7 @@ public sealed class TempDirectory : IDisposable
             : System.IO.Path.GetTempPath();
 
     /// <summary>Creates a directory with a random name.</summary>
-    /// <param name="label">A few letters that identify its purpose.</param>
+    /// <param name="label">A few letters that identify the directory's purpose.</param>
     /// <param name="withSpace">Whether to put a space and a quote into the name.</param>
     public static TempDirectory Create(string label, bool withSpace = false)
     {
@@ -44,7 +44,8 @@ public sealed class TempDirectory : IDisposable
     public string CreateSubdirectory(string name) => CreateIn(Path, name);
 
     /// <summary>
-    /// Creates a directory that <see cref="ServiceUser"/> owns in any parent directory, and returns its path.
+    /// Creates a directory in <paramref name="parent"/>, makes <see cref="ServiceUser"/> its owner, and returns its
+    /// path.
     /// </summary>
     public static string CreateIn(string parent, string name) =>
         ServiceUser.CreateDirectory(System.IO.Path.Combine(parent, name), OwnerWritesAllRead);

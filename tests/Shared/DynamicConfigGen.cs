@@ -2,7 +2,10 @@ using CsCheck;
 
 namespace HaAgent;
 
-/// <summary>Generates the JSON text of dynamic configurations: mostly valid, with some hostile values.</summary>
+/// <summary>
+/// Generates the JSON text of dynamic configurations for fuzz tests. The values are mostly valid, but some are
+/// malformed or extreme ("hostile").
+/// </summary>
 internal static class DynamicConfigGen
 {
     /// <summary>A valid document with a value other than the default in each section.</summary>
@@ -87,7 +90,7 @@ internal static class DynamicConfigGen
         ("create_replica_methods", Methods)
     );
 
-    /// <summary>Generates a JSON object, whose keys may repeat.</summary>
+    /// <summary>Generates a whole configuration as a JSON object. A key may occur more than once.</summary>
     public static Gen<string> Document { get; } =
         Mapping(
             ("ttl ttl loop_wait retry_timeout", Value("""1 3 5 10 "20" 30.5 3600 43199 86400""")),

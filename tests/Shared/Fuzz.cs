@@ -28,7 +28,8 @@ internal static class Fuzz
             }
             catch (Exception)
             {
-                // Sample begins with the failing input, and throws with the smallest one that it finds.
+                // CsCheck's Sample starts from the failing input, shrinks it, and throws with the smallest failing
+                // input.
                 generator.Sample(property, seed: state, iter: 1000, threads: 1);
                 throw;
             }

@@ -2,7 +2,10 @@ using CsCheck;
 
 namespace HaAgent;
 
-/// <summary>Generates nearly valid DCS records, JSON documents and dates that contain some hostile values.</summary>
+/// <summary>
+/// Generates DCS records, JSON documents and dates for fuzz tests. They are nearly valid, but contain some malformed or
+/// extreme ("hostile") values.
+/// </summary>
 internal static class HostileInput
 {
     /// <summary>Raw text, which need not be valid Unicode.</summary>
@@ -230,7 +233,10 @@ internal static class HostileInput
         return members.Select(text => $"{{{text.TrimStart(',')}}}");
     }
 
-    /// <summary>Usually generates the document, and sometimes its first half, another JSON value or raw text.</summary>
+    /// <summary>
+    /// Usually generates the document unchanged. Sometimes generates only its first half, another JSON value or raw
+    /// text instead.
+    /// </summary>
     public static Gen<string> Damaged(Gen<string> document) =>
         Gen.Frequency((12, document), (1, document.Select(text => text[..(text.Length / 2)])), (1, Value), (1, Text));
 

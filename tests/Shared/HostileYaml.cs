@@ -3,7 +3,10 @@ using CsCheck;
 
 namespace HaAgent;
 
-/// <summary>Generates local configurations that are valid except for a few hostile settings.</summary>
+/// <summary>
+/// Generates local configurations for fuzz tests. They are valid except for a few malformed or extreme ("hostile")
+/// settings.
+/// </summary>
 internal static class HostileYaml
 {
     /// <summary>The value that is used for every secret. No error message may contain it.</summary>
@@ -173,7 +176,9 @@ internal static class HostileYaml
     public static bool IsAddress(string name) =>
         AddressKeys.Any(key => name.EndsWith(key, StringComparison.OrdinalIgnoreCase));
 
-    /// <summary>Returns <paramref name="valid"/> as YAML with the changes. It modifies the argument.</summary>
+    /// <summary>
+    /// Applies the changes to <paramref name="valid"/>, which is modified, and returns the result as YAML.
+    /// </summary>
     public static string Render(JsonObject valid, (string Path, string Yaml)[] changes)
     {
         for (var i = 0; i < changes.Length; i++)

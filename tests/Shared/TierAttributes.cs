@@ -2,7 +2,10 @@ using Xunit.v3;
 
 namespace HaAgent;
 
-/// <summary>Adds an end-to-end test to the quick tier. Otherwise, only <c>test --all</c> runs it.</summary>
+/// <summary>
+/// Adds an end-to-end test to the quick tier, which <c>./build.sh test</c> runs. Without this attribute, the test needs
+/// <c>test --all</c>.
+/// </summary>
 [AttributeUsage(AttributeTargets.Class | AttributeTargets.Method)]
 internal sealed class QuickAttribute : Attribute, ITraitAttribute
 {

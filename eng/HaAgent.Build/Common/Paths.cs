@@ -20,13 +20,15 @@ internal static class Paths
             .Order(StringComparer.Ordinal)
             .Concat([Path.Join(Root, "global.json"), Path.Join(Root, ".editorconfig")]);
 
-    /// <summary>The executable that a Release build of a project in <c>tests</c> produces.</summary>
+    /// <summary>
+    /// Returns the path of the executable that a Release build of a project in <c>tests</c> produces.
+    /// </summary>
     public static string ProgramOf(string project, string? root = null) =>
         Path.Join(root ?? Root, "tests", project, "bin/Release/net10.0", project);
 
     public static string Relative(string path) => Path.GetRelativePath(Root, path);
 
-    /// <summary>All files below these directories of the repository, except build output.</summary>
+    /// <summary>Returns all files below these directories of the repository, except build output.</summary>
     public static IEnumerable<string> SourceFiles(params string[] directories) =>
         directories
             .SelectMany(name => Directory.EnumerateFiles(Path.Join(Root, name), "*", SearchOption.AllDirectories))

@@ -3,7 +3,9 @@ using HaAgent.Build.Processes;
 
 namespace HaAgent.Build.Compilation;
 
-/// <summary>Runs the .NET SDK. All commands of one instance share a compiler server, which disposal stops.</summary>
+/// <summary>
+/// Runs the .NET SDK. All commands of one instance share a compiler server, which is stopped on disposal.
+/// </summary>
 /// <param name="idlePriority">Whether the commands get only the CPU time that other processes leave unused.</param>
 internal sealed class DotNet(bool idlePriority = false) : IAsyncDisposable
 {
@@ -12,7 +14,8 @@ internal sealed class DotNet(bool idlePriority = false) : IAsyncDisposable
 
     private readonly ProcessScope _scope = new();
 
-    // A private compiler server runs at the priority of its commands, and stopping it disturbs no other build.
+    // Each instance has its own compiler server. That server runs at the same priority as the commands, and can be
+    // stopped without disturbing other builds.
     private readonly string _compilerId = $"haagent-csc-{Guid.NewGuid():N}";
 
     /// <summary>Builds a project, or the solution, in the Release configuration.</summary>
@@ -33,10 +36,11 @@ internal sealed class DotNet(bool idlePriority = false) : IAsyncDisposable
                 "--self-contained",
                 "--output",
                 output,
-                // Separate intermediate files, so that this build and the ordinary one do not invalidate each other.
+                // Use separate intermediate files, so that the native build and the ordinary build do not invalidate
+                // each other.
                 "--artifacts-path",
                 Path.Join(Paths.Artifacts, "native"),
-                // The committed lock files do not list the native compiler.
+                // Use a temporary lock file, because the committed ones do not list the native compiler.
                 "-p:NuGetLockFilePath=obj/publish.lock.json",
                 "-p:PublishAot=true",
                 "-p:IlcTreatWarningsAsErrors=false",

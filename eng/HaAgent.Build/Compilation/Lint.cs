@@ -3,7 +3,7 @@ using HaAgent.Build.Processes;
 
 namespace HaAgent.Build.Compilation;
 
-/// <summary>Formats the C# sources, and checks them and the shell scripts.</summary>
+/// <summary>Formats the C# sources, checks their formatting, and runs ShellCheck on the shell scripts.</summary>
 internal static class Lint
 {
     private static readonly string[] RestoreTools = ["tool", "restore"];
@@ -16,6 +16,7 @@ internal static class Lint
         await dotnet.RunAsync(["csharpier", "format", "."], cancellation);
     }
 
+    /// <summary>Checks the shell scripts and the formatting without changing any file.</summary>
     /// <exception cref="BuildException">A file is not formatted, or ShellCheck reported a problem.</exception>
     public static async Task CheckAsync(CancellationToken cancellation)
     {

@@ -20,8 +20,8 @@ internal static class NativePrograms
     ];
 
     /// <summary>
-    /// Compiles the executables unless they were built from the current sources. A new commit changes the version
-    /// number but does not cause a compilation.
+    /// Compiles the executables unless they were built from the current sources. A new commit alone does not cause a
+    /// compilation, although it changes the version number.
     /// </summary>
     public static async Task EnsureCurrentAsync(bool idlePriority, CancellationToken cancellation)
     {

@@ -4,9 +4,9 @@ using HaAgent.Build.Common;
 
 namespace HaAgent.Build.Mutation;
 
-/// <summary>A deliberate fault in the product that the simulator must detect. See <c>eng/mutants.txt</c>.</summary>
+/// <summary>A deliberate bug in the product that the simulator must detect. See <c>eng/mutants.txt</c>.</summary>
 /// <param name="Invariants">The comma-separated invariants whose violation counts as detection.</param>
-/// <param name="Seed">A seed that has detected the fault before. Null if none is recorded.</param>
+/// <param name="Seed">A simulation seed that has detected the bug before, or null if none is recorded.</param>
 internal sealed record Mutant(string Name, IReadOnlyList<LineEdit> Edits, string Invariants, int? Seed)
 {
     public static IReadOnlyList<Mutant> ReadAll()
@@ -40,9 +40,10 @@ internal sealed record Mutant(string Name, IReadOnlyList<LineEdit> Edits, string
 
 /// <summary>The replacement of one source line, which the formatter may have wrapped over several lines.</summary>
 /// <param name="File">A path relative to the root of the repository.</param>
-/// <param name="Line">The line. White space is ignored.</param>
+/// <param name="Line">The line to replace. White space is ignored in the comparison.</param>
 internal sealed record LineEdit(string File, string Line, string Replacement)
 {
+    /// <summary>Returns the source with the line replaced.</summary>
     /// <exception cref="BuildException">The source does not contain the line exactly once.</exception>
     public string ApplyTo(string source)
     {

@@ -8,7 +8,10 @@ using HaAgent.Build.Testing;
 
 namespace HaAgent.Build.Mutation;
 
-/// <summary>Builds each mutant in a copy of the sources, and checks that a seed from 1 to 1,000 detects it.</summary>
+/// <summary>
+/// Builds each mutant (a deliberate bug) in a copy of the sources, and checks that the simulator detects it with some
+/// seed from 1 to 1,000.
+/// </summary>
 internal sealed partial class MutationRunner(bool idlePriority, CancellationToken cancellation)
 {
     private const int Histories = 1000;
@@ -17,6 +20,7 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
     private static readonly string Tree = Path.Join(Paths.Artifacts, "mutants");
     private static readonly string Project = Path.Join(Tree, "tests", Simulator);
 
+    /// <summary>Tests the mutants and adds the outcomes to the summary.</summary>
     /// <param name="names">The mutants to test. Empty selects all.</param>
     /// <exception cref="BuildException">A name is unknown.</exception>
     public async Task RunAsync(IReadOnlyList<string> names, TestSummary summary)
@@ -97,7 +101,8 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
         }
         finally
         {
-            // Write the files instead of copying them: the next build needs a newer modification time.
+            // Restore the original files. Write them instead of copying them, because the next build needs a newer
+            // modification time.
             foreach (var edit in mutant.Edits)
             {
                 File.WriteAllText(Path.Join(Tree, edit.File), File.ReadAllText(Path.Join(Paths.Root, edit.File)));
@@ -105,8 +110,8 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
         }
     }
 
-    /// <returns>A seed that detects the mutant.</returns>
-    /// <exception cref="BuildException">No seed detects it.</exception>
+    /// <summary>Returns a seed that detects the mutant.</summary>
+    /// <exception cref="BuildException">No seed detects the mutant.</exception>
     private async Task<int> DetectAsync(Mutant mutant)
     {
         // The recorded seed usually still detects the mutant, which avoids the search.
@@ -116,7 +121,9 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
             ?? throw new BuildException($"None of {Histories} histories violated any of: {mutant.Invariants}.");
     }
 
-    /// <returns>A seed whose history violates one of the invariants of the mutant, or null.</returns>
+    /// <summary>
+    /// Simulates a range of seeds. Returns a seed that violates one of the mutant's invariants, or null.
+    /// </summary>
     /// <exception cref="BuildException">The simulator failed without reporting a violation.</exception>
     private async Task<int?> FindSeedAsync(Mutant mutant, int first, int count)
     {

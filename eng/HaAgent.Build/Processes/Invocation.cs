@@ -11,7 +11,7 @@ internal sealed record Invocation(string Program, IReadOnlyList<string> Argument
 
     public string WorkingDirectory { get; init; } = Paths.Root;
 
-    /// <summary>The file that receives standard output and standard error. Null selects the console.</summary>
+    /// <summary>The file that receives standard output and standard error. If null, they go to the console.</summary>
     public string? LogFile { get; init; }
 
     /// <summary>Whether the program gets only the CPU time that other processes leave unused.</summary>

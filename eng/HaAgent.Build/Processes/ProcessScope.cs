@@ -5,7 +5,7 @@ namespace HaAgent.Build.Processes;
 
 /// <summary>
 /// A temporary directory and the processes that use it. Disposal kills every process that was started in the scope,
-/// including daemons that have left their parent, and removes the directory.
+/// including detached daemons, and removes the directory.
 /// </summary>
 internal sealed class ProcessScope : IAsyncDisposable
 {
@@ -17,26 +17,31 @@ internal sealed class ProcessScope : IAsyncDisposable
     private const UnixFileMode ModeOfTmp = (UnixFileMode)0b1_111_111_111; // 1777
     private const long RequiredMemoryBytes = 4L << 30;
 
-    // With sched_autogroup_enabled, Linux divides CPU time between sessions first, so the session is deprioritized too.
+    // With sched_autogroup_enabled, Linux divides CPU time between sessions first, so lower the priority of the session
+    // as well as that of the process.
     private const string SetIdlePriority = "{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec chrt --idle 0 \"$@\"";
 
-    // A file instead of a pipe: a daemon that inherits a pipe would keep it open after the program has exited.
+    // Use a file instead of a pipe, because a daemon that inherits a pipe would keep it open after the program has
+    // exited.
     private const string RedirectToFile = "exec \"$@\" >\"$0\" 2>&1";
 
     private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(30);
 
     private readonly string _id = Guid.NewGuid().ToString("N")[..8];
 
+    /// <summary>Creates the directory.</summary>
     /// <param name="inMemory">Whether to put the directory on tmpfs, if a suitable one is mounted.</param>
     public ProcessScope(bool inMemory = false)
     {
-        // Not TMPDIR: the postgres user needs access, and the path of a Unix socket is limited to 107 bytes.
+        // Do not use TMPDIR: the postgres user needs access, and the path of a Unix socket is limited to 107 bytes.
         Directory = Path.Join(inMemory && IsMemoryFileSystemUsable() ? MemoryFileSystem : "/tmp", $"haagent-{_id}");
         System.IO.Directory.CreateDirectory(Directory);
         File.SetUnixFileMode(Directory, ModeOfTmp);
     }
 
-    /// <summary>Writable by all users. Programs find it in <c>HAAGENT_TEST_ROOT</c>.</summary>
+    /// <summary>
+    /// The temporary directory, which all users can write to. Programs get its path from <c>HAAGENT_TEST_ROOT</c>.
+    /// </summary>
     public string Directory { get; }
 
     /// <summary>Runs a program until it exits. After a timeout or a cancellation, the program gets SIGTERM.</summary>
@@ -61,7 +66,7 @@ internal sealed class ProcessScope : IAsyncDisposable
         return stop.IsCancellationRequested ? TimedOut : (await execution).ExitCode;
     }
 
-    /// <summary>Runs a program and shows its output only if it fails.</summary>
+    /// <summary>Runs a program and shows its output only if the program fails.</summary>
     /// <returns>Standard output and standard error.</returns>
     /// <exception cref="BuildException">The exit code is not zero. The message ends with the output.</exception>
     public async Task<string> RunQuietlyAsync(Invocation invocation, CancellationToken cancellation)
@@ -122,8 +127,9 @@ internal sealed class ProcessScope : IAsyncDisposable
         string[] priority = invocation.IdlePriority ? ["sh", "-c", SetIdlePriority, "sh"] : [];
         var environment = invocation.Environment.Add(MarkerVariable, _id).Add("HAAGENT_TEST_ROOT", Directory);
 
-        // In a session of its own, the program does not receive Ctrl-C from the terminal, and is stopped in order.
-        // The signals are reset because a background job of a shell ignores SIGINT and SIGQUIT, as would its children.
+        // The program gets its own session, so that Ctrl-C does not reach it directly and this class can stop it
+        // cleanly. The signal handlers are reset because a background job of a shell ignores SIGINT and SIGQUIT, and
+        // its children would inherit that.
         string[] resetSignals = ["env", "--default-signal"];
         return Cli.Wrap("setsid")
             .WithArguments([.. resetSignals, .. redirect, .. priority, invocation.Program, .. invocation.Arguments])
@@ -134,7 +140,8 @@ internal sealed class ProcessScope : IAsyncDisposable
             .WithValidation(CommandResultValidation.None);
     }
 
-    // PostgreSQL is found by its working directory: it runs with a clean environment and overwrites it with its title.
+    // PostgreSQL must be found by its working directory, because it does not have the marker variable. It starts with a
+    // clean environment and then overwrites that memory with its process title.
     private List<int> FindProcesses() =>
         [
             .. ProcessTable

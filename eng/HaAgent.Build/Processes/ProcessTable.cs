@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 
 namespace HaAgent.Build.Processes;
 
-/// <summary>Reads <c>/proc</c> and sends signals. An exited or inaccessible process reads as empty.</summary>
+/// <summary>Reads <c>/proc</c> and sends signals. The values of an exited or inaccessible process are empty.</summary>
 internal static class ProcessTable
 {
     private const int SigKill = 9;
@@ -16,7 +16,7 @@ internal static class ProcessTable
             .Where(name => name.All(char.IsAsciiDigit))
             .Select(name => int.Parse(name, CultureInfo.InvariantCulture));
 
-    /// <summary>The initial environment, as <c>NAME=value</c> strings.</summary>
+    /// <summary>Returns the initial environment of a process, as <c>NAME=value</c> strings.</summary>
     public static string[] Environment(int id) => Read(() => File.ReadAllText($"/proc/{id}/environ")).Split('\0');
 
     public static string WorkingDirectory(int id) => Read(() => new FileInfo($"/proc/{id}/cwd").LinkTarget);

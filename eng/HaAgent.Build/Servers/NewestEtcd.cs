@@ -9,8 +9,10 @@ internal static class NewestEtcd
     private const string Keyring = "/usr/share/keyrings/debian-archive-keyring.gpg";
     private const string Source = $"deb [signed-by={Keyring}] http://deb.debian.org/debian sid main\n";
 
-    /// <summary>Unpacks etcd and etcdctl into the directory of the scope.</summary>
-    /// <exception cref="BuildException">The download failed, or the program does not run on this system.</exception>
+    /// <summary>Unpacks etcd and etcdctl into the temporary directory of <paramref name="scope"/>.</summary>
+    /// <exception cref="BuildException">
+    /// The download failed, or the downloaded etcd does not run on this system.
+    /// </exception>
     public static async Task<ServerInstallation> UnpackAsync(ProcessScope scope, CancellationToken cancellation)
     {
         if (!File.Exists(Keyring))

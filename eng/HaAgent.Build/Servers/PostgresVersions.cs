@@ -6,7 +6,9 @@ namespace HaAgent.Build.Servers;
 /// <summary>Provides the supported major versions of PostgreSQL.</summary>
 internal static class PostgresVersions
 {
-    /// <summary>Outside of the repository, because the postgres user must be able to read it.</summary>
+    /// <summary>
+    /// The download directory. It is outside the repository, because the postgres user must be able to read it.
+    /// </summary>
     private static readonly string Downloads = $"/var/tmp/haagent-postgresql-{Environment.UserName}";
 
     public static IReadOnlyList<int> Supported { get; } = [13, 14, 15, 16, 17, 18];

@@ -1,6 +1,8 @@
 namespace HaAgent.Build.Testing;
 
-/// <summary>End-to-end tests with the long durations and counts that produce the figures in docs/safety.md.</summary>
+/// <summary>
+/// Long-running configurations of the end-to-end tests, which produce the measurements in docs/safety.md.
+/// </summary>
 internal static class SoakSuites
 {
     public static TestSuite Renewals { get; } =

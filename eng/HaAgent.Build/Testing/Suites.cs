@@ -2,7 +2,7 @@ using HaAgent.Build.Compilation;
 
 namespace HaAgent.Build.Testing;
 
-/// <summary>The test suites. Each runs all of its tests unless it is passed through <see cref="QuickTier"/>.</summary>
+/// <summary>The test suites. Each runs all of its tests unless <see cref="QuickTier"/> filters it.</summary>
 /// <remarks>The <c>xunit.runner.json</c> of each project sets how many of its tests run in parallel.</remarks>
 internal static class Suites
 {
@@ -26,10 +26,14 @@ internal static class Suites
 
     public static IReadOnlyList<TestSuite> IntegrationTests { get; } = [Dcs, Postgres];
 
-    /// <summary>Runs the programs of the ordinary build, which saves the minutes of the native compilation.</summary>
+    /// <summary>
+    /// The end-to-end tests with the managed executables, which saves several minutes of native compilation.
+    /// </summary>
     public static TestSuite EndToEnd { get; } = new("HaAgent.EndToEnd.Tests") { InMemory = true };
 
-    /// <summary>Runs the programs as they are deployed: compiled to native code, with their data on a disk.</summary>
+    /// <summary>
+    /// The end-to-end tests with the executables as deployed: compiled to native code, with their data on a disk.
+    /// </summary>
     public static TestSuite NativeEndToEnd { get; } =
         new(EndToEnd.Project)
         {
@@ -64,19 +68,19 @@ internal static class Suites
             "*.NewClusterTests"
         );
 
-    /// <summary>100 random histories, and each scripted scenario with one seed.</summary>
+    /// <summary>Runs 100 random histories (seeded simulations), and each scripted scenario with one seed.</summary>
     public static TestSuite Simulation { get; } =
         new TestSuite("HaAgent.Simulation.Tests") { Timeout = TimeSpan.FromHours(1) }.WithVariable(
             "DOTNET_GCgen0size",
             "4000000"
-        ); // 64 MB: the simulator allocates at a high rate
+        ); // hexadecimal for 64 MB, because the simulator allocates at a high rate
 
     public static TestSuite ShortSimulation { get; } = Simulation.WithVariable("HAAGENT_SIM_HISTORIES", "3");
 
     public static TestSuite FullSimulation { get; } =
         Simulation.WithVariable("HAAGENT_SIM_HISTORIES", "1000").WithVariable("HAAGENT_SIM_SEEDS", $"{int.MaxValue}");
 
-    /// <summary>Runs each fuzz property of a suite with 4,000 inputs in place of 150.</summary>
+    /// <summary>Returns a suite that runs each fuzz property with 4,000 inputs instead of 150.</summary>
     public static TestSuite WithFullFuzzing(TestSuite suite) => suite.WithVariable("HAAGENT_FUZZ_INPUTS", "4000");
 
     /// <summary>Selects the quick tier: end-to-end tests marked [Quick], and other tests not marked [Slow].</summary>

@@ -9,8 +9,8 @@ namespace HaAgent.Build.Testing;
 /// <summary>Runs suites and adds their outcomes to a summary. A failed test does not cause an exception.</summary>
 internal sealed class TestRunner(TestSummary summary, CancellationToken cancellation)
 {
-    // By default the runtime postpones optimization for as long as new methods are being compiled, which in a test run
-    // is always. With these settings it optimizes a method as soon as that has been called 0x400 times.
+    // By default, the runtime postpones optimization while new methods are still being compiled, and in a test run that
+    // never ends. With these settings, a method is optimized as soon as it has been called 0x400 times.
     private static readonly ImmutableDictionary<string, string> RuntimeSettings =
     [
         new("DOTNET_TC_CallCountingDelayMs", "0"),
@@ -28,8 +28,10 @@ internal sealed class TestRunner(TestSummary summary, CancellationToken cancella
         }
     }
 
-    /// <summary>Explains why a suite has failed if its report does not show that. Otherwise returns null.</summary>
-    /// <param name="reported">Null if the report is missing or incomplete.</param>
+    /// <summary>
+    /// Returns the cause of a failure that the suite's report does not show, such as a timeout, or null.
+    /// </summary>
+    /// <param name="reported">The outcomes in the report, or null if the report is missing or incomplete.</param>
     public static string? FindAbnormalEnd(TestSuite suite, int exitCode, IReadOnlyList<TestOutcome>? reported)
     {
         if (exitCode == ProcessScope.TimedOut)
@@ -50,7 +52,7 @@ internal sealed class TestRunner(TestSummary summary, CancellationToken cancella
         return reported.Count == 0 && !suite.MayBeEmpty ? "The suite ran no test." : null;
     }
 
-    /// <returns>The number of outcomes.</returns>
+    /// <summary>Runs one suite and returns the number of its outcomes.</summary>
     private async Task<int> RunSuiteAsync(TestSuite suite)
     {
         var stopwatch = Stopwatch.StartNew();

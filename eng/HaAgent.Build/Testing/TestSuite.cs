@@ -21,10 +21,14 @@ internal sealed record TestSuite(string Project)
     /// <summary>Whether the suite gets only the CPU time that other processes leave unused.</summary>
     public bool IdlePriority { get; init; }
 
-    /// <summary>Whether a filter may match no test, because it is meant for another suite of the same run.</summary>
+    /// <summary>
+    /// Whether it is acceptable that no test matches the filter, which may be meant for another suite.
+    /// </summary>
     public bool MayBeEmpty { get; init; }
 
-    /// <summary>Whether to print the figures that the tests measure. They are always in the results.</summary>
+    /// <summary>
+    /// Whether to print the measurements of the tests. They are always saved in the results directory.
+    /// </summary>
     public bool PrintsMeasurements { get; init; }
 
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(15);
@@ -41,7 +45,9 @@ internal sealed record TestSuite(string Project)
             Environment = Environment.SetItem(name, value),
         };
 
-    /// <summary>Puts a server's executables at the front of <c>PATH</c>, and adds its name to the suite's.</summary>
+    /// <summary>
+    /// Puts a server's executables at the front of <c>PATH</c>, and appends the server's name to the suite's name.
+    /// </summary>
     public TestSuite WithServer(ServerInstallation server) =>
         this with
         {

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 
 namespace HaAgent.Build.Testing;
 
-/// <summary>Collects the outcomes of a whole run. Suites may add to it concurrently.</summary>
+/// <summary>Collects the outcomes of a whole run. Several suites may add their outcomes concurrently.</summary>
 internal sealed class TestSummary(TextWriter output)
 {
     private const int SlowestCount = 10;
@@ -24,7 +24,9 @@ internal sealed class TestSummary(TextWriter output)
 
     public void Add(TestOutcome outcome) => _outcomes.Enqueue(outcome);
 
-    /// <summary>Prints the slowest, skipped and failed tests, and last <c>N passed, N failed, N skipped</c>.</summary>
+    /// <summary>
+    /// Prints the slowest, skipped and failed tests, followed by the line <c>N passed, N failed, N skipped</c>.
+    /// </summary>
     /// <returns>The exit code: 0 if nothing failed, otherwise 1.</returns>
     public int Print()
     {

@@ -6,6 +6,7 @@ namespace HaAgent.Build.Testing;
 /// <summary>Reads a report in the xUnit.net v2 XML format (https://xunit.net/docs/format-xml-v2).</summary>
 internal static partial class XunitReport
 {
+    /// <summary>Parses a report.</summary>
     /// <returns>
     /// One outcome for each test that ran or was skipped, and a failure for each error outside of a test, such as an
     /// exception in the cleanup of a fixture. Explicit tests that were not selected are omitted.
@@ -45,7 +46,7 @@ internal static partial class XunitReport
     private static string Unescape(string? text) =>
         EscapeSequence().Replace(text ?? "", match => Regex.Unescape(match.Value));
 
-    /// <summary>The report uses C escapes in addition to those of XML.</summary>
+    /// <summary>Matches the C escapes that the report uses in addition to those of XML.</summary>
     [GeneratedRegex("""\\[\\"nrt]""")]
     private static partial Regex EscapeSequence();
 }

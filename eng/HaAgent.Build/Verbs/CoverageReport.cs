@@ -13,7 +13,8 @@ internal static class CoverageReport
         + "Include=[HaAgent.Configuration]*,[HaAgent.Core]*,[HaAgent.Dcs]*,[HaAgent.Guard]*,[HaAgent.Postgres]*,"
         + "[haagent]*,[haagentctl]*;ExcludeByFile=**/obj/**";
 
-    /// <returns>The exit code of the tests. The report is written even if a test fails.</returns>
+    /// <summary>Runs the tests and writes the report, even if a test fails.</summary>
+    /// <returns>The exit code of the tests.</returns>
     public static async Task<int> WriteAsync(CancellationToken cancellation)
     {
         var report = Path.Join(Paths.Artifacts, "coverage");
@@ -41,7 +42,7 @@ internal static class CoverageReport
             results,
         ];
 
-        // Instrumented code simulates slowly, so only a few random histories are run.
+        // Instrumented code is slow, so run only a few random simulations.
         var invocation = new Invocation("dotnet", test) { Environment = [new("HAAGENT_SIM_HISTORIES", "10")] };
         var exitCode = await scope.RunAsync(invocation, cancellation);
 

@@ -8,7 +8,9 @@ namespace HaAgent.Build.Verbs;
 /// <summary>The verbs that build one program and run it on the console. Each returns the exit code.</summary>
 internal sealed class ProgramVerbs(CancellationToken cancellation)
 {
-    /// <summary>From this many histories on, the faster native simulator makes up for its compilation.</summary>
+    /// <summary>
+    /// With at least this many simulation runs, the speed of the native simulator makes up for its compilation time.
+    /// </summary>
     private const int NativeSimulationThreshold = 1000;
 
     public async Task<int> DemoAsync(bool failover)

@@ -41,7 +41,8 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
         return await BuildAndRunAsync([Suites.Dcs.WithServer(etcd)], selection);
     }
 
-    /// <param name="majors">Empty selects all supported versions.</param>
+    /// <summary>Runs the tests that depend on the PostgreSQL version against each of the given versions.</summary>
+    /// <param name="majors">The major versions. Empty selects all supported versions.</param>
     public async Task<int> PostgresAsync(IReadOnlyList<int> majors)
     {
         await DotNet.BuildAsync(Paths.Solution, cancellation);
@@ -81,7 +82,10 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
         }
     }
 
-    /// <summary>A variable makes the test that verifies a generated file write that file instead.</summary>
+    /// <summary>
+    /// Regenerates a file by running the test that normally verifies it. An environment variable in
+    /// <paramref name="suite"/> makes that test write the file instead.
+    /// </summary>
     private Task<int> RegenerateAsync(TestSuite suite, string testClass) =>
         BuildAndRunAsync([suite], new TestSelection([testClass], Repetitions: 1));
 
@@ -102,7 +106,8 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
         var runner = new TestRunner(_summary, cancellation);
         for (var run = 1; run <= selection.Repetitions; run++)
         {
-            // Each repetition has its own directory for results, so that it keeps the logs of an earlier failure.
+            // Each repetition has its own results directory, so that the logs of an earlier failure are not
+            // overwritten.
             var suffix = selection.Repetitions > 1 ? $"-{run}" : "";
             await runner.RunAsync(filtered.Select(suite => suite with { Name = suite.Name + suffix }));
         }

@@ -11,9 +11,9 @@ namespace HaAgent.Build.Verbs;
 
 /// <summary>The verbs <c>check</c>, <c>test</c> and <c>test --all</c>, each defined as a graph of steps.</summary>
 /// <remarks>
-/// Tests with real servers mostly wait, and they fail if the servers are starved of CPU time. So they run one step at a
-/// time, while the CPU-bound steps run beside them at idle priority. Bullseye runs at most one step per core, so the
-/// graphs have two branches. See docs/adr/0026-test-tiers.md.
+/// Tests with real servers mostly wait, and they fail if the servers are starved of CPU time. So those steps run one at
+/// a time, while the CPU-bound steps run beside them at idle priority. The graphs have only these two branches, because
+/// Bullseye, which executes them, runs at most one step per core. See docs/adr/0026-test-tiers.md.
 /// </remarks>
 internal sealed class TierVerbs
 {
@@ -93,7 +93,10 @@ internal sealed class TierVerbs
         }
     }
 
-    /// <summary>These servers are optional, so a failed download is a failure only in CI.</summary>
+    /// <summary>
+    /// Waits for the download of an optional server. If it fails, records a skip and returns null, except in CI, where
+    /// the failure is thrown.
+    /// </summary>
     private async Task<ServerInstallation?> TryDownloadAsync(string name, Task<ServerInstallation> download)
     {
         try
@@ -135,7 +138,7 @@ internal sealed class TierVerbs
         Paths.DeleteDirectory(Paths.TestResults);
         try
         {
-            // Bullseye's own output is discarded: it would call a step with failed tests successful.
+            // Discard Bullseye's own output, because it would report a step with failed tests as successful.
             await _steps.RunWithoutExitingAsync(_names, new Options { Parallel = true }, outputWriter: TextWriter.Null);
         }
         catch (TargetFailedException)

@@ -5,8 +5,10 @@ using HaAgent.Simulation.Etcd;
 
 namespace HaAgent.Simulation.Agents;
 
-/// <summary>Wraps the real DCS client and reports each write that it returns to the agent as refused.</summary>
-/// <param name="inner">The real client. This object disposes it.</param>
+/// <summary>
+/// Wraps the real DCS client. Invokes a callback whenever the client reports a write or a lease request as refused.
+/// </summary>
+/// <param name="inner">The real client, which this object disposes.</param>
 /// <param name="self">The name of the local member.</param>
 /// <param name="onRefused">
 /// Receives the key name, whether the write was a delete, and the call that was refused.

@@ -94,6 +94,10 @@ internal sealed class SimAgent
     /// <summary>The exception that terminated the agent, if any.</summary>
     public Exception? UnhandledException { get; private set; }
 
+    /// <summary>
+    /// The stack trace of a post to the event loop from another thread, which would break determinism. Null if there
+    /// was none.
+    /// </summary>
     public string? ForeignPostStackTrace => _loopContext.ForeignPostStackTrace;
 
     /// <summary>Called between any two steps of the event loop.</summary>
@@ -112,7 +116,7 @@ internal sealed class SimAgent
     /// <summary>Raised when the agent exits without being killed.</summary>
     public event Action? Exited;
 
-    /// <summary>True once the agent has received a shutdown request. The shutdown itself may take long.</summary>
+    /// <summary>True once the agent has received a shutdown request. The shutdown may still be in progress.</summary>
     public bool IsShutdownRequested { get; private set; }
 
     public void RequestShutdown() =>
@@ -208,7 +212,7 @@ internal sealed class SimAgent
             _environment.GetDirectory().DynamicConfig = settings.DynamicJson;
         }
 
-        // The code that writes postgresql.conf sees a change of the mode immediately.
+        // The code that writes postgresql.conf sees a change of synchronous_mode immediately.
         _environment.GetDirectory().IsSynchronous = settings.Current.Sync.IsOn;
     }
 

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Simulation.Agents;
 
-/// <summary>Sends the agent's log to the simulation log. A message is formatted only if it is needed.</summary>
+/// <summary>Sends the agent's log to the simulation log. Messages are formatted lazily.</summary>
 internal sealed class SimLoggerFactory(SimLog log, string node) : ILoggerFactory
 {
     public ILogger CreateLogger(string categoryName) => new NodeLogger(log, node);

@@ -4,7 +4,10 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Agents;
 
-/// <summary>The file that holds a node's failsafe promise. It survives agent restarts and reboots.</summary>
+/// <summary>
+/// The file that holds a node's failsafe promise: the promise not to take over from the leader for a time. The file
+/// survives agent restarts and reboots.
+/// </summary>
 internal sealed class SimPromiseFile(SimHost host)
 {
     /// <summary>The promise on disk, or null if there is none.</summary>
@@ -16,7 +19,7 @@ internal sealed class SimPromiseFile(SimHost host)
             ? host.ToSimulationTime(promise.Until - new Instant(host.Boottime))
             : TimeSpan.MinValue / 2;
 
-    /// <summary>Opens the file for one agent. A save is lost if the agent is killed before it completes.</summary>
+    /// <summary>Opens the file for one agent. If the agent is killed during a save, the save is lost.</summary>
     public IPromiseFile Open(SimProcess agent, TimeProvider clock) => new OpenFile(this, agent, clock);
 
     private sealed class OpenFile(SimPromiseFile file, SimProcess agent, TimeProvider clock) : IPromiseFile

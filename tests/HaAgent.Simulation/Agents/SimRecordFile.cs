@@ -5,7 +5,10 @@ using HaAgent.Simulation.Postgres;
 
 namespace HaAgent.Simulation.Agents;
 
-/// <summary>The node record file. It survives agent restarts, reboots and the loss of the data directory.</summary>
+/// <summary>
+/// The file that holds the node record, in which the agent remembers its WAL position and the state of the DCS. The
+/// file survives agent restarts, reboots and the loss of the data directory.
+/// </summary>
 internal sealed class SimRecordFile(SimServerFaults disk)
 {
     private static readonly TimeSpan DiskPollInterval = TimeSpan.FromMilliseconds(100);
@@ -13,7 +16,7 @@ internal sealed class SimRecordFile(SimServerFaults disk)
     /// <summary>The record on disk, or null if there is no file.</summary>
     public NodeRecord? Saved { get; set; }
 
-    /// <summary>Opens the file for one agent. A save is lost if the agent is killed before it completes.</summary>
+    /// <summary>Opens the file for one agent. If the agent is killed during a save, the save is lost.</summary>
     public INodeRecordFile Open(SimProcess agent, TimeProvider clock) => new OpenFile(this, disk, agent, clock);
 
     private sealed class OpenFile(SimRecordFile file, SimServerFaults disk, SimProcess agent, TimeProvider clock)

@@ -8,7 +8,7 @@ internal sealed class AvailabilityChecker(SimCluster cluster)
     private readonly Dictionary<SimNode, TimeSpan> _lastStalledAt = [];
     private bool _areStopsForbidden;
 
-    /// <summary>How long after its end a fault can still have an effect, such as a lease expiry.</summary>
+    /// <summary>How long after a fault has ended it can still have an effect, such as a lease expiry.</summary>
     private TimeSpan FaultEffectDelay => TimeSpan.FromSeconds(cluster.Timing.Ttl + 45);
 
     /// <summary>The time after which any stop of a primary is a violation.</summary>
@@ -39,7 +39,7 @@ internal sealed class AvailabilityChecker(SimCluster cluster)
         }
     }
 
-    /// <summary>The lease guard may fire only if the agent or its server was recently stalled.</summary>
+    /// <summary>Reports a violation unless the node's agent or server was recently stalled.</summary>
     public void OnGuardFired(SimNode node)
     {
         var stalledAt = _lastStalledAt.GetValueOrDefault(node, TimeSpan.MinValue / 2);
@@ -49,6 +49,7 @@ internal sealed class AvailabilityChecker(SimCluster cluster)
         }
     }
 
+    /// <summary>Reports a violation if no recent fault or operator request explains the stop.</summary>
     /// <param name="description">The shutdown mode and its originator, for the violation message.</param>
     public void OnPrimaryStopped(SimNode node, string description)
     {

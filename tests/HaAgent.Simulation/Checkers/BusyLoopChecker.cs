@@ -7,8 +7,8 @@ namespace HaAgent.Simulation.Checkers;
 /// Checks that no agent repeats an action without a delay, which would overload the disk, the DCS or the primary.
 /// </summary>
 /// <remarks>
-/// A loop that waits for I/O in each round causes few simulation events, so this class counts the actions that an agent
-/// starts. The limits are about twice the highest counts in correct histories.
+/// A busy loop that waits for I/O causes too few simulation events to stand out, so this class counts the agent's
+/// actions instead. The limits are about twice the highest counts in simulation runs without a violation.
 /// </remarks>
 internal sealed class BusyLoopChecker(SimCluster cluster)
 {
@@ -19,7 +19,7 @@ internal sealed class BusyLoopChecker(SimCluster cluster)
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(3);
 
     /// <summary>The maximum count per node within <see cref="Window"/>, by event id.</summary>
-    /// <remarks>The HA loop sleeps for at least 5 ms even when work is due.</remarks>
+    /// <remarks>The HA loop sleeps for at least 5 ms between iterations, so at most 600 fit into the window.</remarks>
     private static readonly ImmutableDictionary<int, (int MaxCount, string Description)> Limits = new Dictionary<
         int,
         (int, string)

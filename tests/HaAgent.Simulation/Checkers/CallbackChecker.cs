@@ -8,7 +8,7 @@ using HaAgent.Simulation.Cluster;
 namespace HaAgent.Simulation.Checkers;
 
 /// <summary>
-/// Checks that the callback scripts run exactly once for each change of role or postmaster that the agent publishes.
+/// Checks that a callback script runs exactly once each time the agent publishes a new role or a new postmaster.
 /// </summary>
 internal sealed class CallbackChecker(SimCluster cluster)
 {
@@ -39,7 +39,7 @@ internal sealed class CallbackChecker(SimCluster cluster)
         }
     }
 
-    /// <summary>Compares the status that an iteration published with the callback that it ran.</summary>
+    /// <summary>Compares the status that an iteration published with the callback that the iteration ran.</summary>
     public void OnIterationCompleted(SimNode node, NodeStatus status)
     {
         CheckCount++;
@@ -68,7 +68,9 @@ internal sealed class CallbackChecker(SimCluster cluster)
         }
     }
 
-    /// <summary>Returns null if the status shows no role that requires a callback.</summary>
+    /// <summary>
+    /// Returns the role that a callback must report for this status, or null if no callback is required.
+    /// </summary>
     private static PostgresRole? GetPublishedRole(NodeStatus status) =>
         status switch
         {

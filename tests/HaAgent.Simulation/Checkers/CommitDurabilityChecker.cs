@@ -5,8 +5,8 @@ namespace HaAgent.Simulation.Checkers;
 /// <summary>A commit that was acknowledged to a client.</summary>
 /// <param name="Id">A unique identifier.</param>
 /// <param name="IsSynchronous">
-/// True if the required synchronous standbys had confirmed the commit. An asynchronous commit may be lost in a
-/// failover. This includes commits made while a non-strict synchronous mode had no standby.
+/// True if the required synchronous standbys had confirmed the commit. Otherwise the commit may be lost in a failover,
+/// even if it was made in non-strict synchronous mode while there was no standby.
 /// </param>
 internal readonly record struct AcknowledgedCommit(long Id, bool IsSynchronous);
 
@@ -15,11 +15,11 @@ internal readonly record struct AcknowledgedCommit(long Id, bool IsSynchronous);
 /// <param name="Confirmations">The number of confirmations required.</param>
 internal sealed record CommitQuorum(IReadOnlySet<string> Voters, int Confirmations);
 
-/// <summary>Checks invariant S4: every later primary has each synchronously acknowledged commit.</summary>
+/// <summary>Checks invariant S4: a synchronously acknowledged commit is present on every later primary.</summary>
 /// <remarks>
 /// There are two checks. The first looks for an actual loss on a new primary. The second verifies that the members
-/// polled before the promotion overlap with every set of standbys that could have confirmed a commit. It detects an
-/// unsafe election even if no commit happened to be lost.
+/// polled before the promotion overlap with every set of standbys that could have confirmed a commit. That check
+/// detects an unsafe election even if no commit happened to be lost.
 /// </remarks>
 internal sealed class CommitDurabilityChecker(ViolationCollector violations)
 {
@@ -38,9 +38,11 @@ internal sealed class CommitDurabilityChecker(ViolationCollector violations)
     /// <summary>Stops checking all commits that were acknowledged so far.</summary>
     public void Forget() => _synchronousCommits.Clear();
 
-    /// <returns>Whether any commit matched.</returns>
+    /// <summary>Stops checking the commits that match <paramref name="isExempt"/>.</summary>
+    /// <returns>True if any commit matched.</returns>
     public bool Forget(Predicate<AcknowledgedCommit> isExempt) => _synchronousCommits.RemoveAll(isExempt) > 0;
 
+    /// <summary>Checks that the new primary has every synchronous commit.</summary>
     /// <param name="hasCommit">Returns true if the new primary has the commit.</param>
     public void OnBecamePrimary(string server, Func<AcknowledgedCommit, bool> hasCommit)
     {
@@ -54,7 +56,8 @@ internal sealed class CommitDurabilityChecker(ViolationCollector violations)
         }
     }
 
-    /// <param name="quorum">The quorum in effect when the former primary may have acknowledged its last commit.</param>
+    /// <summary>Checks that the election winner polled enough standbys to have seen every synchronous commit.</summary>
+    /// <param name="quorum">The quorum that was in effect for the former primary's last commit.</param>
     /// <param name="polled">The members whose WAL positions the winner knew, including the winner itself.</param>
     public void OnElected(string server, CommitQuorum quorum, IReadOnlySet<string> polled)
     {

@@ -7,8 +7,8 @@ using HaAgent.Simulation.Postgres;
 namespace HaAgent.Simulation.Checkers;
 
 /// <summary>
-/// Checks invariant L1: after the last fault, the cluster recovers without manual intervention. One node holds the
-/// leader lock and is primary, and every other server streams from it.
+/// Checks invariant L1: after the last fault, the cluster recovers without manual intervention. In a recovered cluster,
+/// one node holds the leader lock and is primary, and every other server streams from that node.
 /// </summary>
 internal sealed class ConvergenceChecker(SimCluster cluster)
 {
@@ -170,7 +170,7 @@ internal sealed class ConvergenceChecker(SimCluster cluster)
         return null;
     }
 
-    /// <summary>Counts each exemption at most once per history.</summary>
+    /// <summary>Increments the exemption's coverage counter, at most once per simulation run.</summary>
     private void CountOnce(string exemption)
     {
         if (_countedExemptions.Add(exemption))

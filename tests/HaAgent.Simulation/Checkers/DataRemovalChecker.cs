@@ -4,9 +4,9 @@ namespace HaAgent.Simulation.Checkers;
 
 /// <summary>
 /// Checks invariants S5 and S6. S5: a data directory that has served the cluster is rewound or removed only if another
-/// server was recently primary. S6: an agent removes a data directory only if it has recently read the DCS.
+/// server was recently primary. S6: an agent removes a data directory only after a recent read of the DCS.
 /// </summary>
-/// <remarks>S6 does not apply to a rewind, because pg_rewind connects to the primary itself.</remarks>
+/// <remarks>S6 does not apply to a rewind, because pg_rewind makes its own connection to the primary.</remarks>
 internal sealed class DataRemovalChecker(SimCluster cluster)
 {
     /// <summary>The time allowed between an observation and the destructive action that relies on it.</summary>

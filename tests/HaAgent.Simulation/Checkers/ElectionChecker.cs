@@ -7,22 +7,22 @@ using HaAgent.Simulation.Postgres;
 namespace HaAgent.Simulation.Checkers;
 
 /// <summary>
-/// Checks the invariant "race": the winner of an election has all the WAL of every eligible replica that it could have
-/// polled.
+/// Checks that the winner of an election has all the WAL of every eligible replica that the winner could have polled.
+/// Violations are reported under the name "race".
 /// </summary>
 internal sealed class ElectionChecker(SimCluster cluster, InvariantExemptions exemptions)
 {
     /// <summary>The reason with which a replica acquires the lock in an election, as opposed to a switchover.</summary>
     public const ReasonId ElectionReason = ReasonId.AcquiringAsBestCandidate;
 
-    /// <summary>A member that was unreachable within this time may have missed the poll.</summary>
+    /// <summary>A member that was unreachable within this time may have missed the winner's poll.</summary>
     private static readonly TimeSpan StabilityWindow = TimeSpan.FromSeconds(15);
 
     private readonly Dictionary<(SimNode From, SimNode To), TimeSpan> _unreachableAt = [];
     private readonly Dictionary<SimNode, (WalBranch Branch, Lsn End)> _positionsAtLockLoss = [];
 
-    // The final positions of the last leader that accepted writes and of the last holder of the lock. Until a server
-    // accepts writes again, the winner may continue either history.
+    // The final WAL positions of the last leader that accepted writes and of the last holder of the lock. Until a
+    // server accepts writes again, the winner may continue from either position.
     private (WalBranch Branch, Lsn End)? _lastPrimaryPosition;
     private (WalBranch Branch, Lsn End)? _lastLeaderPosition;
 
@@ -51,8 +51,8 @@ internal sealed class ElectionChecker(SimCluster cluster, InvariantExemptions ex
     {
         var last = leader is null ? null : GetPosition(leader);
         _lastPrimaryPosition = leader is null || leader == _lastPrimary ? last : _lastPrimaryPosition;
-        // A leader that never accepted writes and has no WAL of its own is not a useful reference, because another
-        // member may have more of the last primary's WAL.
+        // If the leader never accepted writes and has no WAL of its own, use the last primary's position instead.
+        // Another member may have more of that primary's WAL than the leader had.
         _lastLeaderPosition =
             last is { } leaderPosition
             && _lastPrimaryPosition?.Branch.Includes(
@@ -72,7 +72,7 @@ internal sealed class ElectionChecker(SimCluster cluster, InvariantExemptions ex
         }
     }
 
-    /// <summary>Called when a node acquires the leader lock that it did not hold before.</summary>
+    /// <summary>Called when a node that did not hold the leader lock acquires it.</summary>
     public void OnLockAcquired(SimNode winner)
     {
         if (winner.LastReason != ElectionReason || exemptions.IsLockUnreliable)
@@ -146,8 +146,8 @@ internal sealed class ElectionChecker(SimCluster cluster, InvariantExemptions ex
     }
 
     /// <summary>
-    /// Returns false for a node that must not win regardless of its WAL position: it is tagged <c>nofailover</c>, its
-    /// data was reverted, or it is not a synchronous standby while <c>/sync</c> has quorum 0.
+    /// Returns false if the node must not win regardless of its WAL position. That applies if the node is tagged
+    /// <c>nofailover</c>, if its data was reverted, or if <c>/sync</c> has quorum 0 and does not name the node.
     /// </summary>
     public bool IsEligible(SimNode node)
     {
@@ -197,7 +197,7 @@ internal sealed class ElectionChecker(SimCluster cluster, InvariantExemptions ex
     private static (WalBranch Branch, Lsn End)? GetPosition(SimNode node) =>
         node.Server.Directory is { Branch: { } branch, Flushed: var end } ? (branch, end) : null;
 
-    /// <summary>Returns true if the node can report its WAL position and could become leader itself.</summary>
+    /// <summary>Returns true if the node can report its WAL position and could become the leader.</summary>
     private bool CanRespond(SimNode node) =>
         node
             is {

@@ -10,13 +10,13 @@ using HaAgent.Simulation.Kernel;
 namespace HaAgent.Simulation.Checkers;
 
 /// <summary>
-/// Checks that a primary runs without the DCS only while every member in <c>/failsafe</c> has a failsafe promise on
-/// disk. A missing promise leads to two primaries only together with a second fault, so this check finds it earlier
-/// than S1 does.
+/// Checks that a primary runs without the DCS only while every member in <c>/failsafe</c> has a failsafe promise (not
+/// to take over) on disk. A missing promise leads to two primaries only after a second fault, so this check finds the
+/// bug sooner than the single-writer invariant S1 does.
 /// </summary>
 internal sealed class FailsafePromiseChecker(SimCluster cluster, InvariantExemptions exemptions)
 {
-    /// <summary>Each clock may drift by 0.1% over the longest lease.</summary>
+    /// <summary>Allows for a drift of 0.1% per clock over the longest lease.</summary>
     private static readonly TimeSpan ClockDriftTolerance = TimeSpan.FromSeconds(0.1);
 
     private readonly Dictionary<SimHost, TimeSpan> _failsafeUntil = [];

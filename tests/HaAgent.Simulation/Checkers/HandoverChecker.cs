@@ -5,12 +5,12 @@ using HaAgent.Simulation.Postgres;
 namespace HaAgent.Simulation.Checkers;
 
 /// <summary>
-/// Checks two invariants: a handover that a candidate confirmed loses no acknowledged commit ("hand-over"), and the
-/// winner of an election does not lag by more than <c>maximum_lag_on_failover</c> ("lag").
+/// Checks two invariants. "hand-over": no acknowledged commit is lost in a handover that the candidate has confirmed.
+/// "lag": the winner of an election does not lag by more than <c>maximum_lag_on_failover</c>.
 /// </summary>
 internal sealed class HandoverChecker(SimCluster cluster, InvariantExemptions exemptions)
 {
-    /// <summary>The time within which a candidate that has confirmed must be promoted.</summary>
+    /// <summary>A promotion counts as part of the handover only within this time after the lock was released.</summary>
     private static readonly TimeSpan TakeoverTimeout = TimeSpan.FromSeconds(5);
 
     private readonly Dictionary<SimPostgresServer, CommitAck> _lastAck = [];

@@ -16,7 +16,9 @@ internal sealed class InvariantExemptions(SimCluster cluster)
     /// <summary>True during a pause, when the operator is responsible for which servers accept writes.</summary>
     public bool IsPaused { get; private set; }
 
-    /// <summary>True while invariants S1 and S4 are not guaranteed.</summary>
+    /// <summary>
+    /// True while invariants S1 (single writer) and S4 (no loss of synchronous commits) are not guaranteed.
+    /// </summary>
     public bool AreTwoWritersAllowed => IsPaused || cluster.World.Time.Now <= _twoWritersAllowedUntil;
 
     /// <summary>
@@ -25,7 +27,7 @@ internal sealed class InvariantExemptions(SimCluster cluster)
     /// </summary>
     public bool IsLockUnreliable => AreTwoWritersAllowed || cluster.World.Time.Now <= _lockUnreliableUntil;
 
-    /// <summary>An agent may rely on an earlier state of the DCS for this long.</summary>
+    /// <summary>The longest time for which an agent may rely on an earlier state of the DCS.</summary>
     private TimeSpan LongestLease => TimeSpan.FromSeconds(cluster.LongestTtl + 10);
 
     public void BeginPause() => IsPaused = true;
@@ -33,7 +35,7 @@ internal sealed class InvariantExemptions(SimCluster cluster)
     public void EndPause()
     {
         IsPaused = false;
-        // A lease that expired during the pause must first be acquired again.
+        // The primary must first reacquire a lock whose lease expired during the pause.
         AllowTwoWriters(TimeSpan.FromSeconds(cluster.LongestTtl + cluster.Plan.RetryTimeout + 10));
         foreach (var node in cluster.Nodes)
         {
@@ -42,7 +44,8 @@ internal sealed class InvariantExemptions(SimCluster cluster)
     }
 
     /// <summary>
-    /// Must be called regularly. A node that cannot reach the DCS when a pause ends notices the end later.
+    /// Records which nodes still cannot read the DCS, and so cannot know that a pause has ended. Must be called
+    /// regularly.
     /// </summary>
     public void Sample()
     {
@@ -59,12 +62,14 @@ internal sealed class InvariantExemptions(SimCluster cluster)
     public bool MayStillBePaused(SimNode node) =>
         _lastUnawareOfResumeAt.TryGetValue(node, out var at) && cluster.World.Time.Now - at <= ResumeNoticeDelay;
 
-    /// <summary>Called when the DCS is rolled back or edited. S1 and S4 must still hold.</summary>
+    /// <summary>
+    /// Marks the lock as unreliable after a rollback or an edit of the DCS. S1 and S4 must still hold.
+    /// </summary>
     public void OnDcsRollback() => DistrustLock(LongestLease);
 
     /// <summary>
-    /// Must be called before the edit. Two writers are allowed only if a node is becoming primary and its member record
-    /// does not show that yet.
+    /// Must be called just before an operator edits the leader key. Allows two writers only if a node is becoming
+    /// primary and its member record does not show that yet.
     /// </summary>
     public void OnLeaderKeyEdit()
     {
@@ -121,8 +126,8 @@ internal sealed class InvariantExemptions(SimCluster cluster)
     }
 
     /// <summary>
-    /// An agent reads the DCS at least once per <c>loop_wait</c>, and needs one more request to acquire the lock or to
-    /// fence.
+    /// The time that an agent needs to react to the end of a pause. The agent reads the DCS at least once per
+    /// <c>loop_wait</c>, and needs one more request to acquire the lock or to fence.
     /// </summary>
     private TimeSpan ResumeNoticeDelay => TimeSpan.FromSeconds(cluster.Plan.LoopWait + (2 * cluster.Plan.RetryTimeout));
 

@@ -3,16 +3,19 @@ using HaAgent.Simulation.Cluster;
 namespace HaAgent.Simulation.Checkers;
 
 /// <summary>
-/// Checks that no agent relies on its lease for longer than etcd will keep it. Such an error leads to two primaries
-/// only together with a second fault, so this check finds it earlier than S1 does.
+/// Checks that no agent relies on its lease for longer than etcd will keep the lease. Such a bug leads to two primaries
+/// only after a second fault, so this check finds it sooner than the single-writer invariant S1 does.
 /// </summary>
 internal sealed class LeaseDurationChecker(SimCluster cluster, InvariantExemptions exemptions)
 {
-    /// <summary>Each clock may drift by 0.1% over the longest lease. The agent's safety margins cover this.</summary>
+    /// <summary>
+    /// Allows for a drift of 0.1% per clock over the longest lease, which the agent's safety margins cover.
+    /// </summary>
     private static readonly TimeSpan ClockDriftTolerance = TimeSpan.FromSeconds(0.1);
 
     public long CheckCount { get; private set; }
 
+    /// <summary>Compares the lease expiry that the agent assumes with the expiry in etcd.</summary>
     /// <param name="leaseEnd">The lease expiry that the agent assumes, in ticks of its host's clock.</param>
     public void OnGuardArmed(SimNode node, long leaseEnd, long leaseId)
     {

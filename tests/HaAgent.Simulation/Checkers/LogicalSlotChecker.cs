@@ -6,8 +6,8 @@ using HaAgent.Simulation.Postgres;
 namespace HaAgent.Simulation.Checkers;
 
 /// <summary>
-/// Simulates a subscriber that reads from the leader's logical replication slot and disconnects at random. It checks
-/// that the slot is never ahead of the subscriber, which would skip changes.
+/// Simulates a subscriber that reads from the leader's logical replication slot and disconnects at random. Checks that
+/// the slot is never ahead of the subscriber, because the subscriber would then miss changes.
 /// </summary>
 internal sealed class LogicalSlotChecker(SimCluster cluster)
 {

@@ -27,6 +27,7 @@ internal sealed class NewerHistoryChecker(SimCluster cluster)
             || (branch.TimelineId == leaderBranch.TimelineId && branch.TimelineStart != leaderBranch.TimelineStart);
     }
 
+    /// <summary>Reports a violation if the destroyed data was newer than the leader's.</summary>
     /// <param name="action">"rewound" or "removed".</param>
     public void OnDataDestroyed(SimPostgresServer server, SimPostgresServer leader, string action)
     {

@@ -7,7 +7,7 @@ namespace HaAgent.Simulation.Checkers;
 /// <summary>Tracks which members could have polled which other members for their role and WAL position.</summary>
 internal sealed class PeerReachability(SimCluster cluster)
 {
-    /// <summary>A member that was unreachable within this time may have missed the poll.</summary>
+    /// <summary>A member that was unreachable within this time may have missed a poll.</summary>
     public static readonly TimeSpan StabilityWindow = TimeSpan.FromSeconds(15);
 
     private readonly Dictionary<(SimNode From, SimNode To), TimeSpan> _unreachableAt = [];
@@ -40,7 +40,7 @@ internal sealed class PeerReachability(SimCluster cluster)
     }
 
     /// <summary>
-    /// Returns the members that <paramref name="node"/> could have polled at any time within
+    /// Returns the members that <paramref name="node"/> could have polled throughout the last
     /// <see cref="StabilityWindow"/>.
     /// </summary>
     public SimNode[] GetReachablePeers(SimNode node)

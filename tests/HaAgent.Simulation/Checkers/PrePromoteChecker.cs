@@ -13,8 +13,9 @@ internal sealed class PrePromoteChecker(SimCluster cluster)
     public void OnPrePromoteSucceeded(SimNode node) => _approved.Add(node);
 
     /// <summary>
-    /// Discards an earlier approval when the node acquires the leader lock again. The loss of the lock does not discard
-    /// it, because the holder cannot notice a manual deletion or a DCS wipe immediately.
+    /// Discards an earlier <c>pre_promote</c> success when the node acquires the leader lock again. The success is not
+    /// discarded as soon as the lock is lost, because the holder cannot notice a manual deletion or a DCS wipe
+    /// immediately.
     /// </summary>
     public void OnLockAcquired(SimNode node) => _approved.Remove(node);
 

@@ -5,8 +5,8 @@ namespace HaAgent.Simulation.Checkers;
 
 /// <summary>Checks invariant S3: a server becomes primary only while its node holds the leader lock.</summary>
 /// <remarks>
-/// An agent may decide to promote in time, freeze, and issue the promotion after the lock has expired. That is allowed
-/// if the lease guard is armed with a deadline that has passed, because the guard then stops the server.
+/// An agent may decide to promote while it holds the lock, freeze, and issue the promotion after the lock has expired.
+/// That is allowed if the deadline of the lease guard has passed, because the guard process then stops the server.
 /// </remarks>
 internal sealed class PromotionChecker(
     SimCluster cluster,

@@ -9,7 +9,7 @@ namespace HaAgent.Simulation.Checkers;
 internal sealed class ReplicaDivergenceChecker(SimCluster cluster, InvariantExemptions exemptions)
 {
     /// <summary>
-    /// The time that the leader needs to publish its state and the replica's agent needs to compare it.
+    /// The time allowed for the leader to publish its state and for the replica's agent to detect the divergence.
     /// </summary>
     private TimeSpan DetectionTimeout =>
         TimeSpan.FromSeconds((2 * cluster.Plan.LoopWait) + cluster.Plan.RetryTimeout + 10);

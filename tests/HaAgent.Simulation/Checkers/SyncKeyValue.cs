@@ -3,7 +3,8 @@ using System.Text.Json;
 namespace HaAgent.Simulation.Checkers;
 
 /// <summary>
-/// The value of the <c>/sync</c> key. It has its own parser, so that the checks do not depend on the code under test.
+/// The value of the <c>/sync</c> key. This type has its own parser, so that the checks do not depend on the code under
+/// test.
 /// </summary>
 internal sealed record SyncKeyValue(string Leader, int Quorum, string[] Standbys)
 {

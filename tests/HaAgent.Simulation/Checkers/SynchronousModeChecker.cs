@@ -9,7 +9,7 @@ using HaAgent.Simulation.Postgres;
 namespace HaAgent.Simulation.Checkers;
 
 /// <summary>
-/// Applies invariant S4 to a running cluster: every later primary has each synchronously acknowledged commit.
+/// Applies invariant S4 to a running cluster: a synchronously acknowledged commit is present on every later primary.
 /// </summary>
 /// <remarks>
 /// A bug causes an actual loss only with unlucky timing, so this class also checks the <c>/sync</c> key and the
@@ -42,7 +42,9 @@ internal sealed class SynchronousModeChecker
     private bool IsExempt =>
         _exemptions.AreTwoWritersAllowed || _cluster.WasSynchronousModeDisabled || _cluster.Synchronous.Mode == "off";
 
-    /// <summary><c>/sync</c> as a leader last wrote it, even if the DCS has lost that since.</summary>
+    /// <summary>
+    /// The value that a leader last wrote to <c>/sync</c>, even if a DCS rollback has undone the write.
+    /// </summary>
     public SyncKeyValue? LastSync { get; private set; }
 
     /// <summary>Stops checking the commits that match <paramref name="isExempt"/>.</summary>
@@ -53,7 +55,7 @@ internal sealed class SynchronousModeChecker
     {
         if (_cluster.Leader != ack.Server.Name && !HasLostLockUnknowingly(ack.Server))
         {
-            return; // S1 covers a second writer. Where one is allowed, its commits are not guaranteed.
+            return; // Invariant S1 checks for a second writer. If one is allowed, its commits may be lost.
         }
 
         if (ack.StandbyConfirmations > 0)
@@ -83,7 +85,7 @@ internal sealed class SynchronousModeChecker
         CheckElectableStandbys();
     }
 
-    /// <summary>Called when a node acquires the leader lock that it did not hold before.</summary>
+    /// <summary>Called when a node that did not hold the leader lock acquires it.</summary>
     public void OnLockAcquired(SimNode winner)
     {
         if (_failovers.IsForced(winner))
@@ -129,7 +131,7 @@ internal sealed class SynchronousModeChecker
 
         if (_cluster.Leader != node.Name)
         {
-            return; // S3 covers a server that becomes writable without the lock.
+            return; // Invariant S3 checks for a server that becomes writable without the lock.
         }
 
         // Ignore a commit if faults destroyed every copy of it. That exceeds what synchronous replication tolerates.
@@ -138,7 +140,8 @@ internal sealed class SynchronousModeChecker
     }
 
     /// <summary>
-    /// After a rollback or an edit of the leader key, the running primary's commits are still guaranteed.
+    /// Returns true if the server is the running primary and has lost the lock through a DCS rollback or an edit of the
+    /// leader key. Its commits are still guaranteed.
     /// </summary>
     private bool HasLostLockUnknowingly(Postgres.SimPostgresServer server) =>
         server.Name == _lastPrimary
@@ -156,7 +159,8 @@ internal sealed class SynchronousModeChecker
     }
 
     /// <summary>
-    /// Checks that every set of standbys that could elect a leader now includes one with the last acknowledged commit.
+    /// Checks that every set of standbys that could elect a leader now includes a standby with the last acknowledged
+    /// commit.
     /// </summary>
     private void CheckElectableStandbys()
     {
@@ -165,7 +169,8 @@ internal sealed class SynchronousModeChecker
             return;
         }
 
-        // The leader cannot know immediately that a standby was reverted. That standby must abstain on its own.
+        // Ignore a standby whose disk was reverted. The leader cannot know of the revert immediately, so that standby
+        // must abstain from the election on its own.
         var lacking = sync
             .Standbys.Where(name =>
                 _cluster.Find(name)?.Server is { Instance.IsInRecovery: true, Directory.IsReverted: false } standby

@@ -11,8 +11,8 @@ internal sealed class TimelineUniquenessChecker(SimCluster cluster)
     private readonly Dictionary<(string System, uint Number), WalBranch> _used = [];
 
     /// <summary>
-    /// The timelines that started while etcd was out of space, so that their IDs could not be reserved. The agent
-    /// promotes anyway, because waiting would leave the cluster without a primary.
+    /// The timelines whose IDs could not be reserved in the DCS because etcd was out of space. The agent promotes
+    /// anyway, because waiting would leave the cluster without a primary.
     /// </summary>
     private readonly HashSet<WalBranch> _unreserved = [];
 

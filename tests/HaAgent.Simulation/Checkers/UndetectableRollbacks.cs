@@ -8,7 +8,8 @@ using HaAgent.Simulation.Postgres;
 namespace HaAgent.Simulation.Checkers;
 
 /// <summary>
-/// Suspends invariants S1 and S4 after a DCS rollback or a disk revert, but only in the cases that no agent can detect.
+/// Suspends invariants S1 (single writer) and S4 (no loss of synchronous commits) after the DCS or a disk has returned
+/// to an earlier state, but only in the cases that no agent can detect.
 /// </summary>
 internal sealed class UndetectableRollbacks(
     SimCluster cluster,
@@ -18,7 +19,8 @@ internal sealed class UndetectableRollbacks(
 )
 {
     /// <summary>
-    /// The nodes whose record is no newer than the rolled-back DCS, or lacks the last <c>/sync</c> value.
+    /// The nodes whose on-disk node record cannot reveal the rollback: the record is no newer than the rolled-back DCS,
+    /// or lacks the last <c>/sync</c> value.
     /// </summary>
     private readonly HashSet<SimNode> _staleNodes = [];
 
@@ -68,6 +70,7 @@ internal sealed class UndetectableRollbacks(
         }
     }
 
+    /// <summary>Called when a node's data directory and node record are reverted together.</summary>
     /// <param name="before">A copy of the data directory as it was before the revert.</param>
     public void OnWholeDiskReverted(SimNode node, SimDirectory before)
     {
@@ -82,7 +85,7 @@ internal sealed class UndetectableRollbacks(
         }
         else
         {
-            // The invariant "gate" still requires the node to notice a reachable member that has more WAL.
+            // WriteGateChecker still requires the node to notice a reachable member that has more WAL.
             ForgetLostCommits(node, before, "undetectable: a revert that /status does not show");
         }
     }

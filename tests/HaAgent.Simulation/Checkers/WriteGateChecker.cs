@@ -7,12 +7,12 @@ using HaAgent.Simulation.Postgres;
 namespace HaAgent.Simulation.Checkers;
 
 /// <summary>
-/// Checks the invariant "gate": regardless of how it obtained the leader lock, an agent does not make its server
-/// writable if it can know that another member is primary or that its own data is behind.
+/// Checks the invariant "gate": even with the leader lock, an agent does not make its server writable if there is
+/// evidence that another member is primary or that the local data is behind.
 /// </summary>
 /// <remarks>
-/// The evidence is evaluated at the time of the decision. The violation is reported only if the server then becomes
-/// writable.
+/// The evidence is evaluated when the agent decides to promote the server or to start it as primary. The violation is
+/// reported only if the server then becomes writable.
 /// </remarks>
 internal sealed class WriteGateChecker(
     SimCluster cluster,
@@ -22,7 +22,9 @@ internal sealed class WriteGateChecker(
     ElectionChecker elections
 )
 {
-    /// <summary>A member's position counts only after it has held it for this long, so that any poll saw it.</summary>
+    /// <summary>
+    /// A member's WAL position counts as evidence only once it is this old, so that any poll must have seen it.
+    /// </summary>
     private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>Clients write at least every 200 ms, so a longer gap means that WAL has stopped arriving.</summary>
@@ -142,7 +144,8 @@ internal sealed class WriteGateChecker(
             return $"its WAL ended at {end} and /status showed that it had flushed {flushed}";
         }
 
-        // A standby may lag behind the leader's position. A server that continues the leader's timeline may not.
+        // A standby that is being promoted may lag behind the leader's last position. A server that starts as primary
+        // continues the leader's timeline, so it must not lag.
         var optime = new WalPosition(status.Timeline, status.Optime);
         return !isPromotion && (end.Timeline < status.Timeline || IsBehind(end, optime))
             ? $"its WAL ended at {end} and /status showed {optime}"
@@ -156,13 +159,13 @@ internal sealed class WriteGateChecker(
     {
         if (isPromotion && failovers.IsCandidate(node))
         {
-            return null; // The invariant "hand-over" covers a switchover.
+            return null; // HandoverChecker checks a switchover.
         }
 
         var own = node.Server.Directory;
 
-        // An election compares positions before the lock is acquired. With a pre_promote script, that can be long
-        // before the promotion.
+        // An election compares positions before the lock is acquired, and a pre_promote script can delay the promotion
+        // long after that. So consider only the peers that were already reachable at the election.
         var candidates = isPromotion
             ? peers.Intersect(_samples[node].ReachableAtLockAcquisition).Where(elections.IsEligible)
             : peers;
@@ -194,7 +197,7 @@ internal sealed class WriteGateChecker(
 
         public (WalBranch Branch, Lsn End)? PreviousPosition { get; set; }
 
-        /// <summary>Why the last decision to become writable was wrong; null if it was right.</summary>
+        /// <summary>Why the last decision to become writable was unsafe, or null if it was safe.</summary>
         public string? Finding { get; set; }
     }
 }

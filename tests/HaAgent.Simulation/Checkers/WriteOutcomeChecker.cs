@@ -4,8 +4,9 @@ using HaAgent.Simulation.Etcd;
 namespace HaAgent.Simulation.Checkers;
 
 /// <summary>
-/// Checks that the DCS client never reports a write as refused if the write took effect. The agent would then assume
-/// that it had lost a race that the other members see it as having won. Reporting an unknown outcome is always allowed.
+/// Checks that the DCS client never reports a write as refused if the write took effect. Otherwise an agent could
+/// believe that it had lost an election while the other members see it as the winner. Reporting an unknown outcome is
+/// always allowed.
 /// </summary>
 internal sealed class WriteOutcomeChecker(SimCluster cluster)
 {

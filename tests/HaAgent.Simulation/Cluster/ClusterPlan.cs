@@ -3,7 +3,9 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Cluster;
 
-/// <summary>The size and the settings of a simulated cluster. For a random history, the seed determines them.</summary>
+/// <summary>
+/// The size and the settings of a simulated cluster. A random simulation run derives them from its seed.
+/// </summary>
 internal sealed record ClusterPlan
 {
     /// <summary>The smallest <c>ttl</c> that Patroni accepts, in seconds.</summary>
@@ -21,7 +23,9 @@ internal sealed record ClusterPlan
     /// </summary>
     public bool HasOldEtcd { get; init; }
 
-    /// <summary>If false, the etcd members run on the database hosts, as far as there are enough of them.</summary>
+    /// <summary>
+    /// If false, each database host also runs an etcd member, and only the remaining members get their own hosts.
+    /// </summary>
     public bool HasDedicatedEtcdHosts { get; init; } = true;
     public int Ttl { get; init; } = 30;
     public int LoopWait { get; init; } = 10;
@@ -34,7 +38,9 @@ internal sealed record ClusterPlan
     public bool HasShortTtl => Ttl < PatroniMinimumTtl;
     public bool UsePgRewind { get; init; } = true;
 
-    /// <summary>Allows the agent to remove and clone again a data directory that it cannot rewind.</summary>
+    /// <summary>
+    /// Allows the agent to remove a data directory that cannot be rewound, and to take a new base backup.
+    /// </summary>
     public bool MayRemoveData { get; init; } = true;
 
     /// <summary>
@@ -115,7 +121,7 @@ internal sealed record ClusterPlan
             IsStrict = sync.NextBool(0.4),
             SyncNodeCount = sync.Pick([1, 1, 2]),
             Failsafe = SimRandom.Create(seed, "failsafe").NextBool(0.3),
-            // Use half of the ttl, because an agent may be frozen first and killed much later.
+            // Use a margin of half the ttl, because an agent may be frozen first and killed much later.
             WatchdogMargin = SimRandom.Create(seed, "watchdog").NextBool(0.2) ? -1 : null,
             RaceBackoff = SimRandom.Create(seed, "backoff").Pick([0, 0, 0, 15]),
             ServerCount = servers,
@@ -129,7 +135,7 @@ internal sealed record ClusterPlan
             PrimaryStartTimeout = random.Pick([300, 300, 300, 0, 20]),
             CheckTimeline = random.NextBool(0.2),
             HasOldEtcd = random.NextBool(0.25),
-            // A history writes only a few hundred kB of WAL.
+            // A run writes only a few hundred kB of WAL, so only the small limit can be exceeded.
             MaximumLag = random.Pick<long>([1048576, 1048576, 8192]),
             HasScripts = random.NextBool(0.3),
             HasEtcdAuthentication = random.NextBool(0.5),

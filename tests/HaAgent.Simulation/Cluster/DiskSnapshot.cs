@@ -4,10 +4,14 @@ using HaAgent.Simulation.Postgres;
 namespace HaAgent.Simulation.Cluster;
 
 /// <summary>A crash-consistent snapshot of a node's disk.</summary>
-/// <param name="Record">The node record, or null if the node had none.</param>
+/// <param name="Record">
+/// The node record (the agent's state file outside the data directory), or null if there was none.
+/// </param>
 internal sealed record DiskSnapshot(TimeSpan TakenAt, SimDirectory Directory, NodeRecord? Record)
 {
-    /// <returns>Null if the data directory is not complete at present.</returns>
+    /// <summary>
+    /// Takes a snapshot. Returns null if the data directory is incomplete or a tool is working on it.
+    /// </summary>
     public static DiskSnapshot? TryTake(SimNode node)
     {
         var directory = node.Server.Directory;
@@ -26,9 +30,13 @@ internal sealed record DiskSnapshot(TimeSpan TakenAt, SimDirectory Directory, No
 
 internal enum RevertScope
 {
-    /// <summary>A file-level restore: the directory gets a different copy id, and the node record stays.</summary>
+    /// <summary>
+    /// A file-level restore of the data directory. The files get a new identity, and the node record is kept.
+    /// </summary>
     DataDirectory,
 
-    /// <summary>A block-level revert, as of a virtual machine: the node record goes back too.</summary>
+    /// <summary>
+    /// A block-level revert, such as to a snapshot of a virtual machine. The node record is reverted too.
+    /// </summary>
     WholeDisk,
 }

@@ -13,8 +13,8 @@ using SimServer = HaAgent.Simulation.Postgres.SimPostgresServer;
 namespace HaAgent.Simulation.Cluster;
 
 /// <summary>
-/// A simulated cluster: database nodes with their agents and lease guards, and an etcd cluster. It also provides the
-/// actions of an operator.
+/// A simulated cluster: database nodes with their agents and lease guards, and an etcd cluster. This class also
+/// implements the operator's actions.
 /// </summary>
 internal sealed class SimCluster
 {
@@ -32,7 +32,7 @@ internal sealed class SimCluster
         Plan = plan;
         Timing = (plan.Ttl, plan.LoopWait, plan.RetryTimeout);
         Synchronous = (plan.SyncMode, plan.IsStrict, plan.SyncNodeCount);
-        // The agents start with Patroni's minimum if ttl is lower.
+        // If ttl is below Patroni's minimum, the agents start with that minimum.
         LongestTtl = Math.Max(plan.Ttl, ClusterPlan.PatroniMinimumTtl);
         IsFailsafe = plan.Failsafe;
         Violations = new(world);
@@ -88,7 +88,9 @@ internal sealed class SimCluster
     /// <summary><c>failsafe_mode</c> as last written to <c>/config</c>.</summary>
     public bool IsFailsafe { get; private set; }
 
-    /// <summary>The time at which the operator's last request was made or is due to take effect.</summary>
+    /// <summary>
+    /// The time of the operator's last request. For a scheduled request, this is the time at which it is due.
+    /// </summary>
     public TimeSpan LastRequestAt { get; private set; } = TimeSpan.MinValue / 2;
 
     /// <summary>Raised between any two steps of an agent's event loop.</summary>
@@ -101,7 +103,9 @@ internal sealed class SimCluster
     /// <summary>Raised for each node event, with the node state after the event.</summary>
     public event Action<SimAgent, NodeEvent, NodeState>? EventApplied;
 
-    /// <summary>Raised when an agent's write is refused, with the key name and whether it was a delete.</summary>
+    /// <summary>
+    /// Raised when an agent's write is refused, with the key name and whether the write was a delete.
+    /// </summary>
     public event Action<SimNode, string, bool, TrackedDcsCall>? WriteRefused;
 
     public event Action<SimNode>? PrePromoteSucceeded;
@@ -109,8 +113,8 @@ internal sealed class SimCluster
     public event Action<SimNode, Callback>? CallbackRun;
 
     /// <summary>
-    /// Raised when a disk is reverted, including the node record. The second argument is a copy of the data directory
-    /// before the revert.
+    /// Raised when a whole disk is reverted, including the node record. The second argument is a copy of the data
+    /// directory before the revert.
     /// </summary>
     public event Action<SimNode, SimDirectory>? WholeDiskReverted;
 
@@ -275,8 +279,9 @@ internal sealed class SimCluster
     }
 
     /// <summary>
-    /// Ends a pause that the operator has already canceled. A write made while etcd had no quorum can take effect much
-    /// later, and an agent may restore an old configuration after the DCS has lost its data.
+    /// Ends a pause that has taken effect although the operator has already canceled it. This can happen if a write
+    /// made while etcd had no quorum commits much later, or if an agent restores an old configuration after the DCS has
+    /// lost its data.
     /// </summary>
     public void EndUnintendedPause()
     {
@@ -307,7 +312,9 @@ internal sealed class SimCluster
         PutConfig(_isPauseRequested);
     }
 
-    /// <summary>True if synchronous mode was turned off at any time, which ends the guarantee of S4.</summary>
+    /// <summary>
+    /// True if synchronous mode was ever turned off. The loss of commits (invariant S4) is then not checked.
+    /// </summary>
     public bool WasSynchronousModeDisabled { get; private set; }
 
     internal void OnLoopStepped(SimNode node) => LoopStepped?.Invoke(node);

@@ -17,7 +17,7 @@ namespace HaAgent.Simulation.Cluster;
 internal sealed class SimNode
 {
     /// <summary>
-    /// After a thaw, a process runs again within 100 ms. A server that it stops is killed about 20 ms later.
+    /// After a host is thawed, its agent or guard runs within 100 ms and needs about 20 ms more to kill the server.
     /// </summary>
     private static readonly TimeSpan ThawGracePeriod = TimeSpan.FromMilliseconds(125);
 
@@ -91,7 +91,7 @@ internal sealed class SimNode
 
     /// <summary>
     /// True if nothing can fence the server: the host is running without a watchdog device, and the agent and the guard
-    /// are both dead or stopped.
+    /// are both dead or frozen.
     /// </summary>
     public bool IsUnguarded =>
         Guard.Watchdog is null
@@ -105,7 +105,7 @@ internal sealed class SimNode
     /// <summary>True if the guard is not disarmed and its last lease has expired by the host's clock.</summary>
     public bool IsPastLeaseEnd => Guard.State != DeadlineState.Disarmed && Host.Boottime > Guard.LastLeaseEnd;
 
-    /// <summary>The reason for the last decision other than waiting for a lease request, if any.</summary>
+    /// <summary>The reason for the last decision, ignoring decisions to wait for a pending DCS request.</summary>
     public ReasonId? LastReason { get; private set; }
 
     public void StartAgent()
@@ -124,6 +124,7 @@ internal sealed class SimNode
         agent.BetweenSteps = () => _cluster.OnLoopStepped(this);
     }
 
+    /// <summary>Kills the agent process.</summary>
     /// <param name="stayDown">
     /// If true, systemd does not restart the agent until <see cref="StartAgent"/> is called.
     /// </param>

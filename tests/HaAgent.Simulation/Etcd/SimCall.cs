@@ -64,7 +64,7 @@ internal sealed class SimUnaryCall<TResponse>(SimChannel channel, SimProcess cal
         }
     }
 
-    // Complete asynchronously, not on the stack of the canceling code, as a real connection does.
+    // Like a real connection, complete the call asynchronously and not on the stack of the canceling code.
     private void Cancel(CancellationToken cancellationToken) => Caller.After(TimeSpan.Zero, () =>
         {
             if (TryClose())

@@ -79,7 +79,9 @@ internal sealed class SimEtcd
     /// </summary>
     public bool HasStaleLeaderLeaseBug => EtcdVersions.GetWarning(Version) is not null;
 
-    /// <summary>The Raft leader with the highest term, or null. It may be partitioned and not know it yet.</summary>
+    /// <summary>
+    /// The Raft leader with the highest term, or null. This member may be partitioned from the others.
+    /// </summary>
     public SimEtcdMember? RaftLeader =>
         Members.Where(member => !member.Process.IsDead && member.Raft.IsLeader).MaxBy(member => member.Raft.Term);
 
@@ -90,8 +92,8 @@ internal sealed class SimEtcd
     public bool HasQuorum => RaftLeader is { IsUp: true } leader && leader.Raft.HasQuorum;
 
     /// <summary>
-    /// Returns the simulation time until a lease expires, or null if there is no current Raft leader or it does not
-    /// know the lease. A deposed leader is ignored, because the next leader resets every lease to its full TTL.
+    /// Returns the simulation time until a lease expires, or null if no current Raft leader tracks the lease. A deposed
+    /// leader is ignored, because the next leader resets every lease to its full TTL.
     /// </summary>
     public TimeSpan? GetRemainingLeaseTime(long id) =>
         RaftLeader is { } leader && leader.Raft.Term == Term && leader.Server.Lessor.GetRemainingTime(id) is { } left
@@ -107,9 +109,12 @@ internal sealed class SimEtcd
         remove => RaftLog.KeyChanged -= value;
     }
 
-    /// <summary>Raised when a deposed Raft leader revokes leases that may have been renewed elsewhere.</summary>
+    /// <summary>
+    /// Raised when a deposed Raft leader revokes leases that may have been renewed through the new leader.
+    /// </summary>
     public event Action? DeposedLeaderRevokedLeases;
 
+    /// <summary>Returns the URL at which a member serves clients.</summary>
     /// <param name="member">The zero-based index of the member.</param>
     public Uri GetClientUrl(int member) =>
         new(string.Create(CultureInfo.InvariantCulture, $"http://{Members[member].Name}:2379/"));
@@ -158,7 +163,8 @@ internal sealed class SimEtcd
         !from.IsIsolated && !to.IsIsolated && World.Network.CanReach(from.Name, to.Name);
 
     /// <summary>
-    /// Sends a message between members, without retransmission. It is lost if the receiver restarts in the meantime.
+    /// Sends a message between members, without retransmission. The message is lost if the receiver restarts in the
+    /// meantime.
     /// </summary>
     internal void SendToPeer(SimEtcdMember from, SimEtcdMember to, Action onArrival)
     {
@@ -188,8 +194,8 @@ internal sealed class SimEtcd
     }
 
     /// <summary>
-    /// Sends a message to the client. The error that ends a stream is not always retransmitted, which leaves the stream
-    /// half-open.
+    /// Sends a message to the client. A lost error message for a watch stream is not always retransmitted, so the
+    /// stream can be left half-open.
     /// </summary>
     internal void SendToClient(SimEtcdMember member, SimCall call, GrpcStatus status, IMessage? response) =>
         Transport.Send(
@@ -199,7 +205,9 @@ internal sealed class SimEtcd
             () => !call.IsClosedByClient && !call.Caller.IsDead && (call is not SimWatchStream || _random.NextBool(0.5))
         );
 
-    /// <summary>A request may still be retransmitted after the client has stopped waiting for it.</summary>
+    /// <summary>
+    /// Decides whether to retransmit a lost request. This can happen even after the client has stopped waiting.
+    /// </summary>
     internal bool ShouldRetransmit(SimCall call) =>
         !call.Caller.IsDead && (!call.IsClosedByClient || _random.NextBool(0.5));
 

@@ -7,7 +7,7 @@ using HaAgent.Dcs.Grpc;
 namespace HaAgent.Simulation.Etcd;
 
 /// <summary>
-/// Simulates etcd's authentication with simple tokens. It is disabled until <see cref="User"/> is set.
+/// Simulates etcd's authentication with simple tokens. Authentication is disabled until <see cref="User"/> is set.
 /// </summary>
 internal sealed class SimEtcdAuth
 {
@@ -23,8 +23,8 @@ internal sealed class SimEtcdAuth
     public string NewToken() => string.Create(CultureInfo.InvariantCulture, $"{_generation}.{++_tokenCount}");
 
     /// <summary>
-    /// Returns the error for a request, or null if it is allowed. Keepalive, status and member list requests need no
-    /// token.
+    /// Returns the error for a request, or null if the request is allowed. Keepalive, status and member list requests
+    /// need no token.
     /// </summary>
     public GrpcStatus? Authorize(IMessage request, string? token) =>
         request switch

@@ -111,7 +111,7 @@ internal sealed class SimEtcdFaultInjector(SimEtcd cluster)
         return ProposeAsOperator(new(SimCommandKind.Transaction, transaction, new(KeyChangeCause.Rollback, "")));
     }
 
-    /// <summary>Compacts the history up to the current revision. A watch can no longer start before it.</summary>
+    /// <summary>Compacts the history up to the current revision, so that no watch can start earlier.</summary>
     /// <returns>False if there is no Raft leader.</returns>
     public bool Compact() => ProposeAsOperator(new(SimCommandKind.Compact, null, OperatorOrigin));
 
@@ -128,8 +128,8 @@ internal sealed class SimEtcdFaultInjector(SimEtcd cluster)
         && ProposeAsOperator(new(SimCommandKind.Revoke, null, new(KeyChangeCause.EarlyRevoke, ""), key.Lease));
 
     /// <summary>
-    /// Partitions a member from the other members but not from its clients. It keeps serving its old state and term,
-    /// and cannot commit anything.
+    /// Partitions a member from the other members but not from its clients. The member keeps serving its old state and
+    /// term, and cannot commit anything.
     /// </summary>
     public void MakeStale(int member, bool isStale = true)
     {
@@ -221,6 +221,7 @@ internal sealed class SimEtcdFaultInjector(SimEtcd cluster)
         });
     }
 
-    /// <param name="Delay">The delay of the response, or null to drop it.</param>
+    /// <summary>A fault that will affect the next matching response.</summary>
+    /// <param name="Delay">The delay of the response, or null to drop the response.</param>
     private sealed record PendingFault(string Host, Type Request, TimeSpan? Delay, bool BreaksConnection);
 }

@@ -29,7 +29,7 @@ internal sealed class SimEtcdMember
     public SimEtcdServer Server { get; }
 
     /// <summary>
-    /// True if the process is running and not frozen. After a thaw, it takes a moment to become true.
+    /// True if the process is running and not frozen. After a thaw, this stays false until the member's first tick.
     /// </summary>
     public bool IsUp => !Process.IsDead && !Process.IsFrozen && !_isWaking;
 
@@ -62,7 +62,8 @@ internal sealed class SimEtcdMember
 
         if (Process.IsFrozen)
         {
-            // Queue the first timer tick after the thaw. It races with the messages that arrived during the freeze.
+            // Queue a timer tick that runs after the thaw. That tick races with the messages that arrive during the
+            // freeze.
             _isWaking = true;
             Process.Deliver(Wake);
             return;

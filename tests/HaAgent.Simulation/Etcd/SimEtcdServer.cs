@@ -60,7 +60,7 @@ internal sealed class SimEtcdServer
         Lessor.ProposeRevocations();
     }
 
-    /// <summary>Applies the commands up to the leader's commit index after a short random delay.</summary>
+    /// <summary>Applies the commands up to the leader's commit index, after a short random delay.</summary>
     public void ScheduleApply(int commitIndex)
     {
         if (commitIndex > AppliedIndex)
@@ -158,7 +158,7 @@ internal sealed class SimEtcdServer
     {
         if (call.IsClosedByClient)
         {
-            // The client has canceled the call. The server may or may not notice that before it handles the request.
+            // The client has canceled the call. In half of the cases, the server handles a unary request anyway.
             if (call is SimWatchStream || _random.NextBool(0.5))
             {
                 call.IsClosedByServer = true;

@@ -4,8 +4,8 @@ using Mvccpb;
 namespace HaAgent.Simulation.Etcd;
 
 /// <summary>
-/// The data that <c>etcdctl snapshot save</c> keeps. It includes neither the Raft term nor the remaining time of a
-/// lease.
+/// The data that <c>etcdctl snapshot save</c> keeps. A snapshot includes neither the Raft term nor the remaining time
+/// of a lease.
 /// </summary>
 /// <param name="LeaseTtls">The TTL of each lease in seconds, by lease id.</param>
 internal sealed record SimEtcdSnapshot(

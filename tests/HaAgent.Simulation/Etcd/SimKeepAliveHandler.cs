@@ -5,7 +5,7 @@ using HaAgent.Dcs.Grpc;
 namespace HaAgent.Simulation.Etcd;
 
 /// <summary>
-/// Handles lease keepalives at one member. They bypass the Raft log, and the leader responds from memory.
+/// Handles lease keepalives at one member. Keepalives bypass the Raft log, and the Raft leader responds from memory.
 /// </summary>
 /// <remarks>
 /// A deposed leader can therefore confirm a renewal that the new leader never sees. The member that receives the
@@ -16,8 +16,8 @@ internal sealed class SimKeepAliveHandler(SimEtcdMember self, SimEtcd cluster)
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(0.05);
 
     /// <summary>
-    /// A leader whose last tick is more recent than this assumes that it is still the leader. Otherwise, fixed etcd
-    /// versions verify the leadership first.
+    /// A leader whose last tick is more recent than this assumes that it is still the leader. After a longer gap, etcd
+    /// versions with the fix for etcd-io/etcd#15247 verify the leadership first.
     /// </summary>
     private static readonly TimeSpan LeadershipTrustWindow = TimeSpan.FromSeconds(0.3);
 
@@ -71,6 +71,7 @@ internal sealed class SimKeepAliveHandler(SimEtcdMember self, SimEtcd cluster)
         });
     }
 
+    /// <summary>Renews the lease if this member is the Raft leader.</summary>
     /// <returns>The TTL in seconds; 0 if the lease does not exist; null if this member cannot respond yet.</returns>
     private long? Renew(long leaseId)
     {

@@ -5,7 +5,7 @@ using Mvccpb;
 
 namespace HaAgent.Simulation.Etcd;
 
-/// <summary>The replicated part of a lease. Only the Raft leader knows when it expires.</summary>
+/// <summary>The replicated part of a lease. The expiry time is not replicated: only the Raft leader knows it.</summary>
 /// <param name="Ttl">The TTL in seconds.</param>
 internal sealed record StoredLease(long Ttl)
 {
@@ -124,7 +124,7 @@ internal sealed class SimKeyspace(Action<KeyChange> onChanged)
         RecordChange(new(path, before, after, revision, Cause));
     }
 
-    /// <returns>The number of deleted keys: 0 or 1.</returns>
+    /// <summary>Deletes a key and returns the number of deleted keys: 0 or 1.</summary>
     public int Delete(string path, long revision)
     {
         if (!_keys.Remove(path, out var before))

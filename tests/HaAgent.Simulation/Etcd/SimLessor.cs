@@ -3,7 +3,7 @@ using HaAgent.Simulation.Kernel;
 namespace HaAgent.Simulation.Etcd;
 
 /// <summary>
-/// Tracks lease expiry, like etcd's lessor. Only the Raft leader tracks it, in memory and on its own host's clock.
+/// Tracks lease expiry, like etcd's lessor. Only the Raft leader does this, in memory and on its own host's clock.
 /// </summary>
 internal sealed class SimLessor(SimEtcdMember self, SimEtcd cluster, SimRandom random)
 {
@@ -19,8 +19,8 @@ internal sealed class SimLessor(SimEtcdMember self, SimEtcd cluster, SimRandom r
     private TimeSpan _nextCheckAt = random.Seconds(0, 0.5);
 
     /// <summary>
-    /// A new Raft leader does not know of earlier renewals, so it gives each lease its full TTL plus an election
-    /// timeout.
+    /// Starts tracking all leases when this member becomes the Raft leader. A new leader does not know of earlier
+    /// renewals, so it gives each lease its full TTL plus an election timeout.
     /// </summary>
     public void Promote()
     {
@@ -36,9 +36,9 @@ internal sealed class SimLessor(SimEtcdMember self, SimEtcd cluster, SimRandom r
 
     public void Remove(long id) => _leases.Remove(id);
 
+    /// <summary>Resets the lease to its full TTL.</summary>
     /// <returns>
-    /// The renewed TTL in seconds; 0 if the lease does not exist; null if the lease has expired and its revocation is
-    /// pending.
+    /// The TTL in seconds; 0 if the lease does not exist; null if the lease has expired and its revocation is pending.
     /// </returns>
     public long? Renew(long id)
     {
@@ -88,8 +88,8 @@ internal sealed class SimLessor(SimEtcdMember self, SimEtcd cluster, SimRandom r
             return;
         }
 
-        // Fixed etcd versions first verify that they are still the leader. Older versions forward the revocation to the
-        // new leader (etcd-io/etcd#15247).
+        // A deposed leader drops the revocations, unless its version has the bug etcd-io/etcd#15247. In that case it
+        // forwards them to the new leader.
         if (self.Raft.IsLeader || cluster.HasStaleLeaderLeaseBug)
         {
             if (!self.Raft.IsLeader)

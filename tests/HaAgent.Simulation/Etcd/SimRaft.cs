@@ -4,9 +4,9 @@ namespace HaAgent.Simulation.Etcd;
 
 /// <summary>The Raft state of one member: its term, its view of the leader, and elections.</summary>
 /// <remarks>
-/// Heartbeats, elections (with pre-vote and check-quorum, as in etcd) and quorum checks are not sent as messages. They
-/// are evaluated from the network's reachability at that instant. All members share one log, <see cref="SimRaftLog"/>.
-/// A client cannot observe the difference.
+/// Heartbeats, elections (with pre-vote and check-quorum, as in etcd) and quorum checks are not sent as messages. Their
+/// outcome is computed from the current reachability of the members. All members share one log,
+/// <see cref="SimRaftLog"/>. A client cannot observe these simplifications.
 /// </remarks>
 internal sealed class SimRaft(SimEtcdMember self, SimEtcd cluster, SimRandom random)
 {
@@ -25,7 +25,9 @@ internal sealed class SimRaft(SimEtcdMember self, SimEtcd cluster, SimRandom ran
     /// <summary>The member that this member believes to be the leader, or null.</summary>
     public SimEtcdMember? Leader { get; private set; }
 
-    /// <summary>The time of the last tick. After a stall it is old, unless the next tick runs first.</summary>
+    /// <summary>
+    /// The time of the last tick. A request that runs just after a stall, before the next tick, sees an old value.
+    /// </summary>
     public TimeSpan TickedAt { get; set; }
 
     /// <summary>True if a majority, including this member, is reachable and has no higher term.</summary>
@@ -33,7 +35,9 @@ internal sealed class SimRaft(SimEtcdMember self, SimEtcd cluster, SimRandom ran
         cluster.Members.Count(member => member == self || (IsLinked(member) && member.Raft.Term <= Term))
         >= cluster.Majority;
 
-    /// <summary>True if this member is the leader or recently had a heartbeat. It then rejects vote requests.</summary>
+    /// <summary>
+    /// True if this member is the leader or recently received a heartbeat. Such a member rejects vote requests.
+    /// </summary>
     private bool HasActiveLeader => IsLeader || (Leader is not null && Now - _lastHeartbeatAt < ElectionTimeout);
 
     private TimeSpan Now => cluster.World.Time.Now;
@@ -69,7 +73,7 @@ internal sealed class SimRaft(SimEtcdMember self, SimEtcd cluster, SimRandom ran
     }
 
     /// <summary>
-    /// Appends a command to the log if this member is the leader; otherwise forwards it to the leader.
+    /// Appends a command to the log if this member is the leader, and otherwise forwards the command to the leader.
     /// </summary>
     /// <returns>False if the command was dropped because no leader is known.</returns>
     public bool Propose(SimCommand command)
@@ -194,8 +198,8 @@ internal sealed class SimRaft(SimEtcdMember self, SimEtcd cluster, SimRandom ran
     }
 
     /// <summary>
-    /// Uses real messages, so that a stalled former leader can receive them when it resumes and step down before its
-    /// next tick.
+    /// Sends the commit index to the other members. Unlike heartbeats, these are real messages, so that a stalled
+    /// former leader can receive one when it resumes and step down before its next tick.
     /// </summary>
     private void BroadcastCommitIndex()
     {

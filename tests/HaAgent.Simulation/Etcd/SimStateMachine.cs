@@ -8,7 +8,7 @@ using CompareTarget = Etcdserverpb.Compare.Types.CompareTarget;
 namespace HaAgent.Simulation.Etcd;
 
 /// <summary>
-/// Applies committed commands to the keyspace. It supports only the requests that the real client sends.
+/// Applies committed commands to the keyspace. Supports only the requests that the real client sends.
 /// </summary>
 internal sealed class SimStateMachine(SimKeyspace keyspace, SimEtcdAuth auth)
 {

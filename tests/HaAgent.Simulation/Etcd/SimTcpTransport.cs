@@ -8,6 +8,7 @@ internal sealed class SimTcpTransport(SimWorld world)
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromSeconds(0.2);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(25.6);
 
+    /// <summary>Sends a message, and retransmits it until it arrives.</summary>
     /// <param name="shouldRetransmit">
     /// Called before each retransmission. If it returns false, the message is dropped.
     /// </param>

@@ -133,7 +133,10 @@ internal sealed class SimWatches(SimEtcdMember self, SimEtcd cluster, SimRandom 
         );
     }
 
-    /// <summary>After several failed retransmissions, the connection may time out or may survive.</summary>
+    /// <summary>
+    /// Decides at random whether the connection times out after several failed retransmissions. If so, closes the watch
+    /// and returns true.
+    /// </summary>
     private bool ShouldBreakConnection(int retransmissions, ActiveWatch watch)
     {
         if (watch.IsBroken)
@@ -165,7 +168,10 @@ internal sealed class SimWatches(SimEtcdMember self, SimEtcd cluster, SimRandom 
         public int NextSequence { get; set; }
         public bool IsBroken { get; set; }
 
-        /// <summary>The start revision may be in the future, because revisions restart after a wipe.</summary>
+        /// <summary>
+        /// Returns true if the watch covers the change. The start revision may be in the future, because revisions
+        /// restart after a wipe.
+        /// </summary>
         public bool Matches(KeyChange change) =>
             change.Revision >= create.StartRevision && SimKeyspace.IsWithin(change.Path, _from, _end);
     }

@@ -1,8 +1,6 @@
 namespace HaAgent.Simulation.Etcd;
 
-/// <summary>
-/// Tracks one call of an agent to the DCS across all its retries, and records whether it changed a key.
-/// </summary>
+/// <summary>Tracks one DCS call by an agent across all retries, and records whether the call changed a key.</summary>
 internal sealed class TrackedDcsCall
 {
     private static readonly AsyncLocal<TrackedDcsCall?> Ambient = new();

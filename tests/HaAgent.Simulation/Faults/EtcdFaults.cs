@@ -74,7 +74,7 @@ internal static class EtcdFaults
     }
 
     /// <summary>
-    /// Freezes the Raft leader so that it is deposed, and resumes it while a keepalive is still waiting. An old etcd
+    /// Freezes the Raft leader long enough to depose it, and thaws it while a keepalive is still waiting. An old etcd
     /// version then confirms that keepalive.
     /// </summary>
     private static ActiveFault? FreezeLeaderDuringRenewal(FaultContext context)

@@ -8,13 +8,13 @@ namespace HaAgent.Simulation.Faults;
 /// <param name="Name">The name in fault plans and coverage reports.</param>
 /// <param name="Weight">The probability of this fault, relative to the other kinds.</param>
 /// <param name="Inject">
-/// Injects the fault. Returns null if it does not apply to the current state of the cluster.
+/// Injects the fault. Returns null if the fault does not apply to the current state of the cluster.
 /// </param>
 internal sealed record FaultKind(string Name, int Weight, Func<FaultContext, ActiveFault?> Inject)
 {
     /// <summary>
-    /// The minimum number of hits in 1,000 histories. It is well below the observed number, because every change to the
-    /// code changes the histories.
+    /// The minimum number of hits (see <see cref="FaultContext.RecordHit"/>) in 1,000 simulation runs. This is well
+    /// below the observed number, because every change to the code changes the runs.
     /// </summary>
     public int MinHits { get; init; } = 105;
 
@@ -43,7 +43,9 @@ internal sealed class FaultContext(
     public SimEtcd Etcd => Cluster.Etcd;
     public SimNetwork Network => Cluster.World.Network;
 
-    /// <summary>Records for the coverage report that the fault occurred when it could do harm.</summary>
+    /// <summary>
+    /// Records a hit for the coverage report: the fault occurred in a situation in which it could do harm.
+    /// </summary>
     public void RecordHit(string kind) => recordHit(kind);
 
     /// <summary>Returns the leader with a probability of 75%, and otherwise a random node.</summary>

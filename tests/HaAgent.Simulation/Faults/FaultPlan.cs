@@ -5,7 +5,8 @@ using HaAgent.Simulation.Kernel;
 namespace HaAgent.Simulation.Faults;
 
 /// <summary>
-/// The start times and kinds of the faults in a history. Each fault chooses its target when it is injected.
+/// The start times and kinds of the faults in a history (one seeded simulation run). Each fault chooses its target when
+/// it is injected.
 /// </summary>
 internal sealed record FaultPlan(ImmutableArray<(TimeSpan At, FaultKind Kind)> Faults)
 {
@@ -21,8 +22,8 @@ internal sealed record FaultPlan(ImmutableArray<(TimeSpan At, FaultKind Kind)> F
     public static readonly ImmutableArray<FaultKind> Kinds = [.. Ordinary, .. RollbackFaults.All];
 
     /// <summary>
-    /// Returns true for seeds 7, 11, 15 and so on. <c>eng/mutants.txt</c> uses these seeds only for mutants that need a
-    /// rollback.
+    /// Returns true if the seed's history includes rollback faults: seeds 7, 11, 15 and so on. <c>eng/mutants.txt</c>
+    /// uses these seeds only for mutants that need a rollback.
     /// </summary>
     public static bool HasRollbacks(ulong seed) => seed > 3 && seed % 4 == 3;
 
@@ -33,8 +34,8 @@ internal sealed record FaultPlan(ImmutableArray<(TimeSpan At, FaultKind Kind)> F
     }
 
     /// <summary>
-    /// Adds rollback faults. Other faults often suspend the invariants that a rollback tests, so half of the plans keep
-    /// few or none of them.
+    /// Adds rollback faults. Other faults often suspend the invariants that a rollback tests, so half of the plans drop
+    /// most or all of the other faults.
     /// </summary>
     private FaultPlan WithRollbacks(SimRandom random, TimeSpan from, TimeSpan to)
     {
@@ -49,7 +50,7 @@ internal sealed record FaultPlan(ImmutableArray<(TimeSpan At, FaultKind Kind)> F
         return new([.. faults.OrderBy(fault => fault.At)]);
     }
 
-    /// <summary>Plans three faults in one history out of five, and otherwise many overlapping faults.</summary>
+    /// <summary>Plans 14 to 28 faults, which may overlap. One history in five gets only three faults.</summary>
     private static FaultPlan PlanOrdinaryFaults(ulong seed, TimeSpan from, TimeSpan to)
     {
         var random = SimRandom.Create(seed, "faults");

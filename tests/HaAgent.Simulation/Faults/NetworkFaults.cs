@@ -23,7 +23,7 @@ internal static class NetworkFaults
         new("clients cut off", 5, CutClients),
         new("etcd member cut off", 5, CutEtcdMember),
         new("slow and lossy links", 5, DegradeLinks),
-        // This fault applies only in failsafe mode, and only if a promise is given in time.
+        // MinHits is lower because this fault needs failsafe mode and a promise that is given in time.
         new("agent killed after a failsafe promise", 14, KillAfterFailsafePromise) { MinHits = 40 },
     ];
 
@@ -34,8 +34,8 @@ internal static class NetworkFaults
     }
 
     /// <summary>
-    /// Partitions the leader from etcd, and kills a member's agent just after it gives a failsafe promise. The
-    /// restarted agent must still honor the promise.
+    /// Partitions the leader from etcd, and kills another member's agent just after that agent gives a failsafe promise
+    /// (not to take over). The restarted agent must still honor the promise.
     /// </summary>
     private static ActiveFault? KillAfterFailsafePromise(FaultContext context)
     {
@@ -75,7 +75,7 @@ internal static class NetworkFaults
         {
             if (etcd == node.Host)
             {
-                continue; // A colocated member stays reachable, but the partition leaves it without a quorum.
+                continue; // A colocated etcd member stays reachable, but the partition leaves it without a quorum.
             }
 
             if (to)

@@ -94,7 +94,7 @@ internal static class OperatorFaults
     }
 
     /// <summary>
-    /// Cancels a scheduled switchover just before it is due, when the leader may already have started it.
+    /// Cancels a scheduled switchover just before it is due, when the leader may already have begun the switchover.
     /// </summary>
     private static ActiveFault? CancelScheduledSwitchover(FaultContext context)
     {
@@ -166,7 +166,9 @@ internal static class OperatorFaults
             : new($"{node} in {delay.TotalSeconds:0.0} s", delay);
     }
 
-    /// <summary>One restart in four applies to one role only. The role may change before the restart is due.</summary>
+    /// <summary>
+    /// Restricts one restart in four to a role. The node's role may change before the restart is due.
+    /// </summary>
     private static RestartFilter PickRestartFilter(FaultContext context) =>
         context.Random.NextBool(0.25)
             ? new(

@@ -66,8 +66,8 @@ internal static class ProcessFaults
     }
 
     /// <summary>
-    /// Freezes the next agent that is about to promote or to start a primary, until after its write authority has
-    /// expired.
+    /// Freezes the next agent that is about to promote or to start a primary. The freeze lasts until the agent's lease
+    /// has expired.
     /// </summary>
     private static ActiveFault FreezeBeforePromotion(FaultContext context)
     {
@@ -184,7 +184,7 @@ internal static class ProcessFaults
     }
 
     /// <summary>
-    /// Kills the leader's guard and prevents its restart. A primary must not run long without a guard.
+    /// Kills the leader's guard and prevents its restart. A primary must not run without a guard for long.
     /// </summary>
     private static ActiveFault? DisableGuard(FaultContext context)
     {
@@ -220,7 +220,9 @@ internal static class ProcessFaults
         return new($"{node}", context.Random.Seconds(1, 20), guard.Thaw);
     }
 
-    /// <summary>Kills the guard, and then kills the agent at about the time when it has replaced the guard.</summary>
+    /// <summary>
+    /// Kills the guard, and then kills the agent at about the time when the agent has started a new guard.
+    /// </summary>
     private static ActiveFault? KillGuardThenAgent(FaultContext context)
     {
         var node = context.PickNode();
@@ -243,7 +245,8 @@ internal static class ProcessFaults
     }
 
     /// <summary>
-    /// A frozen agent cannot replace its guard. systemd's watchdog then kills the agent and starts a new one.
+    /// Freezes the agent and kills its guard, which the frozen agent cannot replace. The fault ends when systemd's
+    /// watchdog kills the agent and starts a new one.
     /// </summary>
     private static ActiveFault? FreezeAgentThenKillGuard(FaultContext context)
     {
@@ -253,7 +256,7 @@ internal static class ProcessFaults
             return null;
         }
 
-        // The new agent starts before the lease expires.
+        // The times below ensure that the new agent starts before the lease expires.
         var isLeader = context.IsLeader(node);
         agent.Process.Freeze();
         var remaining = node.Guard.Deadline is { } deadline

@@ -6,7 +6,7 @@ using HaAgent.Simulation.Postgres;
 namespace HaAgent.Simulation.Faults;
 
 /// <summary>
-/// Faults that return the DCS or a disk to an earlier state. They occur only in the histories that
+/// Faults that return the DCS or a disk to an earlier state. They occur only in the simulation runs that
 /// <see cref="FaultPlan.HasRollbacks"/> selects.
 /// </summary>
 internal static class RollbackFaults
@@ -34,7 +34,8 @@ internal static class RollbackFaults
 
     private static ActiveFault? Restore(FaultContext context)
     {
-        // The checkers assume the operator's latest settings, and only a running primary can write those back.
+        // The checkers assume the operator's latest settings, and only a running primary can write those back to the
+        // DCS. So unless the cluster is healthy, restore only a snapshot that has the current settings.
         var config = context.Etcd.Find(SimCluster.Prefix + "config")?.Value;
         var isHealthy = context.Cluster.IsHealthy;
         var snapshots = context
@@ -55,7 +56,8 @@ internal static class RollbackFaults
     }
 
     /// <summary>
-    /// Restores etcd so that the old leader, which never saw its successor, finds its own name in the leader key.
+    /// Powers off the leader until its lease has expired, and then restores etcd to the time before. The old leader
+    /// returns and finds its own name in the leader key, although another node may have taken over.
     /// </summary>
     private static ActiveFault? RestoreWhileLeaderIsDown(FaultContext context)
     {
@@ -189,7 +191,10 @@ internal static class RollbackFaults
         return backups.Length == 0 ? null : context.Random.Pick(backups);
     }
 
-    /// <summary>Old data on a standby does harm only if the primary fails before the standby has caught up.</summary>
+    /// <summary>
+    /// Powers off the leader's host with a probability of 60%. Old data on a standby does harm only if the primary
+    /// fails before the standby has caught up.
+    /// </summary>
     private static void MaybeLoseLeader(FaultContext context)
     {
         if (context.Random.NextBool(0.6) && context.Cluster.LeaderNode is { IsDown: false } leader)

@@ -17,8 +17,9 @@ internal interface IGuardedServer
 }
 
 /// <summary>
-/// The deadline record of one data directory and the lease guard process that watches it. Both survive an agent restart
-/// but not a reboot.
+/// Simulates the lease guard: a process that stops PostgreSQL when the deadline in its deadline record passes. The
+/// agent sets that deadline before each lease expiry. The process and the record survive an agent restart but not a
+/// reboot.
 /// </summary>
 /// <remarks>
 /// The state transitions use the real <see cref="DeadlineTransitions"/>. <see cref="IGuardedServer"/> replaces the real
@@ -58,7 +59,7 @@ internal sealed class SimGuard(SimHost host, IGuardedServer server)
 
     /// <summary>
     /// The lease expiry from which the last deadline was computed, in ticks of the host's clock. An agent that adopts a
-    /// running server has no lease yet, so its predecessor's deadline plus the margin is used.
+    /// running server has no lease yet. In that case, this is the inherited deadline plus the margin.
     /// </summary>
     public long LastLeaseEnd { get; private set; }
 
@@ -113,6 +114,7 @@ internal sealed class SimGuard(SimHost host, IGuardedServer server)
         Schedule(TimeSpan.Zero);
     }
 
+    /// <summary>Sets the deadline. Returns false if the guard has already fired.</summary>
     /// <param name="leaseEndTicks">The lease expiry from which the deadline was computed.</param>
     public bool TryArm(long deadlineTicks, TimeSpan margin, long leaseEndTicks, long leaseId)
     {

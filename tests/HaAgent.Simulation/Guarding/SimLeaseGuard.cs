@@ -6,7 +6,8 @@ using HaAgent.Simulation.Kernel;
 namespace HaAgent.Simulation.Guarding;
 
 /// <summary>
-/// The agent's side of the lease guard. It writes the deadline record and replaces a dead or hung guard.
+/// The agent's side of the lease guard, the process that stops PostgreSQL before the lease expires. This class writes
+/// the guard's deadline record and replaces a dead or hung guard.
 /// </summary>
 internal sealed class SimLeaseGuard : ILeaseGuard
 {
@@ -27,7 +28,7 @@ internal sealed class SimLeaseGuard : ILeaseGuard
         InheritedDeadline = guard.Deadline is { } ticks ? new Instant(ticks) : null;
         guard.Agent = agent;
 
-        // The previous agent is dead. If its server has stopped too, its deadline is no longer needed.
+        // The previous agent is dead. If the server has stopped too, the inherited deadline is no longer needed.
         Reset();
         TryDisarm(onlyIfNothingRuns: true);
         guard.Exited += () => agent.Deliver(OnGuardExited);

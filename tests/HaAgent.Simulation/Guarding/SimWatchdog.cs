@@ -16,6 +16,7 @@ internal sealed class SimWatchdog(SimHost host, Func<TimeSpan> getMargin, Action
     private long _leaseEnd;
     private TimeSpan _timeout;
 
+    /// <summary>Updates the lease expiry and starts feeding the device.</summary>
     /// <param name="leaseEnd">The lease expiry in ticks of the host's clock.</param>
     public void Arm(SimProcess agent, long leaseEnd)
     {

@@ -1,7 +1,7 @@
 namespace HaAgent.Simulation.Kernel;
 
 /// <summary>A simulated machine with a network name, a slightly drifting clock, and processes.</summary>
-/// <param name="rate">The seconds on this host's clock per second of simulation time, within 0.1% of 1.</param>
+/// <param name="rate">The speed of this host's clock relative to simulation time, within 0.1% of 1.</param>
 internal sealed class SimHost(SimWorld world, string name, double rate = 1)
 {
     private readonly List<SimProcess> _processes = [];

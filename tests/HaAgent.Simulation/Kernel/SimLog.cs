@@ -14,7 +14,7 @@ internal sealed class SimLog(SimWorld world)
     private readonly StringBuilder _text = new();
     private ulong _hash = FnvOffsetBasis;
 
-    /// <summary>The hash of the log so far. It does not depend on whether the text is kept.</summary>
+    /// <summary>The hash of the log so far. The hash is the same whether or not the text is kept.</summary>
     public ulong Hash => _hash;
 
     /// <summary>If true, the lines are collected in <see cref="Text"/>.</summary>
@@ -84,8 +84,8 @@ internal sealed class SimLog(SimWorld world)
     }
 
     /// <summary>
-    /// Identifies the events that only explain a decision. The hash excludes them, so that two builds that log their
-    /// decisions differently can still be compared.
+    /// Returns true for the events that only explain a decision. The hash excludes them, so that two builds that log
+    /// their decisions differently can still be compared.
     /// </summary>
     private static bool IsDecisionExplanation(int eventId) => eventId is 1001 or 2001;
 

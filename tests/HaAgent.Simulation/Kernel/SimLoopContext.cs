@@ -5,7 +5,7 @@ namespace HaAgent.Simulation.Kernel;
 /// <summary>Runs the agent's real event loop step by step in virtual time, as part of one simulated process.</summary>
 /// <remarks>
 /// The process can be frozen or killed between any two steps, that is, at any await. A post from another thread would
-/// make the run nondeterministic, so it fails the run.
+/// make the simulation nondeterministic, so such a post fails the run.
 /// </remarks>
 internal sealed class SimLoopContext(SimProcess process) : LoopContext
 {

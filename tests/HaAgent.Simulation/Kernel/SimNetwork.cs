@@ -41,7 +41,9 @@ internal sealed class SimNetwork(VirtualTime time, SimRandom random)
 
     public bool AreConnected(string a, string b) => CanReach(a, b) && CanReach(b, a);
 
-    /// <summary>Delivers a message after a random latency, unless it is lost or the link is cut by then.</summary>
+    /// <summary>
+    /// Delivers a message after a random latency, unless the message is lost or the link is cut before it arrives.
+    /// </summary>
     /// <param name="onDropped">Called if the message is dropped, so that a transport can retransmit it.</param>
     public void Send(string from, string to, Action onArrival, Action? onDropped = null)
     {

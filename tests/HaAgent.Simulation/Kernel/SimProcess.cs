@@ -21,7 +21,8 @@ internal sealed class SimProcess(SimHost host, string name)
     public event Action? Died;
 
     /// <summary>
-    /// Runs an action in the process: immediately, after the thaw if it is frozen, or never if it is dead.
+    /// Runs an action in the process immediately. A frozen process runs the action after the thaw, and a dead process
+    /// never runs it.
     /// </summary>
     public void Deliver(Action action)
     {

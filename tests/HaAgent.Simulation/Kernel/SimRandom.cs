@@ -2,8 +2,8 @@ namespace HaAgent.Simulation.Kernel;
 
 /// <summary>A random stream that produces the same values on every machine and every .NET version.</summary>
 /// <remarks>
-/// The algorithm is SplitMix64 (Steele, Lea and Flood, 2014). Each component has its own stream, so that its draws do
-/// not affect other components.
+/// The algorithm is SplitMix64 (Steele, Lea and Flood, 2014). Each component has its own stream, so that one
+/// component's draws do not affect the others.
 /// </remarks>
 internal sealed class SimRandom(ulong seed)
 {
@@ -14,7 +14,8 @@ internal sealed class SimRandom(ulong seed)
     private ulong _state = seed;
 
     /// <summary>
-    /// Creates a stream that depends only on the seed and the name. Changing a name changes every history.
+    /// Creates a stream that depends only on the seed and the name. Renaming a stream therefore changes what every seed
+    /// simulates.
     /// </summary>
     public static SimRandom Create(ulong seed, string name)
     {

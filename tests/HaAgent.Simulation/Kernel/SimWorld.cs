@@ -21,7 +21,7 @@ internal sealed class SimWorld
     /// <summary>The thread that executes this run. No other thread may schedule work.</summary>
     public int ThreadId { get; } = Environment.CurrentManagedThreadId;
 
-    /// <summary>Creates an independent random stream. The name is part of its seed.</summary>
+    /// <summary>Creates an independent random stream from the run's seed and the name.</summary>
     public SimRandom CreateRandom(string name) => SimRandom.Create(Seed, name);
 
     public void Count(string counter) => Coverage[counter] = Coverage.GetValueOrDefault(counter) + 1;

@@ -10,7 +10,9 @@ internal sealed record Violation(TimeSpan At, string Invariant, string Message)
         FormattableString.Invariant($"{At.TotalSeconds:0.000000} s: {Invariant}: {Message}");
 }
 
-/// <summary>Collects the first few violations of a run. The later ones are often consequences of the first.</summary>
+/// <summary>
+/// Collects the first few violations of a run. Later violations are often just consequences of the first.
+/// </summary>
 internal sealed class ViolationCollector(SimWorld world)
 {
     private const int MaxCount = 5;

@@ -56,7 +56,9 @@ internal sealed class VirtualTime
         return false;
     }
 
-    /// <summary>Faster than the default tuple comparer. Comparisons dominate the cost of the queue.</summary>
+    /// <summary>
+    /// Orders events faster than the default tuple comparer does. Comparisons dominate the cost of the queue.
+    /// </summary>
     private sealed class EventOrderComparer : IComparer<(long At, long Order)>
     {
         public int Compare((long At, long Order) x, (long At, long Order) y) =>

@@ -10,6 +10,7 @@ internal static class SimDataDirectoryTools
 {
     private static readonly Lsn FirstCheckpoint = new(0x1500028);
 
+    /// <summary>Starts initdb.</summary>
     /// <param name="onExit">Receives the error message, or null on success.</param>
     public static SimTool InitDb(SimPostgresServer server, Action<string?> onExit)
     {
@@ -92,7 +93,8 @@ internal static class SimDataDirectoryTools
         tool.Process.After(server.Random.Seconds(0.5, 5), () =>
         {
             server.RestoreBackup(backup);
-            server.Directory.HasCreationMarker = true; // The agent removes its marker file after the method has exited.
+            // The agent removes its creation marker only after the method has exited.
+            server.Directory.HasCreationMarker = true;
             tool.Exit(null);
         });
         return tool;

@@ -18,7 +18,8 @@ internal sealed class SimDirectory
     public string SystemIdentifier { get; set; } = "";
 
     /// <summary>
-    /// Changes with each base backup and file-level restore. A rewind or a block-level snapshot keeps it.
+    /// Identifies this copy of the files. Each base backup and file-level restore gets a new value, but a rewind or a
+    /// block-level snapshot keeps the old one.
     /// </summary>
     public string CopyId { get; set; } = "";
 
@@ -36,7 +37,7 @@ internal sealed class SimDirectory
     public SimCheckpoint? Checkpoint { get; set; }
 
     /// <summary>
-    /// The minimum recovery point, which recovery must reach to be consistent. Null if there is none.
+    /// The minimum recovery point, which recovery must reach before the data is consistent. Null if there is none.
     /// </summary>
     public (WalBranch Branch, Lsn At)? MinimumRecoveryEnd { get; set; }
 
@@ -65,7 +66,8 @@ internal sealed class SimDirectory
     public Timeline HighestKnownTimeline { get; set; }
 
     /// <summary>
-    /// Placeholder history files make a promotion skip the timeline IDs up to this one. The next start removes them.
+    /// The highest timeline ID that a promotion must skip. The real agent writes placeholder history files for this,
+    /// and removes them at the next start.
     /// </summary>
     public Timeline HighestSkippedTimeline { get; set; }
 
@@ -90,11 +92,12 @@ internal sealed class SimDirectory
     public SortedDictionary<string, SimSlot> Slots { get; } = new(StringComparer.Ordinal);
 
     /// <summary>
-    /// True if the agent's marker file exists, which means that the creation of the directory is incomplete.
+    /// True if the agent's creation marker exists. This file shows that the agent has begun to create the directory and
+    /// has not finished.
     /// </summary>
     public bool HasCreationMarker { get; set; }
 
-    /// <summary>True if the marker file records that a server has accepted connections in this directory.</summary>
+    /// <summary>True if the creation marker records that a server has accepted connections in this directory.</summary>
     public bool HasAcceptedConnections { get; set; }
 
     /// <summary>True if the volume was unmounted and later mounted again with its old contents.</summary>
@@ -158,7 +161,9 @@ internal sealed class SimDirectory
     }
 
     /// <summary>Returns the directory as the agent sees it.</summary>
-    /// <param name="withWalEnd">True if no process is writing WAL, so that the end of the WAL can be read.</param>
+    /// <param name="withWalEnd">
+    /// Whether to include the end of the WAL, which can be read only while no process is writing WAL.
+    /// </param>
     public DataDirectory Read(bool withWalEnd = false) =>
         Content switch
         {

@@ -4,7 +4,7 @@ using HaAgent.Core.Server;
 namespace HaAgent.Simulation.Postgres;
 
 /// <summary>
-/// Simulates pg_rewind and the single-user crash recovery that must precede it after an unclean shutdown.
+/// Simulates pg_rewind, and the single-user crash recovery that must run first after an unclean shutdown.
 /// </summary>
 internal static class SimPgRewind
 {
@@ -57,6 +57,7 @@ internal static class SimPgRewind
         return tool;
     }
 
+    /// <summary>Starts pg_rewind.</summary>
     /// <param name="onExit">
     /// Receives null on success, <see cref="NotNeeded"/> if there was nothing to do, or an error message.
     /// </param>
@@ -94,8 +95,8 @@ internal static class SimPgRewind
     }
 
     /// <summary>
-    /// Returns the timeline that pg_rewind derives from pg_control. Since PostgreSQL 16, it also considers the minimum
-    /// recovery point.
+    /// Returns the timeline that pg_rewind derives from pg_control. Since PostgreSQL 16, pg_rewind also considers the
+    /// minimum recovery point.
     /// </summary>
     private static Timeline GetControlFileTimeline(SimPostgresServer server)
     {

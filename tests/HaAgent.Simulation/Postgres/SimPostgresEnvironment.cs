@@ -24,7 +24,7 @@ internal sealed class SimPostgresEnvironment(SimWorld world)
     /// <summary><c>wal_keep_size</c> in bytes.</summary>
     public ulong WalKeepSize { get; set; } = 128UL << 20;
 
-    /// <summary>The number of logical slots that were created, excluding copies.</summary>
+    /// <summary>The number of logical slots that were created, not counting slots copied from the leader.</summary>
     public int LogicalSlotsCreated { get; set; }
 
     /// <summary><c>max_slot_wal_keep_size</c> in bytes.</summary>
@@ -43,12 +43,14 @@ internal sealed class SimPostgresEnvironment(SimWorld world)
     /// </summary>
     public event Action<SimPostgresServer, string>? PromoteIssued;
 
-    /// <summary>Raised when an agent proceeds to make a server writable after the deadline for doing so.</summary>
+    /// <summary>
+    /// Raised when an agent goes on to make a server writable although the deadline for that has passed.
+    /// </summary>
     public event Action<SimPostgresServer>? DeadlineMissed;
 
     internal void RaiseDeadlineMissed(SimPostgresServer server) => DeadlineMissed?.Invoke(server);
 
-    /// <summary>Raised when a server sends a commit acknowledgement. The client may never receive it.</summary>
+    /// <summary>Raised when a server sends a commit acknowledgement, even if the client never receives it.</summary>
     public event Action<CommitAck>? CommitAcknowledged;
 
     /// <summary>Raised when pg_rewind starts to copy, with the target and the source.</summary>

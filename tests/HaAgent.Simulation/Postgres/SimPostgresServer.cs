@@ -6,8 +6,8 @@ using HaAgent.Simulation.Kernel;
 namespace HaAgent.Simulation.Postgres;
 
 /// <summary>
-/// The actual state of PostgreSQL on one host: a data directory and possibly a running server. It is independent of the
-/// agents and survives their restarts.
+/// The true state of PostgreSQL on one host: a data directory and possibly a running server. This state is independent
+/// of the agent and survives agent restarts.
 /// </summary>
 internal sealed class SimPostgresServer : IGuardedServer
 {
@@ -45,13 +45,15 @@ internal sealed class SimPostgresServer : IGuardedServer
     /// <summary><c>checkpoint_timeout</c>.</summary>
     public TimeSpan CheckpointTimeout { get; set; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>If true, a standby uses a replication slot with its own name on its upstream server.</summary>
+    /// <summary>If true, this server streams as a standby through a replication slot that is named after it.</summary>
     public bool UsesSlots { get; set; } = true;
 
     /// <summary>The LSN of the WAL switch before the shutdown checkpoint. Unknown if there was no switch.</summary>
     public Lsn ShutdownSwitchLsn { get; set; }
 
-    /// <summary>Raised on a change that an agent could observe: of a process, of pg_control, or of readiness.</summary>
+    /// <summary>
+    /// Raised on a change that an agent could observe in the processes, in pg_control or in readiness.
+    /// </summary>
     public event Action? Changed;
 
     /// <summary>True if the server could acknowledge a write from some client at this instant.</summary>
@@ -108,7 +110,7 @@ internal sealed class SimPostgresServer : IGuardedServer
         return true;
     }
 
-    /// <summary>Opens a persistent connection, or returns null if it is refused.</summary>
+    /// <summary>Opens a persistent connection, or returns null if the connection is refused.</summary>
     public SimSession? Connect(string fromHost) =>
         Instance
             is {
@@ -158,7 +160,7 @@ internal sealed class SimPostgresServer : IGuardedServer
         return true;
     }
 
-    /// <summary>Writes the <c>promote</c> signal file. The server may notice it even without SIGUSR1.</summary>
+    /// <summary>Writes the <c>promote</c> signal file. The server may notice the file even without SIGUSR1.</summary>
     public void WritePromoteFile(string originator)
     {
         Directory.HasPromoteFile = true;
@@ -223,7 +225,7 @@ internal sealed class SimPostgresServer : IGuardedServer
 
     public void Resume() => _outages.Resume();
 
-    /// <summary>Runs an action immediately or, if the disk hangs, when it responds again.</summary>
+    /// <summary>Runs an action immediately or, if the disk hangs, as soon as the disk responds again.</summary>
     public void WhenDiskResponds(Action action) => _outages.WhenDiskResponds(action);
 
     /// <summary>
@@ -291,7 +293,7 @@ internal sealed class SimPostgresServer : IGuardedServer
 
     internal void ReplaceDirectory(SimDirectory directory)
     {
-        // The marker file is outside the data directory, so it is not replaced.
+        // The agent's creation marker is outside the data directory, so keep it.
         (directory.HasCreationMarker, directory.HasAcceptedConnections) = (
             Directory.HasCreationMarker,
             Directory.HasAcceptedConnections

@@ -57,7 +57,8 @@ internal sealed class SimReplicationStream
 
     /// <summary>The <c>synchronous_standby_names</c> that this walsender last loaded.</summary>
     /// <remarks>
-    /// A walsender that was frozen during the signal reloads before it processes replies, as <c>WalSndLoop</c> does.
+    /// If the walsender was frozen when the SIGHUP arrived, it reloads before it processes replies, as
+    /// <c>WalSndLoop</c> does.
     /// </remarks>
     public SimSyncRepConfig SyncConfig => World.Time.Now >= _syncConfig.SignalledAt ? _syncConfig.New : _syncConfig.Old;
 
@@ -231,7 +232,7 @@ internal sealed class SimReplicationStream
         }
     }
 
-    /// <summary>Notifies the walreceiver that the walsender has exited, if the network allows it.</summary>
+    /// <summary>Notifies the walreceiver that the walsender has exited, unless the link is cut.</summary>
     private void NotifyReceiverOfClose()
     {
         if (!_isSenderOpen && _isReceiverOpen && World.Network.CanReach(SenderHost, ReceiverHost))

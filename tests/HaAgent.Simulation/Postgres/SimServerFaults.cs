@@ -80,6 +80,8 @@ internal enum HangKind
     /// </summary>
     PostmasterOnly,
 
-    /// <summary>The disk does not respond. All processes block, and none can be killed until it responds.</summary>
+    /// <summary>
+    /// The disk does not respond. All processes block, and none can be killed until the disk responds again.
+    /// </summary>
     Disk,
 }

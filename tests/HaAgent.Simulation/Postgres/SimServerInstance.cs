@@ -7,7 +7,7 @@ namespace HaAgent.Simulation.Postgres;
 /// <summary>One run of a PostgreSQL server, from the start of the postmaster until its last process exits.</summary>
 /// <remarks>
 /// The model has two processes: the postmaster, and one that represents all its children. All work is delivered to one
-/// of them, so a frozen process defers the work and a dead process drops it.
+/// of these two, so a frozen process defers the work and a dead process drops it.
 /// </remarks>
 internal sealed class SimServerInstance
 {
@@ -35,7 +35,7 @@ internal sealed class SimServerInstance
     public int Pid { get; }
     public TimeSpan StartedAt { get; }
 
-    /// <summary>Accepts connections and signals. The agent monitors this process.</summary>
+    /// <summary>The process that accepts connections and signals. The agent monitors this process.</summary>
     public SimProcess Postmaster { get; }
 
     /// <summary>Represents the client backends, the walsenders, the walreceiver and the startup process.</summary>
@@ -165,7 +165,7 @@ internal sealed class SimServerInstance
     }
 
     /// <summary>
-    /// Terminates all backends. The postmaster then starts crash recovery, unless it is shutting down.
+    /// Terminates all backends. The postmaster then starts crash recovery, or exits if a shutdown is in progress.
     /// </summary>
     public void Panic(string reason)
     {

@@ -17,8 +17,8 @@ internal sealed class SimShutdown(SimServerInstance instance)
     public StopMode? Mode { get; private set; }
 
     /// <summary>
-    /// True once a shutdown signal is pending. The postmaster handles it before anything else, so the server no longer
-    /// opens for connections.
+    /// True once a shutdown signal has been sent. The postmaster handles that signal before anything else, so the
+    /// server will not start to accept connections.
     /// </summary>
     public bool IsRequested { get; private set; }
 

@@ -122,8 +122,8 @@ internal sealed class SimStartupProcess(SimServerInstance instance)
     }
 
     /// <summary>
-    /// A standby accepts connections as soon as it is consistent. Until it has replayed its local WAL, it reports an
-    /// LSN that is lower than the end of the WAL on its disk.
+    /// Opens a standby for connections as soon as it is consistent. Until the standby has replayed its local WAL, it
+    /// reports an LSN that is lower than the end of the WAL on its disk.
     /// </summary>
     private void AcceptConnectionsIfConsistent()
     {

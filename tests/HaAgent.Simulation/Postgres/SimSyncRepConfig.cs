@@ -5,7 +5,8 @@ using HaAgent.Core.Model;
 namespace HaAgent.Simulation.Postgres;
 
 /// <summary>
-/// A parsed <c>synchronous_standby_names</c>. It has its own parser, so that it verifies what the agent writes.
+/// A parsed <c>synchronous_standby_names</c>. This type does not use the agent's parser, so that it independently
+/// verifies what the agent writes.
 /// </summary>
 /// <param name="IsQuorum">True for <c>ANY</c>, false for <c>FIRST</c>.</param>
 /// <param name="Names">The standby names. As in PostgreSQL, they are compared case-insensitively.</param>
@@ -88,7 +89,10 @@ internal sealed record SimSyncRepConfig(bool IsQuorum, int RequiredCount, IReadO
         return IsSynchronous(streams, sender) ? "sync" : "potential";
     }
 
-    /// <summary>With <c>FIRST</c>, only the streaming standbys with the highest priorities are synchronous.</summary>
+    /// <summary>
+    /// Returns true if the standby can confirm commits. With <c>FIRST</c>, only the streaming standbys with the highest
+    /// priorities can.
+    /// </summary>
     private bool IsSynchronous(IReadOnlyList<SimReplicationStream> streams, SimReplicationStream sender)
     {
         if (sender.Priority == 0 || !sender.IsStreaming)

@@ -22,7 +22,9 @@ internal sealed class SimSyncRepState(SimServerInstance instance)
     /// <summary>True if commits wait for standbys. In PostgreSQL, the checkpointer sets this flag.</summary>
     public bool IsEnabled { get; private set; } = instance.Server.Directory.SynchronousStandbyNames.Length > 0;
 
-    /// <summary>False while a checkpoint keeps the checkpointer from reloading the configuration.</summary>
+    /// <summary>
+    /// False while the checkpointer is busy with a checkpoint and so cannot reload the configuration.
+    /// </summary>
     public bool IsCheckpointerIdle { get; private set; } = true;
 
     /// <summary>
@@ -61,7 +63,9 @@ internal sealed class SimSyncRepState(SimServerInstance instance)
         }
     }
 
-    /// <summary>A checkpointer that is writing a checkpoint applies the reload only afterwards.</summary>
+    /// <summary>
+    /// Signals the checkpointer. If it is writing a checkpoint, it applies the reload only afterwards.
+    /// </summary>
     private void SignalCheckpointer()
     {
         if (IsCheckpointerIdle)

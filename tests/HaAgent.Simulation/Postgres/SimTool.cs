@@ -3,10 +3,12 @@ using HaAgent.Simulation.Kernel;
 namespace HaAgent.Simulation.Postgres;
 
 /// <summary>
-/// A command that works on a data directory, such as initdb. It is a child process of an agent and can outlive it.
+/// A command that works on a data directory, such as initdb. The command is a child process of an agent and can outlive
+/// that agent.
 /// </summary>
 /// <remarks>
-/// The exit callback receives an error message, or null on success. It is not called if the process is killed.
+/// The exit callback receives an error message, or null on success. The callback is not called if the process is
+/// killed.
 /// </remarks>
 internal sealed class SimTool
 {
@@ -63,8 +65,8 @@ internal sealed class SimFileTransfer(SimPostgresServer target, SimPostgresServe
     private TimeSpan _stalledFor;
 
     /// <summary>
-    /// Calls back with null when the transfer time has elapsed, or earlier with an error. Time during which the
-    /// transfer is stalled does not count.
+    /// Calls <paramref name="onCompleted"/> with null when the transfer time has elapsed, or earlier with an error.
+    /// Time during which the transfer is stalled does not count.
     /// </summary>
     public void Run(TimeSpan remaining, Action<string?> onCompleted)
     {

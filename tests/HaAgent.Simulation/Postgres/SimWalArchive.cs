@@ -9,7 +9,8 @@ internal sealed class SimWalArchive(ulong segmentSize = 64 << 10)
     private readonly List<(WalBranch Branch, Lsn End)> _archived = [];
 
     /// <summary>
-    /// Archives a branch's history file and its completed segments, or all its WAL after a segment switch.
+    /// Archives a branch's history file and completed segments. After a segment switch, that is all WAL up to
+    /// <paramref name="end"/>.
     /// </summary>
     public void Archive(WalBranch branch, Lsn end, bool isSegmentSwitched)
     {
@@ -27,8 +28,8 @@ internal sealed class SimWalArchive(ulong segmentSize = 64 << 10)
     }
 
     /// <summary>
-    /// Returns the end of the archived WAL that continues from a position on the latest timeline, or null if there is
-    /// none.
+    /// Finds archived WAL that continues from the given position, preferring the latest timeline. Returns the end of
+    /// that WAL, or null if there is none.
     /// </summary>
     public (WalBranch Branch, Lsn End)? FindWalAfter(WalBranch branch, Lsn position)
     {

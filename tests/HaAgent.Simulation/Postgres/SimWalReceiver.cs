@@ -9,7 +9,9 @@ internal sealed class SimWalReceiver(SimServerInstance instance)
     /// <summary><c>wal_retrieve_retry_interval</c>.</summary>
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(5);
 
-    /// <summary>Before any WAL arrives, the received LSN is the start of the current segment.</summary>
+    /// <summary>
+    /// The WAL segment size. Before any WAL arrives, the received LSN is the start of the current segment.
+    /// </summary>
     private const ulong SegmentSize = 16 << 20;
 
     private readonly SimRandom _random = instance.Server.World.CreateRandom(
@@ -44,7 +46,7 @@ internal sealed class SimWalReceiver(SimServerInstance instance)
 
     public bool IsPaused { get; private set; }
 
-    /// <summary>The reason why the standby is not streaming, as its log would show it.</summary>
+    /// <summary>Why the standby is not streaming, as the server log would show.</summary>
     public string Problem { get; private set; } = "";
 
     public Lsn Replayed

@@ -24,8 +24,8 @@ internal sealed class SimWalSenders(SimServerInstance instance)
     public bool HaveAllFlushed(Lsn position) => _streams.TrueForAll(stream => stream.Flushed >= position);
 
     /// <summary>
-    /// Returns true if this server is on a different timeline with the same ID as the standby's and has at least as
-    /// much WAL. PostgreSQL would stream that WAL to the standby.
+    /// Returns true if this server's timeline differs from the standby's but has the same ID, and this server has at
+    /// least as much WAL. PostgreSQL does not detect the mismatch and streams that WAL to the standby.
     /// </summary>
     public bool HasDuplicateTimeline(SimPostgresServer standby, WalBranch branch, Lsn position)
     {
@@ -154,6 +154,7 @@ internal sealed class SimWalSenders(SimServerInstance instance)
         Directory.OldestLsn = Lsn.Max(Directory.OldestLsn, new(oldestKept));
     }
 
+    /// <summary>Creates, drops or advances a replication slot.</summary>
     /// <returns>An error message, or null on success.</returns>
     public string? ApplySlotChange(SlotChange change)
     {

@@ -22,7 +22,8 @@ internal sealed class WalBranch(int id, Timeline timelineId, WalBranch? parent, 
     public SimPostgresServer Writer { get; } = writer;
 
     /// <summary>
-    /// The branch with which this timeline started. Crash recovery can fork a new branch that keeps the timeline ID.
+    /// The first branch of this timeline. This is an ancestor if a server continued the timeline without a promotion,
+    /// which forks a new branch with the same timeline ID.
     /// </summary>
     public WalBranch TimelineStart =>
         Parent is { } parent && parent.TimelineId == TimelineId ? parent.TimelineStart : this;
@@ -56,7 +57,7 @@ internal sealed class WalBranch(int id, Timeline timelineId, WalBranch? parent, 
         return false;
     }
 
-    /// <summary>Returns this branch or the ancestor that contains the given LSN.</summary>
+    /// <summary>Returns the branch that contains the given LSN: this branch or one of its ancestors.</summary>
     public WalBranch FindBranchAt(Lsn position)
     {
         var ancestor = this;

@@ -14,9 +14,9 @@ namespace HaAgent.Simulation.PostgresAdapter;
 /// Each task is completed by a simulation event that is delivered to the agent's process outside its event loop. A
 /// frozen agent therefore continues after the thaw, and a dead agent never continues.
 /// <para>
-/// Every await in this folder must use <c>ConfigureAwait(false)</c>, so that the continuation runs inline, as it would
-/// on a thread pool thread. No task may have two awaiters, because .NET would queue one of them to the real thread
-/// pool.
+/// Every await in the simulated adapter must use <c>ConfigureAwait(false)</c>, so that the continuation runs inline, as
+/// it would on a thread pool thread. No task may have two awaiters, because .NET would queue one of them to the real
+/// thread pool.
 /// </para>
 /// </remarks>
 internal sealed class SimAdapterContext
@@ -58,8 +58,8 @@ internal sealed class SimAdapterContext
     public Instant Now => Instant.Now(Clock);
 
     /// <summary>
-    /// Runs the real deadline check that precedes an action, and reports a violation if that check misses an expired
-    /// deadline.
+    /// Returns the result of the agent's real deadline check. Reports a violation if that check fails to notice an
+    /// expired deadline.
     /// </summary>
     public bool HasDeadlinePassed(Instant notAfter)
     {
@@ -89,7 +89,8 @@ internal sealed class SimAdapterContext
     public Task RandomDelayAsync(double from, double to) => SleepAsync(Random.Milliseconds(from, to));
 
     /// <summary>
-    /// Completes immediately if the agent is running, after the thaw if it is frozen, and never if it is dead.
+    /// Waits until the agent can run. The task completes immediately if the agent is running, after the thaw if it is
+    /// frozen, and never if it is dead.
     /// </summary>
     public Task WaitUntilRunnableAsync()
     {
@@ -117,7 +118,8 @@ internal sealed class SimAdapterContext
     }
 
     /// <summary>
-    /// Evaluates a condition after each change of the server, until it has a result or the deadline passes.
+    /// Evaluates a condition after each change of the server, until the condition returns a result or the deadline
+    /// passes.
     /// </summary>
     /// <param name="check">Returns the result, or null to keep waiting.</param>
     /// <returns>The result, or false if the deadline passed.</returns>
@@ -182,7 +184,7 @@ internal sealed class SimAdapterContext
     }
 
     /// <summary>
-    /// Kills the backends of a dead postmaster. The server counts as stopped only when all have exited.
+    /// Kills the backends of a dead postmaster. The server counts as stopped only when all backends have exited.
     /// </summary>
     private void KillOrphanedBackends(SimServerInstance instance)
     {

@@ -5,8 +5,8 @@ using HaAgent.Simulation.Postgres;
 namespace HaAgent.Simulation.PostgresAdapter;
 
 /// <summary>
-/// The agent's jobs that create and remove the data directory. A marker file identifies an incomplete directory as
-/// created by the agent.
+/// The agent's jobs that create and remove the data directory. During the creation, a marker file records that the
+/// incomplete directory is the agent's own and may be removed.
 /// </summary>
 internal sealed class SimDataDirectoryJobs(SimAdapterContext context, SimSqlRunner sql)
 {
@@ -100,7 +100,7 @@ internal sealed class SimDataDirectoryJobs(SimAdapterContext context, SimSqlRunn
         return null;
     }
 
-    /// <summary>Runs a command until it exits, and kills it on cancellation.</summary>
+    /// <summary>Runs a command until it exits, and kills the command on cancellation.</summary>
     /// <returns>The error message, or null on success.</returns>
     public async Task<string?> RunToolAsync(
         Func<Action<string?>, SimTool> startTool,

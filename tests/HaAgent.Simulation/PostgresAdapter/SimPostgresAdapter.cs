@@ -8,8 +8,8 @@ using HaAgent.Simulation.Postgres;
 namespace HaAgent.Simulation.PostgresAdapter;
 
 /// <summary>
-/// Implements <see cref="IPostgresServer"/> for one agent process on top of a simulated server. It mirrors the behavior
-/// and the timing of the real adapter.
+/// Implements <see cref="IPostgresServer"/> for one agent process on top of a simulated server. This class mirrors the
+/// behavior and the timing of the real adapter.
 /// </summary>
 internal sealed class SimPostgresAdapter : IPostgresServer
 {
@@ -55,11 +55,11 @@ internal sealed class SimPostgresAdapter : IPostgresServer
     }
 
     /// <summary>
-    /// A test hook that runs between the final deadline check and an action that can make the server writable. It
+    /// A test hook that runs between the final deadline check and an action that can make the server writable. The hook
     /// receives the name of the action.
     /// </summary>
     /// <remarks>
-    /// If the hook freezes the agent, the action happens after the thaw. If it kills the agent, the action never
+    /// If the hook freezes the agent, the action happens after the thaw. If the hook kills the agent, the action never
     /// happens.
     /// </remarks>
     public Action<string>? BeforeEffect
@@ -233,7 +233,8 @@ internal sealed class SimPostgresAdapter : IPostgresServer
         PollAfterAsync(_rejoinJobs.PrepareRewindAsync(cancellationToken));
 
     /// <remarks>
-    /// As in the real adapter, the reading of a partially rewound directory is replaced before the job completes.
+    /// As in the real adapter, the directory is polled before the job completes. Otherwise the latest reading could
+    /// still show the directory as partially rewound.
     /// </remarks>
     public async Task<RewindResult> RewindAsync(Upstream leader, CancellationToken cancellationToken)
     {

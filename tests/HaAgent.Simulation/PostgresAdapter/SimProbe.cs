@@ -5,7 +5,9 @@ using HaAgent.Simulation.Postgres;
 
 namespace HaAgent.Simulation.PostgresAdapter;
 
-/// <summary>Runs the status query on a persistent connection. The query always completes by its deadline.</summary>
+/// <summary>
+/// Runs the agent's status query on a persistent connection. The query always completes by its deadline.
+/// </summary>
 /// <remarks>An open connection needs only its backend. A new connection also needs a working postmaster.</remarks>
 internal sealed class SimProbe(SimAdapterContext context)
 {
@@ -14,7 +16,8 @@ internal sealed class SimProbe(SimAdapterContext context)
     private DateTimeOffset? _postmasterStartTime;
     private Timeline _highestTimeline;
 
-    /// <returns>The reading, and the server version, which is 0 if the query failed.</returns>
+    /// <summary>Runs the status query.</summary>
+    /// <returns>The reading and the server version. The version is 0 if the query failed.</returns>
     public Task<(SqlReading Reading, int Version)> QueryAsync(SimServerInstance instance, Instant deadline)
     {
         var query = new PendingQuery(this, instance, context.Now);

@@ -4,8 +4,8 @@ using HaAgent.Core.Server;
 namespace HaAgent.Simulation.PostgresAdapter;
 
 /// <summary>
-/// Holds an agent's latest reading of its server. As in the real adapter, a change of only timestamps or LSNs does not
-/// raise <see cref="Changed"/>.
+/// Holds an agent's latest reading (observed state) of its server. As in the real adapter, <see cref="Changed"/> is not
+/// raised if only timestamps or LSNs have changed.
 /// </summary>
 internal sealed class SimReadingCache
 {
@@ -74,7 +74,7 @@ internal sealed class SimReadingCache
             || SlotsDiffer(a, b);
     }
 
-    /// <remarks>The server returns its walsenders in a stable order.</remarks>
+    /// <summary>Compares the walsenders by index, because the server returns them in a stable order.</summary>
     private static bool SendersDiffer(SqlReading.Answered a, SqlReading.Answered b)
     {
         if (a.WalSenders.Length != b.WalSenders.Length)

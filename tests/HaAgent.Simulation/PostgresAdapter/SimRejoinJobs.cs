@@ -162,6 +162,7 @@ internal sealed class SimRejoinJobs(
         return new(SlotWalState.Complete);
     }
 
+    /// <summary>Copies logical slots from the leader while the local server is stopped.</summary>
     /// <returns>An error message, or null on success.</returns>
     public async Task<string?> CopySlotsAsync(
         Upstream leader,
@@ -201,6 +202,7 @@ internal sealed class SimRejoinJobs(
                 .Select(slot => slot.Copy()),
         ];
 
+    /// <summary>Runs single-user crash recovery if pg_rewind needs it.</summary>
     /// <returns>The failure that prevents a rewind, or null if the directory is ready.</returns>
     public async Task<RewindResult?> PrepareRewindAsync(CancellationToken cancellationToken)
     {
@@ -262,10 +264,11 @@ internal sealed class SimRejoinJobs(
     }
 
     /// <summary>
-    /// Determines whether the leader's timeline with the local ID is the same timeline. Like the real adapter, it
-    /// compares the history files, then the first WAL record, and then the last WAL that both should have.
+    /// Determines whether the local timeline and the leader's timeline with the same ID are really the same. Like the
+    /// real adapter, this compares the history files, then the first WAL record, and then the last WAL that both
+    /// servers should have.
     /// </summary>
-    /// <returns>Null if the available WAL does not decide it.</returns>
+    /// <returns>Null if the available WAL is not enough to decide.</returns>
     private bool? IsSameTimeline(WalPosition local, SimDirectory leaderDirectory)
     {
         var (own, leaderBranch, switchPoint) = (Directory.Branch, leaderDirectory.Branch, new Lsn(ulong.MaxValue));

@@ -5,8 +5,8 @@ using HaAgent.Simulation.Postgres;
 namespace HaAgent.Simulation.PostgresAdapter;
 
 /// <summary>
-/// Polls the data directory, the postmaster and the status query with the timing of the real adapter, and publishes the
-/// results.
+/// Polls the data directory and the postmaster, runs the status query, and publishes the results. The timing is that of
+/// the real adapter.
 /// </summary>
 internal sealed class SimServerMonitor
 {
@@ -67,14 +67,19 @@ internal sealed class SimServerMonitor
         }
     }
 
-    /// <summary>Starts a poll, or schedules another one if a poll in progress may have missed a change.</summary>
+    /// <summary>
+    /// Starts a poll. If one is already in progress, schedules another, because the running poll may have missed a
+    /// change.
+    /// </summary>
     public void RequestFreshPoll()
     {
         _mustPollAgain |= _isPolling;
         RequestPoll();
     }
 
-    /// <summary>Returns the latest reading with the result of a status query that started after this call.</summary>
+    /// <summary>
+    /// Returns the latest reading, together with the result of a status query that started after this call.
+    /// </summary>
     public async Task<PostgresReading> QueryAsync(Instant notAfter, CancellationToken cancellationToken)
     {
         if (_nextQuery is null)
@@ -92,7 +97,7 @@ internal sealed class SimServerMonitor
 
     private void OnProcessChanged()
     {
-        // The end of the WAL is out of date once a server has started.
+        // The recorded end of the WAL is out of date once a server has started.
         var latestDirectory = _cache.Latest.Directory;
         if (latestDirectory is DataDirectory.Initialized initialized)
         {
@@ -129,7 +134,7 @@ internal sealed class SimServerMonitor
         var disk = PollDirectoryAsync();
         if (_context.MonitoredInstance is null || _instanceInPidFile != _context.MonitoredInstance)
         {
-            // The directory poll may find a postmaster, and provides its address.
+            // Wait for the directory poll, which may find a postmaster and provides the address to connect to.
             await disk.ConfigureAwait(false);
         }
 

@@ -6,8 +6,8 @@ using HaAgent.Simulation.Postgres;
 namespace HaAgent.Simulation.PostgresAdapter;
 
 /// <summary>
-/// The agent's job that starts the server. It writes the configuration, checks the deadline, launches the postmaster,
-/// and waits until it is ready.
+/// The agent's job that starts the server. The job writes the configuration, checks the deadline, launches the
+/// postmaster, and waits until the server is ready.
 /// </summary>
 internal sealed class SimServerStarter(SimAdapterContext context, SimServerMonitor monitor, SimSqlRunner sql)
 {
@@ -63,7 +63,7 @@ internal sealed class SimServerStarter(SimAdapterContext context, SimServerMonit
     {
         var url = asPrimary ? null : follow?.ConnUrl;
         var slot = url is not null && server.UsesSlots ? new NodeName(server.Name).ToSlotName() : null;
-        // The simulated operator does not set synchronous_standby_names.
+        // Outside synchronous mode, the setting is empty, because the simulated operator never configures it.
         var names = server.Directory.IsSynchronous == false ? "" : server.Directory.SynchronousStandbyNames;
         var changed =
             server.Directory.UpstreamUrl != url
@@ -142,7 +142,7 @@ internal sealed class SimServerStarter(SimAdapterContext context, SimServerMonit
             : new StartResult(StartOutcome.StillStarting, "the server is still starting up");
     }
 
-    /// <returns>True if the server is ready, false if it has exited, or null if it is still starting.</returns>
+    /// <summary>Returns true if the server is ready, false if it has exited, or null if it is still starting.</summary>
     private bool? CheckReady()
     {
         return context.MonitoredInstance switch

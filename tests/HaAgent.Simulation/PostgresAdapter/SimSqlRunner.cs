@@ -7,6 +7,7 @@ internal sealed class SimSqlRunner(SimAdapterContext context)
 {
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(3);
 
+    /// <summary>Runs an operation on the local server.</summary>
     /// <param name="work">Runs in a backend, and calls its second argument when it has finished.</param>
     /// <returns>An error message, or null on success.</returns>
     public Task<string?> RunLocalAsync(
@@ -18,6 +19,7 @@ internal sealed class SimSqlRunner(SimAdapterContext context)
             ? RunAsync(instance, timeout, work, cancellationToken)
             : Task.FromResult<string?>("connection refused");
 
+    /// <summary>Runs an operation on a remote server.</summary>
     /// <returns>An error message, or null if <paramref name="work"/> ran on the remote server.</returns>
     public async Task<string?> RunRemoteAsync(
         string url,

@@ -6,8 +6,8 @@ using HaAgent.Simulation.Faults;
 namespace HaAgent.Simulation.Running;
 
 /// <summary>
-/// Checks that a batch of histories exercised every fault and decision often enough. All numbers are per 1,000
-/// histories.
+/// Checks that a batch of histories (seeded simulation runs) exercised every fault and decision often enough. All
+/// limits are per 1,000 histories.
 /// </summary>
 internal static class CoverageRequirements
 {
@@ -31,7 +31,7 @@ internal static class CoverageRequirements
         ("DCS rollbacks under a healthy cluster", 8),
     ];
 
-    /// <summary>Upper limits for exemptions, which could hide bugs if they were frequent.</summary>
+    /// <summary>Upper limits for the exemptions from invariants. Frequent exemptions could hide bugs.</summary>
     private static readonly (string CounterPrefix, int Maximum)[] ExemptionLimits =
     [
         (ConvergenceChecker.OperatorNeeded, 40),

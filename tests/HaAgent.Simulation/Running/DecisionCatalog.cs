@@ -10,7 +10,7 @@ namespace HaAgent.Simulation.Running;
 /// <summary>Every kind of decision that an agent can make, grouped by the type of test that must cover it.</summary>
 internal static class DecisionCatalog
 {
-    /// <summary>The decisions that the random histories must reach often.</summary>
+    /// <summary>The decisions that the random histories (seeded simulation runs) must reach often.</summary>
     public static readonly ImmutableHashSet<DecisionKind> Common =
     [
         .. Kinds<Decision.AdmitRequest>(RequestAdmitted, FailsafeAcknowledged),
@@ -187,8 +187,8 @@ internal static class DecisionCatalog
     ];
 
     /// <summary>
-    /// The decisions that no simulation is required to reach; the core's unit tests cover them. They are fallbacks for
-    /// other rules, depend on code outside the HA loop, or need a configuration that is not simulated, such as a
+    /// The decisions that no simulation is required to reach; the core's unit tests cover them. Each is a fallback for
+    /// other rules, depends on code outside the HA loop, or needs a configuration that is not simulated, such as a
     /// standby cluster.
     /// </summary>
     private static readonly ImmutableHashSet<DecisionKind> Unreached =
@@ -219,7 +219,7 @@ internal static class DecisionCatalog
         .. Kinds<JobSpec.StopForDemotion>(DemotingInStandbyCluster),
         .. Kinds<JobSpec.ReceiveRemainingWal>(ReceivingRemainingWal),
         .. Kinds<JobSpec.Stop>(RemoveAfterFailedRewind),
-        // Further write gate checks. Histories may reach them, but they are not required to.
+        // More decisions of the write gate. Histories may reach them, but are not required to.
         .. Kinds<Decision.Fence>(DataBehind),
         .. Kinds<Decision.ReleaseLock>(
             DataUnverified,

@@ -5,8 +5,8 @@ using HaAgent.Simulation.Agents;
 namespace HaAgent.Simulation.Running;
 
 /// <summary>
-/// A digest of all decisions in one history: time, member, rule id, kind of decision and reason. The digest does not
-/// depend on identifiers or message texts, so a refactoring must leave it unchanged.
+/// A digest of all decisions in one simulation run: time, member, rule id, kind of decision and reason. The digest does
+/// not depend on identifiers or message texts, so a pure refactoring leaves it unchanged.
 /// </summary>
 internal sealed class DecisionTrace
 {

@@ -4,7 +4,7 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Running;
 
-/// <summary>The result of one history.</summary>
+/// <summary>The result of one history, which is one seeded simulation run.</summary>
 /// <param name="Hash">The hash of the log. It is always the same for the same seed and build.</param>
 /// <param name="Events">The number of simulation events.</param>
 /// <param name="Simulated">The simulated duration.</param>
@@ -68,6 +68,7 @@ internal sealed class HistoryBatch
     public TimeSpan Simulated => new(_simulatedTicks);
     public TimeSpan Elapsed { get; private set; }
 
+    /// <summary>Runs the histories for consecutive seeds.</summary>
     /// <param name="stopAtFirst">If true, no new history starts after a failure.</param>
     /// <param name="invariants">The ids of the invariants whose violation counts as a failure, or null for all.</param>
     public void Run(

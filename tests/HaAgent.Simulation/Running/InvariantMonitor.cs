@@ -131,7 +131,7 @@ internal sealed class InvariantMonitor
         _client.Start();
     }
 
-    /// <summary>Runs the final checks. A run in which an essential checker never ran is a failure.</summary>
+    /// <summary>Runs the final checks. The run fails if an essential checker was never invoked.</summary>
     public void Finish()
     {
         Count("histories");

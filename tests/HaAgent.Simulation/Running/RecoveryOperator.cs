@@ -4,10 +4,12 @@ using HaAgent.Simulation.Cluster;
 
 namespace HaAgent.Simulation.Running;
 
-/// <summary>Simulates an operator who follows the operations guide when the agents deliberately wait for one.</summary>
+/// <summary>
+/// Simulates an operator who follows the operations guide when the agents deliberately wait for manual intervention.
+/// </summary>
 /// <remarks>
-/// The operator acts only if the state of the data justifies the wait, so an agent that waits without cause still
-/// violates L1.
+/// The operator acts only if the state of the data justifies the wait. An agent that waits without cause therefore
+/// still violates invariant L1 (the cluster recovers after the last fault).
 /// </remarks>
 internal sealed class RecoveryOperator(SimCluster cluster)
 {
@@ -15,7 +17,7 @@ internal sealed class RecoveryOperator(SimCluster cluster)
     public const string CoveragePrefix = "the operator acted";
 
     /// <summary>
-    /// Several attempts are allowed, because a <c>pre_promote</c> script sometimes times out even without faults.
+    /// The operator tries several times, because a <c>pre_promote</c> script sometimes times out even without faults.
     /// </summary>
     private const int MaxFailovers = 4;
 
@@ -24,12 +26,13 @@ internal sealed class RecoveryOperator(SimCluster cluster)
     private int _failovers;
 
     /// <summary>
-    /// Longer than the agents' own longest wait: one lease expiry plus one <c>ttl</c> after a rollback.
+    /// How long the operator waits for a leader before forcing a failover. This exceeds the agents' own longest wait,
+    /// which is one lease expiry plus one <c>ttl</c> after a DCS rollback.
     /// </summary>
     private TimeSpan ElectionTimeout => TimeSpan.FromSeconds((2 * cluster.LongestTtl) + 20);
 
-    /// <summary>Called once a second while the cluster has not recovered.</summary>
-    /// <returns>Whether the operator did anything.</returns>
+    /// <summary>Intervenes if necessary. Called once a second while the cluster has not recovered.</summary>
+    /// <returns>True if the operator did anything.</returns>
     public bool TryIntervene()
     {
         if (cluster.LeaderNode is { Server.IsWritable: true } leader)

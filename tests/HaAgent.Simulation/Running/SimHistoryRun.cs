@@ -6,7 +6,8 @@ using HaAgent.Simulation.Kernel;
 namespace HaAgent.Simulation.Running;
 
 /// <summary>
-/// One seeded history: a cluster bootstraps, suffers random faults, and must then recover and stay healthy.
+/// Runs one history, which is a simulation determined by a seed. A cluster bootstraps, suffers random faults, and must
+/// then recover and stay healthy.
 /// </summary>
 internal sealed class SimHistoryRun
 {
@@ -31,8 +32,8 @@ internal sealed class SimHistoryRun
     private static readonly TimeSpan MinDuration = TimeSpan.FromMinutes(5);
 
     /// <summary>
-    /// A short <c>ttl</c> takes effect after ten periods of the minimum <c>ttl</c>. The faults are delayed until then,
-    /// because earlier ones would not test it.
+    /// A <c>ttl</c> below Patroni's minimum takes effect only after ten times that minimum. The faults are delayed
+    /// until then, because earlier faults would not test the short <c>ttl</c>.
     /// </summary>
     private static readonly TimeSpan ShortTtlDelay = TimeSpan.FromSeconds(225);
 
@@ -74,7 +75,8 @@ internal sealed class SimHistoryRun
     public ImmutableArray<Violation> Violations => [.. Cluster.Violations.All];
 
     /// <summary>
-    /// True if there has been no recent fault and the lease is long enough to outlast a restart of etcd.
+    /// True if the cluster is healthy, there has been no recent fault, and the lease is long enough to outlast a
+    /// restart of etcd.
     /// </summary>
     private bool IsStable =>
         World.Time.Now > _monitor.Availability.StableFrom
@@ -139,6 +141,7 @@ internal sealed class SimHistoryRun
         _monitor.Finish();
     }
 
+    /// <summary>Runs until the cluster has recovered or the recovery timeout has passed.</summary>
     /// <param name="problem">Why the cluster did not recover in time, or null if it recovered.</param>
     /// <returns>False if a violation ended the history.</returns>
     private bool RunUntilConverged(out string? problem)
@@ -165,7 +168,7 @@ internal sealed class SimHistoryRun
         var (at, events) = (World.Time.Now, 0);
         while (World.Time.RunNext(until))
         {
-            // Detect busy loops in which a few microseconds pass per round.
+            // Detect busy loops in which time advances, but only by a few microseconds per round.
             events = World.Time.Now - at < TimeSpan.FromMilliseconds(100) ? events + 1 : 0;
             at = events == 0 ? World.Time.Now : at;
             if (events > MaxEventsPer100Ms)
@@ -264,8 +267,8 @@ internal sealed class SimHistoryRun
     }
 
     /// <summary>
-    /// Repeats indefinitely, because after a DCS wipe an agent may restore a configuration that is minutes old and
-    /// still contains the pause.
+    /// Ends any unintended pause. The check repeats indefinitely, because after a DCS wipe an agent may restore a
+    /// configuration that is minutes old and still contains the pause.
     /// </summary>
     private void CheckForPause()
     {

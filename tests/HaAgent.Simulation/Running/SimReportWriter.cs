@@ -4,7 +4,9 @@ using HaAgent.Simulation.Cluster;
 
 namespace HaAgent.Simulation.Running;
 
-/// <summary>Writes the summary of a batch and the details of a failed history.</summary>
+/// <summary>
+/// Writes the summary of a batch of histories (seeded simulation runs) and the details of a failed history.
+/// </summary>
 internal static class SimReportWriter
 {
     private const int MaxLogLines = 40;

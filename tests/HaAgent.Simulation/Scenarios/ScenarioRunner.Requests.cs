@@ -36,7 +36,8 @@ internal sealed partial class ScenarioRunner
         (@"an operator forces a reinit of (\w+)", (runner, groups) =>
             runner.SendRequest(groups, new OperatorRequest.Reinitialize(Force: true, FromLeader: false))
         ),
-        // Any agent accepts the request. The leader then finds it in the DCS before it has polled the members.
+        // Any agent accepts the request. If that agent is not the leader, the leader finds the request in the DCS
+        // without having polled the members first.
         (@"an operator asks (\w+) for a switchover from (\w+) to (\w+)", (runner, groups) =>
             runner.SendRequest(
                 groups,
@@ -69,7 +70,10 @@ internal sealed partial class ScenarioRunner
     private void SendRequest(GroupCollection groups, OperatorRequest request, TimeSpan effectDelay = default) =>
         Cluster.SendRequest(GetNode(groups[1].Value), request, effectDelay);
 
-    /// <summary>etcd still renews the lease, but its holder does not receive the confirmation.</summary>
+    /// <summary>
+    /// Drops the responses to the node's next keepalives. etcd still renews the lease, but the node does not learn of
+    /// it.
+    /// </summary>
     private void DropKeepAliveReplies(SimNode node, int count)
     {
         for (var i = 0; i < count; i++)

@@ -97,7 +97,7 @@ internal sealed partial class ScenarioRunner
         Cluster.SendRequest(node, new OperatorRequest.Reload());
     }
 
-    /// <summary>Pauses WAL replay repeatedly, because the agent resumes it whenever it notices.</summary>
+    /// <summary>Pauses WAL replay repeatedly, because the agent resumes replay whenever it notices the pause.</summary>
     private void KeepPaused(SimPostgresServer server, TimeSpan until)
     {
         if (World.Time.Now < until)

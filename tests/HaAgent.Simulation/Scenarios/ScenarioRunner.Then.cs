@@ -129,6 +129,7 @@ internal sealed partial class ScenarioRunner
     private bool HasDecided(SimNode node, string decision) =>
         FindDecisionKinds(decision).Exists(kind => _decisions.Contains((node.Name, kind)));
 
+    /// <summary>Returns the kinds of decision that match a name in a scenario.</summary>
     /// <param name="decision">
     /// A reason, such as <c>LagTooLarge</c>, or a decision type with a reason, such as <c>Stop for RewindNeeded</c>.
     /// </param>

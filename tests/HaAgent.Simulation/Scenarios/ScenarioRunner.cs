@@ -47,6 +47,7 @@ internal sealed partial class ScenarioRunner
     /// <summary>The decisions that any node has made since the <c>given</c> step completed.</summary>
     public IEnumerable<DecisionKind> Decisions => _decisions.Select(decided => decided.Kind).Distinct();
 
+    /// <summary>Runs all steps of the scenario.</summary>
     /// <exception cref="ScenarioException">A step failed, or an invariant was violated.</exception>
     public void Run()
     {
@@ -110,7 +111,7 @@ internal sealed partial class ScenarioRunner
             }
         };
         Cluster.Postgres.CommitAcknowledged += ack => _lastAck[ack.Server] = ack;
-        // A scenario states explicitly when a primary must not be stopped.
+        // Disable the availability check. A scenario states explicitly when a primary must not be stopped.
         Monitor.Availability.LastFaultAt = TimeSpan.MaxValue / 2;
         Monitor.Start();
         Cluster.Start();
@@ -202,6 +203,7 @@ internal sealed partial class ScenarioRunner
         }
     }
 
+    /// <summary>Runs the simulation until a condition holds, and fails the scenario after the timeout.</summary>
     /// <param name="findProblem">Returns why the condition does not hold, or null if it holds.</param>
     private void WaitUntil(string condition, TimeSpan timeout, Func<string?> findProblem)
     {

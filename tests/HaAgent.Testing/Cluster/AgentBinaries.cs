@@ -3,11 +3,12 @@ using System.Runtime.InteropServices;
 
 namespace HaAgent.Testing.Cluster;
 
-/// <summary>The paths of the programs under test.</summary>
+/// <summary>The paths of the executables under test.</summary>
 /// <remarks>
-/// <c>HAAGENT_BIN</c> and <c>HAAGENTCTL_BIN</c> select the native programs. Without them, the tests use the output of
-/// the ordinary build in their own configuration (Debug or Release). If the <see cref="ServiceUser"/> cannot access a
-/// program or the .NET runtime, for example below <c>/root</c>, a temporary copy is used.
+/// <c>HAAGENT_BIN</c> and <c>HAAGENTCTL_BIN</c> select the Native AOT executables. Without them, the tests use the
+/// output of <c>dotnet build</c> for the same configuration as the tests (Debug or Release). If the
+/// <see cref="ServiceUser"/> cannot access an executable or the .NET runtime, for example below <c>/root</c>, a
+/// temporary copy is used.
 /// </remarks>
 public static class AgentBinaries
 {
@@ -36,24 +37,28 @@ public static class AgentBinaries
 
     public static string Ctl => FindInEnvironment("HAAGENTCTL_BIN") ?? FindBuilt("src/HaAgent.Ctl", "haagentctl");
 
-    /// <summary>Whether <see cref="Agent"/> is a native program, which needs no .NET runtime.</summary>
+    /// <summary>Whether <see cref="Agent"/> is a native executable, which needs no .NET runtime.</summary>
     public static bool AreNative => !IsManaged(Agent);
 
-    /// <summary>The agent of the ordinary build. Unlike the native one, it loads startup hooks.</summary>
+    /// <summary>
+    /// The managed agent from <c>dotnet build</c>. Unlike the native executable, it loads startup hooks.
+    /// </summary>
     public static string BuiltAgent => BuiltAgentFile.Value;
 
     /// <summary>The assembly that <see cref="AgentBlocker"/> loads into the agent.</summary>
     public static string StartupHook => StartupHookFile.Value;
 
-    /// <summary>The demo, from the ordinary build.</summary>
+    /// <summary>The managed demo executable.</summary>
     public static string Demo => DemoFile.Value;
 
-    /// <summary>The directory with <c>HaAgent.sln</c> above the running program, or null.</summary>
+    /// <summary>
+    /// The nearest ancestor of the running executable's directory that contains <c>HaAgent.sln</c>, or null.
+    /// </summary>
     public static string? RepositoryDirectory { get; } = FindRepository();
 
     /// <summary>
-    /// Returns the files that a program needs: its whole directory if it is managed, otherwise the executable and, for
-    /// the agent, the executable of the lease guard.
+    /// Returns the files that an executable needs. A managed executable needs its whole directory. A native one needs
+    /// only itself and, in the case of the agent, the lease guard's executable.
     /// </summary>
     public static IEnumerable<string> GetProgramFiles(string file) =>
         IsManaged(file)
@@ -75,14 +80,16 @@ public static class AgentBinaries
         var repository = RepositoryDirectory
             ?? throw new InvalidOperationException("Outside of a checkout, set HAAGENT_BIN and HAAGENTCTL_BIN.");
 
-        // The running program is in PROJECT/bin/CONFIGURATION/FRAMEWORK too.
+        // Take the configuration and the framework from this process's own directory, which is
+        // PROJECT/bin/CONFIGURATION/FRAMEWORK.
         var framework = new DirectoryInfo(AppContext.BaseDirectory);
         var file = Path.Join([repository, project, "bin", framework.Parent!.Name, framework.Name, name]);
         return File.Exists(file) ? file : throw new FileNotFoundException($"{file} does not exist. Build {project}.");
     }
 
     /// <summary>
-    /// Finds a managed program and sets the environment variables that it will inherit from this process.
+    /// Returns the path of a managed executable, and sets the environment variables that it will inherit from this
+    /// process.
     /// </summary>
     private static string PrepareManaged(string project, string name)
     {
@@ -101,7 +108,7 @@ public static class AgentBinaries
     }
 
     /// <summary>
-    /// Returns <paramref name="file"/>, or a temporary copy of the program if the service user cannot access it.
+    /// Returns <paramref name="file"/>, or the path of a temporary copy if the service user cannot access the original.
     /// </summary>
     private static string MakeAccessible(string file)
     {
@@ -119,7 +126,9 @@ public static class AgentBinaries
         return Path.Join(copy, Path.GetFileName(file));
     }
 
-    /// <summary>The .NET installation, or a copy of its runtime if the service user cannot access it.</summary>
+    /// <summary>
+    /// Returns the root of the .NET installation, or of a copy if the service user cannot access the original.
+    /// </summary>
     private static string FindAccessibleRuntime()
     {
         // The runtime directory is ROOT/shared/Microsoft.NETCore.App/VERSION.

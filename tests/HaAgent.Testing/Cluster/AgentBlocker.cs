@@ -5,7 +5,8 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.Testing.Cluster;
 
 /// <summary>
-/// Blocks an agent from the outside, by suspending the reader of its log or by occupying its thread pool.
+/// Blocks an agent from the outside, by suspending the process that reads the agent's log or by occupying the agent's
+/// thread pool.
 /// </summary>
 public sealed class AgentBlocker(string directory) : IAsyncDisposable
 {

@@ -35,7 +35,9 @@ public sealed record AgentConfiguration
     public int LoopWaitSeconds { get; init; } = 10;
     public int RetryTimeoutSeconds { get; init; } = 10;
 
-    /// <summary>If set, the REST API uses TLS and requires a client certificate. If null, it uses plain HTTP.</summary>
+    /// <summary>
+    /// If set, the REST API uses TLS and requires a client certificate. If null, the API uses plain HTTP.
+    /// </summary>
     public TestCertificates? Certificates { get; init; }
 
     /// <summary>Cluster-wide settings that are merged into <c>bootstrap.dcs</c>.</summary>
@@ -50,7 +52,7 @@ public sealed record AgentConfiguration
     public string ReplicationConninfo => $"host={Address} port={PostgresPort} user=replicator";
 
     /// <summary>
-    /// Returns the file as YAML. Values are written as JSON, which is valid YAML and quotes every string.
+    /// Returns the file's contents as YAML. Values are written as JSON, which is valid YAML and quotes every string.
     /// </summary>
     public string Render()
     {

@@ -23,8 +23,8 @@ public sealed record ClusterOptions
     public EtcdServers? SharedEtcd { get; init; }
 
     /// <summary>
-    /// A network with one host for each node name. The caller disposes it. If null, all nodes and etcd use the loopback
-    /// address.
+    /// A network with one host for each node name. The caller disposes the network. If null, all nodes and etcd use the
+    /// loopback address.
     /// </summary>
     public TestNetwork? Network { get; init; }
 

@@ -15,7 +15,8 @@ public sealed class CtlProcessRunner(AgentConfiguration configuration, string co
     /// <summary>Runs a command to completion.</summary>
     /// <param name="input">The answers to the command's prompts.</param>
     /// <remarks>
-    /// Linux may divide CPU time between sessions. In its own session, the command gets as much as each server.
+    /// The command runs in its own session. Linux may divide CPU time between sessions, and this way the command gets
+    /// as large a share as each server.
     /// </remarks>
     public Task<CommandResult> RunAsync(IReadOnlyList<string> arguments, string input = "") =>
         CommandRunner.RunAsync(
@@ -26,7 +27,7 @@ public sealed class CtlProcessRunner(AgentConfiguration configuration, string co
             _environment
         );
 
-    /// <summary>Starts a command whose prompts the test will answer, or which it will interrupt.</summary>
+    /// <summary>Starts a command, so that the test can answer its prompts or interrupt it.</summary>
     public InteractiveCommand Start(params string[] arguments) =>
         InteractiveCommand.Start(AgentBinaries.Ctl, ["-c", configurationFile, .. arguments], _environment);
 }

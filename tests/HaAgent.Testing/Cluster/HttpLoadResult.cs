@@ -4,7 +4,7 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.Testing.Cluster;
 
 /// <summary>
-/// The result of a run of <c>wrk</c>, an HTTP load generator. The values are the text that it printed.
+/// The result of a run of <c>wrk</c>, an HTTP load generator. Each value is the text that <c>wrk</c> printed.
 /// </summary>
 /// <param name="Errors">
 /// The lines about socket errors and about responses other than 2xx and 3xx, or an empty string if there were none.

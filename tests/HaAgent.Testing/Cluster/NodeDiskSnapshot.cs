@@ -4,8 +4,8 @@ namespace HaAgent.Testing.Cluster;
 
 /// <summary>A crash-consistent copy of a node's disk, like the snapshot of a virtual machine.</summary>
 /// <remarks>
-/// The disk is the data directory and everything that the agent keeps next to it. The configuration file and the
-/// agent's log are not part of it, so a test can still read the whole log after a revert.
+/// The snapshot contains the data directory and everything that the agent keeps next to it. The configuration file and
+/// the agent's log are excluded, so a test can still read the whole log after a revert.
 /// </remarks>
 public sealed class NodeDiskSnapshot : IDisposable
 {
@@ -19,7 +19,7 @@ public sealed class NodeDiskSnapshot : IDisposable
     /// <summary>The path of the copied data directory.</summary>
     public string DataDirectory => _directory.GetFilePath(Path.GetFileName(_node.DataDirectory));
 
-    /// <summary>Copies the disk. The processes of the node are suspended meanwhile.</summary>
+    /// <summary>Copies the disk while the processes of the node are suspended.</summary>
     public static async Task<NodeDiskSnapshot> TakeAsync(TestNode node)
     {
         var snapshot = new NodeDiskSnapshot(node);
@@ -43,7 +43,7 @@ public sealed class NodeDiskSnapshot : IDisposable
         }
     }
 
-    /// <summary>Reverts the disk and empties the run directory, as a reboot does. The node must be down.</summary>
+    /// <summary>Reverts the disk, and empties the run directory as a reboot would. The node must be down.</summary>
     public async Task RevertDiskAsync()
     {
         var runFiles = Directory.GetFileSystemEntries(_node.Configuration.RunDirectory);
@@ -60,7 +60,9 @@ public sealed class NodeDiskSnapshot : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    /// <summary>Sends SIGSTOP to the processes that still run. Returns true if there were none.</summary>
+    /// <summary>
+    /// Sends SIGSTOP to the node's processes that are not suspended yet. Returns true if all were already suspended.
+    /// </summary>
     private static bool Suspend(TestNode node)
     {
         var running = LinuxProcesses

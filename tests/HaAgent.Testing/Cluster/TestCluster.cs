@@ -13,8 +13,8 @@ namespace HaAgent.Testing.Cluster;
 public sealed class TestCluster : IAsyncDisposable
 {
     /// <summary>
-    /// Managed agents spend their first seconds on just-in-time compilation. If many clusters did that at once, the
-    /// programs of other tests would miss their timeouts. So only one such cluster starts for every two cores.
+    /// Allows only one cluster of managed agents to start for every two cores. Such agents spend their first seconds on
+    /// JIT compilation. If many did so at once, the processes of other tests would time out.
     /// </summary>
     private static readonly SemaphoreSlim ManagedStarts = new(Math.Max(1, Environment.ProcessorCount / 2));
 
@@ -32,7 +32,9 @@ public sealed class TestCluster : IAsyncDisposable
 
     public HaProxyProcess? HaProxy { get; private set; }
 
-    /// <summary>The witness, or null if it is disabled or the agents have not been started.</summary>
+    /// <summary>
+    /// The witness that detects split-brain, or null if it is disabled or the agents have not been started.
+    /// </summary>
     public WriterWitness? Witness { get; private set; }
 
     public string RootDirectory => _directory.Path;
@@ -75,7 +77,7 @@ public sealed class TestCluster : IAsyncDisposable
 
     /// <summary>
     /// Starts all agents at once with empty data directories, and waits until one node is the leader and the others
-    /// stream from it.
+    /// stream from that node.
     /// </summary>
     /// <exception cref="OperationCanceledException">The start was canceled. No process is left running.</exception>
     public static async Task<TestCluster> StartAsync(
@@ -154,8 +156,7 @@ public sealed class TestCluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// Returns the node whose agent reports it as the primary and whose server accepts writes, or null if there is
-    /// none.
+    /// Returns the node that passes the <c>/primary</c> health check and accepts writes, or null if there is none.
     /// </summary>
     public async Task<TestNode?> FindLeaderAsync()
     {
@@ -279,7 +280,7 @@ public sealed class TestCluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// Returns the volume of a node. It exists only if <see cref="ClusterOptions.VolumeMebibytes"/> is set.
+    /// Returns the volume of a node. Volumes exist only if <see cref="ClusterOptions.VolumeMebibytes"/> is set.
     /// </summary>
     public SmallVolume GetVolume(TestNode node) => _volumes[node.Name];
 
@@ -326,14 +327,14 @@ public sealed class TestCluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// Kills a host and revokes its lease at once. This saves waiting for the TTL in a test whose subject is not the
-    /// lease. Agents accept a TTL below 20 s only after 200 s, so a test cannot simply configure a short one.
+    /// Kills a host and revokes its lease at once, so that the test need not wait for the lease to expire. A short TTL
+    /// is no alternative, because agents adopt a TTL below 20 s only after 200 s.
     /// </summary>
     public async Task KillHostAndRevokeLeaseAsync(TestNode node)
     {
         await node.KillHostAsync();
 
-        // The leader key, if the node holds it, is attached to the same lease as its member key.
+        // Revoking the lease of the member key also deletes the leader key if the node holds the lock.
         var member = await ReadDcsKeyAsync($"members/{node.Name}")
             ?? throw new InvalidOperationException($"{node.Name} has no member key.");
         await Etcd.RevokeLeaseAsync(member);

@@ -6,8 +6,8 @@ using Npgsql;
 namespace HaAgent.Testing.Cluster;
 
 /// <summary>
-/// One node of a test cluster: an agent process with its configuration file, its PostgreSQL server and its directories.
-/// It stands in for a host.
+/// One node of a test cluster, standing in for a host: an agent process with its configuration file, its PostgreSQL
+/// server and its directories.
 /// </summary>
 public sealed class TestNode : IAsyncDisposable
 {
@@ -17,7 +17,7 @@ public sealed class TestNode : IAsyncDisposable
 
     /// <summary>Writes the configuration file. The agent is not started.</summary>
     /// <param name="canBeBlocked">
-    /// Whether <see cref="Blocker"/> is available. Such an agent can be started only once.
+    /// Whether <see cref="Blocker"/> is available. If true, the agent can be started only once.
     /// </param>
     /// <param name="program">The executable of another agent, such as Patroni, or null for HaAgent.</param>
     public TestNode(
@@ -85,7 +85,7 @@ public sealed class TestNode : IAsyncDisposable
             Pooling = false,
             Timeout = 2,
             CommandTimeout = 5,
-            CancellationTimeout = -1, // a hung server would not confirm a cancellation either
+            CancellationTimeout = -1, // do not wait for a hung server to confirm a cancellation
         }.ConnectionString;
 
     /// <summary>Replaces the configuration file. The agent reads it at startup and on SIGHUP.</summary>
@@ -143,7 +143,7 @@ public sealed class TestNode : IAsyncDisposable
     /// <summary>Kills the agent and its lease guard together. Nothing is left to fence PostgreSQL.</summary>
     public async Task KillAgentAndGuardAsync()
     {
-        // The agent is suspended first, because it would replace the guard.
+        // Suspend the agent first, or it would start a new guard.
         Agent.Send(Signal.Stop);
         LinuxProcesses.KillAll(() => [.. LinuxProcesses.FindByWorkingDirectory(RootDirectory).Where(IsGuard)]);
         await Agent.KillAsync();

@@ -4,7 +4,9 @@ using Npgsql;
 namespace HaAgent.Testing.Cluster;
 
 /// <summary>A client that continuously inserts rows on whichever server accepts them.</summary>
-/// <remarks>It records every acknowledged commit, so that a test can check afterwards that none was lost.</remarks>
+/// <remarks>
+/// The client records every acknowledged commit, so that a test can check afterwards that none was lost.
+/// </remarks>
 public sealed class WriterClient : IAsyncDisposable
 {
     private static readonly TimeProvider Clock = TimeProvider.System;
@@ -158,8 +160,8 @@ public sealed class WriterClient : IAsyncDisposable
             try
             {
                 await using var connection = new NpgsqlConnection(_targets[target]);
-                // Npgsql does not get the cancellation token: if a command is canceled while its connection breaks,
-                // Npgsql throws from the cancellation itself. The timeouts in the connection string limit each call.
+                // Do not pass the cancellation token. If a command is canceled while its connection breaks, Npgsql
+                // throws from the cancellation callback. The timeouts in the connection string limit each call instead.
                 await connection.OpenAsync();
                 await using var insert = new NpgsqlCommand($"INSERT INTO {Table} (id) VALUES ($1)", connection);
                 var parameter = new NpgsqlParameter<long>();
@@ -205,8 +207,8 @@ public sealed class WriterClient : IAsyncDisposable
     }
 
     /// <summary>
-    /// Each attempt is a new login, which is expensive. The delay is therefore 1 % of the interruption so far, but at
-    /// least 5 ms and at most 100 ms.
+    /// Returns the delay before the next attempt: 1% of the interruption so far, between 5 and 100 ms. The delay grows
+    /// because each attempt needs a new login, which is expensive.
     /// </summary>
     private TimeSpan GetRetryDelay()
     {
@@ -250,7 +252,7 @@ public sealed record WriteInterruption(long Start, TimeSpan Duration);
 
 /// <summary>The result of comparing the acknowledged rows with the rows on a server.</summary>
 /// <param name="PresentCount">
-/// The number of rows on the server. It includes committed rows whose response was lost.
+/// The number of rows on the server, including committed rows whose acknowledgement was lost.
 /// </param>
 /// <param name="LostIds">The ids of the acknowledged rows that are missing on the server.</param>
 public sealed record RowComparison(int AcknowledgedCount, int PresentCount, IReadOnlyList<long> LostIds)

@@ -7,13 +7,15 @@ namespace HaAgent.Testing.Cluster;
 /// Detects split-brain by continuously trying to write on every node and recording which writes succeed.
 /// </summary>
 /// <remarks>
-/// Two observations prove a second writer: two nodes acknowledge writes on the same timeline, or a write on an older
-/// timeline succeeds although it was sent after a write on a newer timeline had been acknowledged. The witness connects
-/// to each server directly and uses only its own clock.
+/// Either of two observations proves a second writer. One is that two nodes acknowledge writes on the same timeline.
+/// The other is that a write on an older timeline succeeds although it was sent after a write on a newer timeline had
+/// been acknowledged. The witness connects to each server directly and uses only its own clock.
 /// </remarks>
 public sealed class WriterWitness : IAsyncDisposable
 {
-    /// <summary>Inserts a row and returns the current timeline, which is the start of the WAL file name.</summary>
+    /// <summary>
+    /// Inserts a row and returns the current timeline, which is the first 8 digits of the WAL file name.
+    /// </summary>
     private const string InsertSql =
         "INSERT INTO witness DEFAULT VALUES RETURNING ('x' || substr(pg_walfile_name(pg_current_wal_insert_lsn()), 1, 8))::bit(32)::int";
 
@@ -81,7 +83,7 @@ public sealed class WriterWitness : IAsyncDisposable
         return [.. violations.Distinct().Take(10)];
     }
 
-    /// <summary>Returns for how long two servers acknowledged writes at the same time.</summary>
+    /// <summary>Returns the total time during which two servers were acknowledging writes.</summary>
     /// <param name="writes">The writes in the order of acknowledgement.</param>
     /// <remarks>
     /// A server counts as writable between two of its writes that are at most a second apart. The result is only for
@@ -163,7 +165,7 @@ public sealed class WriterWitness : IAsyncDisposable
         catch (PostgresException e)
             when (e.SqlState is PostgresErrorCodes.ReadOnlySqlTransaction or PostgresErrorCodes.UndefinedTable)
         {
-            // The node is a replica, as most nodes should be.
+            // The node is a replica, which is expected for all nodes but one.
         }
     }
 

@@ -5,8 +5,8 @@ using System.Text.Json.Nodes;
 namespace HaAgent.Testing.Etcd;
 
 /// <summary>
-/// A client for etcd's JSON gateway, which lets tests inspect etcd without using the agent's own client. It does not
-/// support TLS.
+/// A client for etcd's JSON gateway, with which tests inspect etcd independently of the agent's client. TLS is not
+/// supported.
 /// </summary>
 internal sealed class EtcdGateway : IDisposable
 {
@@ -44,7 +44,9 @@ internal sealed class EtcdGateway : IDisposable
     public Task WriteAsync(EtcdServer member, string key, string value) =>
         PostAsync(member, "/v3/kv/put", new() { ["key"] = ToBase64(key), ["value"] = ToBase64(value) });
 
-    /// <summary>Returns the remaining TTL in whole seconds. It is negative if the lease no longer exists.</summary>
+    /// <summary>
+    /// Returns the remaining TTL in whole seconds, or a negative value if the lease no longer exists.
+    /// </summary>
     public async Task<TimeSpan> GetRemainingTtlAsync(EtcdServer member, long lease) =>
         TimeSpan.FromSeconds(
             ParseNumber(await PostAsync(member, "/v3/lease/timetolive", BuildLeaseRequest(lease)), "TTL")

@@ -143,7 +143,7 @@ public sealed class EtcdServer : IAsyncDisposable
         );
     }
 
-    /// <summary>Returns the member's Prometheus metrics. Reading them does not change its gRPC counters.</summary>
+    /// <summary>Returns the member's Prometheus metrics. This request does not affect the gRPC counters.</summary>
     public async Task<string> GetMetricsAsync()
     {
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
@@ -169,7 +169,7 @@ public sealed class EtcdServer : IAsyncDisposable
         Directory.Delete(Path.Combine(_directory, "data"), recursive: true);
     }
 
-    /// <summary>Kills the member and replaces its data with a snapshot. Does not start it.</summary>
+    /// <summary>Kills the member and replaces its data with a snapshot. The member is not restarted.</summary>
     internal async Task RestoreAsync(string snapshotFile)
     {
         // Restoring to another directory first keeps the outage short.
@@ -177,7 +177,7 @@ public sealed class EtcdServer : IAsyncDisposable
         string[] identity = ["--name", "--initial-cluster", "--initial-cluster-token", "--initial-advertise-peer-urls"];
         var options = identity.SelectMany(option => _arguments.Skip(_arguments.IndexOf(option)).Take(2));
 
-        // etcd 3.6 has this command only in etcdutl, which 3.4 lacks.
+        // etcd 3.6 has "snapshot restore" only in etcdutl, and etcd 3.4 has no etcdutl.
         var etcdutl = Path.Combine(Path.GetDirectoryName(InstalledPrograms.EtcdCtl)!, "etcdutl");
         var result = await CommandRunner.RunAsync(
             File.Exists(etcdutl) ? etcdutl : InstalledPrograms.EtcdCtl,
@@ -223,6 +223,6 @@ public sealed class EtcdServer : IAsyncDisposable
 
 /// <summary>The ports of one member.</summary>
 /// <param name="Metrics">
-/// The port for health checks and metrics. It uses plain HTTP even if clients must use TLS.
+/// The port for health checks and metrics. This port uses plain HTTP even if clients must use TLS.
 /// </param>
 internal sealed record EtcdPorts(int Client, int Peer, int Metrics);

@@ -63,7 +63,10 @@ public sealed class EtcdServers : IAsyncDisposable
     }
 
     /// <summary>Restarts all members from a snapshot, on the same ports, and waits until they have a leader.</summary>
-    /// <remarks>The revision goes back, the cluster id stays, and each lease begins again with its full TTL.</remarks>
+    /// <remarks>
+    /// The revision returns to that of the snapshot, the cluster id stays the same, and each lease restarts with its
+    /// full TTL.
+    /// </remarks>
     public async Task RestoreSnapshotAsync(string file)
     {
         await Task.WhenAll(Members.Select(member => member.RestoreAsync(file)));
@@ -107,7 +110,7 @@ public sealed class EtcdServers : IAsyncDisposable
     /// <summary>Writes a key without a lease, as <c>etcdctl put</c> does.</summary>
     public Task WriteAsync(string key, string value) => _gateway.WriteAsync(GetResponsiveMember(), key, value);
 
-    /// <summary>Returns the revision of etcd. If it is unchanged, no key was written.</summary>
+    /// <summary>Returns the revision of etcd, which increases with every change to any key.</summary>
     public Task<long> GetRevisionAsync() => _gateway.GetRevisionAsync(GetResponsiveMember());
 
     /// <summary>Enables authentication and creates a user with read and write access to <c>/service/</c>.</summary>
@@ -126,7 +129,7 @@ public sealed class EtcdServers : IAsyncDisposable
         _gateway.ChangePasswordAsync(GetResponsiveMember(), user, password);
 
     /// <summary>
-    /// Returns the remaining TTL of a key's lease in whole seconds. It is negative if the lease no longer exists.
+    /// Returns the remaining TTL of a key's lease in whole seconds, or a negative value if the lease no longer exists.
     /// </summary>
     public Task<TimeSpan> GetRemainingTtlAsync(EtcdTestValue value) =>
         _gateway.GetRemainingTtlAsync(GetResponsiveMember(), value.Lease);

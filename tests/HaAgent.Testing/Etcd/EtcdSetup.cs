@@ -26,6 +26,6 @@ public sealed record EtcdSetup
     /// </summary>
     public string? RootDirectory { get; init; }
 
-    /// <summary>The client port of the first member, which is used if it is free. Null means any port.</summary>
+    /// <summary>The preferred client port of the first member, used if it is free. Null means any port.</summary>
     public int? FirstPort { get; init; }
 }

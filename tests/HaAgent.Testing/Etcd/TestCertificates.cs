@@ -97,8 +97,8 @@ public sealed class TestCertificates
         var request = new CertificateRequest(subject, key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(CreateBasicConstraints(isAuthority: false));
 
-        // etcd's gateway connects to its own server with the server certificate, so that certificate also needs the
-        // client usage.
+        // etcd's JSON gateway connects to the same etcd member as a client and presents the server certificate, so that
+        // certificate also needs the client usage.
         var usages = new OidCollection();
         foreach (var oid in new[] { usage, ClientUsage }.Distinct())
         {

@@ -3,9 +3,9 @@ using System.Runtime.InteropServices;
 
 namespace HaAgent.Testing.Postgres;
 
-/// <summary>The System V shared memory segments of PostgreSQL servers that were killed.</summary>
+/// <summary>Removes the System V shared memory segments of PostgreSQL servers that were killed.</summary>
 /// <remarks>
-/// A killed server leaves its segment for the next start in the same data directory to remove. Tests delete their data
+/// A killed server's segment is normally removed by the next start in the same data directory. Tests delete their data
 /// directories, so the segments would accumulate until no server can start on the machine.
 /// </remarks>
 internal static partial class LeakedSharedMemory
@@ -16,7 +16,7 @@ internal static partial class LeakedSharedMemory
     /// <summary>PostgreSQL keeps only a header of this size in System V shared memory.</summary>
     private const string HeaderBytes = "56";
 
-    /// <summary>Removes each such segment that no process has attached and whose creator has exited.</summary>
+    /// <summary>Removes each PostgreSQL segment whose creator has exited and to which no process is attached.</summary>
     public static void Remove()
     {
         foreach (var line in File.Exists(Segments) ? File.ReadAllLines(Segments) : [])

@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 
 namespace HaAgent.Testing.Postgres;
 
-/// <summary>The PostgreSQL that the tests, the demo and the benchmark use.</summary>
+/// <summary>The PostgreSQL installation that the tests, the demo and the benchmark use.</summary>
 /// <remarks>Each property throws <see cref="MissingPackageException"/> if no supported server is installed.</remarks>
 public static partial class PostgresInstallation
 {
@@ -16,7 +16,10 @@ public static partial class PostgresInstallation
 
     static PostgresInstallation() => AppDomain.CurrentDomain.ProcessExit += (_, _) => LeakedSharedMemory.Remove();
 
-    /// <summary>The directory in <c>HAAGENT_TEST_PG_BIN</c>, or else that of the newest supported version.</summary>
+    /// <summary>
+    /// The directory of the executables: <c>HAAGENT_TEST_PG_BIN</c> if set, and otherwise that of the newest supported
+    /// version.
+    /// </summary>
     public static string BinDirectory =>
         Environment.GetEnvironmentVariable("HAAGENT_TEST_PG_BIN")
         ?? FindNewest(DebianRoot)
@@ -25,13 +28,15 @@ public static partial class PostgresInstallation
             "postgresql"
         );
 
-    /// <summary>Whether it comes from a Debian package, and therefore with <c>pg_createcluster</c>.</summary>
+    /// <summary>Whether the installation is a Debian package, and therefore includes <c>pg_createcluster</c>.</summary>
     public static bool IsDebianPackage => BinDirectory.StartsWith(DebianRoot + "/", StringComparison.Ordinal);
 
     public static int Major => MajorVersion.Value;
 
     /// <summary>Returns <c>root/MAJOR/bin</c> for the newest supported version that has a server, or null.</summary>
-    /// <remarks>A client package creates the same directory, so the directory alone proves nothing.</remarks>
+    /// <remarks>
+    /// A client package creates the same directory, so this looks for the <c>postgres</c> executable.
+    /// </remarks>
     public static string? FindNewest(string root) =>
         Enumerable
             .Range(OldestSupported, NewestSupported - OldestSupported + 1)

@@ -8,7 +8,10 @@ public sealed record ChildProcessSpec(string Program, IReadOnlyList<string> Argu
     /// <summary>The file to which standard output and standard error are appended.</summary>
     public required string LogFile { get; init; }
 
-    /// <summary>A named pipe that receives the output instead. Its reader must then write the log file.</summary>
+    /// <summary>
+    /// A named pipe that receives the output instead of <see cref="LogFile"/>. The pipe's reader must then write the
+    /// log file.
+    /// </summary>
     public string? OutputPipe { get; init; }
 
     public string? WorkingDirectory { get; init; }
@@ -19,7 +22,9 @@ public sealed record ChildProcessSpec(string Program, IReadOnlyList<string> Argu
     /// <summary>The network namespace in which the process runs, or null for the machine's own network.</summary>
     public TestHost? Host { get; init; }
 
-    /// <summary>A command that runs before privileges are dropped and then executes its remaining arguments.</summary>
+    /// <summary>
+    /// A command prefix that runs before privileges are dropped. The wrapper must execute its remaining arguments.
+    /// </summary>
     public IReadOnlyList<string> Wrapper { get; init; } = [];
 
     /// <summary>Whether to run the process as <see cref="ServiceUser"/>.</summary>
@@ -27,8 +32,8 @@ public sealed record ChildProcessSpec(string Program, IReadOnlyList<string> Argu
 }
 
 /// <summary>
-/// A background process of a test. It runs in its own session and writes its output to a file. Disposing it kills the
-/// whole session.
+/// A background process of a test. The process runs in its own session and writes its output to a file. Disposal kills
+/// the whole session.
 /// </summary>
 public sealed class ChildProcess : IAsyncDisposable
 {
@@ -53,9 +58,9 @@ public sealed class ChildProcess : IAsyncDisposable
 
     public static ChildProcess Start(ChildProcessSpec spec)
     {
-        // The shell only opens the log file. It then calls exec, as do setsid, nsenter and setpriv, so the PID is that
-        // of the server. The output goes to a file because a pipe would block or kill the server if the test process
-        // hung or died.
+        // The shell only opens the log file and then calls exec. So do setsid, nsenter and setpriv, so the PID is that
+        // of the program itself. The output goes to a file because a pipe would block or kill the program if the test
+        // process hung or died.
         var start = new ProcessStartInfo(
             "/bin/sh",
             ["-c", "exec \"$@\" </dev/null >>\"$0\" 2>&1", spec.OutputPipe ?? spec.LogFile, "setsid"]
@@ -109,7 +114,9 @@ public sealed class ChildProcess : IAsyncDisposable
     }
 
     /// <summary>Waits until the process has exited and returns its exit code.</summary>
-    /// <exception cref="TimeoutException">It is still running. The message contains its last output.</exception>
+    /// <exception cref="TimeoutException">
+    /// The process is still running. The message contains its last output.
+    /// </exception>
     public async Task<int> WaitForExitAsync(TimeSpan timeout)
     {
         using var deadline = new CancellationTokenSource(timeout);

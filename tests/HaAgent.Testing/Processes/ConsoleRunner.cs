@@ -2,7 +2,9 @@ using System.Runtime.InteropServices;
 
 namespace HaAgent.Testing.Processes;
 
-/// <summary>Runs the main function of the demo or the benchmark, and cancels it on Ctrl-C or SIGTERM.</summary>
+/// <summary>
+/// Runs the main function of the demo or the benchmark, and cancels that function on Ctrl-C or SIGTERM.
+/// </summary>
 public static class ConsoleRunner
 {
     /// <summary>Runs <paramref name="run"/> and returns the exit code for the process.</summary>

@@ -55,7 +55,9 @@ public sealed partial class Fifo : IDisposable
         return Marshal.GetLastPInvokeError() == Eagain ? text.ToString() : throw CreateException("read", _path);
     }
 
-    /// <summary>Writes to the pipe. Returns false if it is full, in which case a blocking writer would wait.</summary>
+    /// <summary>
+    /// Writes to the pipe. Returns false if the pipe is full, in which case a blocking writer would wait.
+    /// </summary>
     public bool TryWrite(ReadOnlySpan<byte> bytes)
     {
         if (write(_descriptor, bytes, bytes.Length) == bytes.Length)

@@ -28,7 +28,8 @@ public sealed class InteractiveCommand : IAsyncDisposable
         IReadOnlyDictionary<string, string?> environment
     )
     {
-        // A background job of a shell script ignores SIGINT, and its children inherit that. Restore the default.
+        // A background job of a shell script ignores SIGINT, and its children inherit that setting. Restore the
+        // default, so that Interrupt works.
         var start = new ProcessStartInfo("env", ["--default-signal=INT", program, .. arguments])
         {
             UseShellExecute = false,

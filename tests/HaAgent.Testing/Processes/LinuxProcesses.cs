@@ -63,8 +63,8 @@ public static partial class LinuxProcesses
     }
 
     /// <summary>
-    /// Kills the processes that <paramref name="find"/> returns until it returns none. The repetition catches children
-    /// that were forked in the meantime.
+    /// Calls <paramref name="find"/> and kills the processes that it returns, until none are left. The repetition
+    /// catches children that were forked in the meantime.
     /// </summary>
     public static void KillAll(Func<IReadOnlyList<LinuxProcess>> find)
     {
@@ -144,6 +144,6 @@ public sealed record LinuxProcess(int Pid, char State, int ParentPid, int Sessio
     public string ProgramName => Path.GetFileName(Arguments[0]);
 
     /// <summary>The command line as <c>ps</c> shows it. PostgreSQL's child processes report their role there.</summary>
-    /// <remarks>A path may contain spaces, so use <see cref="Arguments"/> instead of splitting this.</remarks>
+    /// <remarks>A path may contain spaces, so use <see cref="Arguments"/> instead of splitting this text.</remarks>
     public string Title => string.Join(' ', Arguments).Trim();
 }

@@ -12,7 +12,7 @@ public sealed class SmallVolume : IDisposable
 
     private string FillerFile => Path.Combine(_mountPoint, "ballast");
 
-    /// <summary>Returns the reason why volumes cannot be mounted on this machine, or null if they can.</summary>
+    /// <summary>Returns why volumes cannot be mounted on this machine, or null if they can.</summary>
     public static Task<string?> GetUnavailableReasonAsync() => UnavailableReason.Value;
 
     /// <summary>Mounts a volume on an empty directory.</summary>

@@ -32,7 +32,7 @@ public sealed class TestNetwork : IAsyncDisposable
 
     public TestHost this[string name] => _hosts[name];
 
-    /// <summary>Returns the reason why a network cannot be created on this machine, or null if it can.</summary>
+    /// <summary>Returns why a network cannot be created on this machine, or null if it can.</summary>
     public static Task<string?> GetUnavailableReasonAsync() => UnavailableReason.Value;
 
     public static async Task<TestNetwork> CreateAsync(IEnumerable<string> names)
@@ -55,7 +55,7 @@ public sealed class TestNetwork : IAsyncDisposable
     }
 
     /// <summary>
-    /// Drops the packets from a host to etcd and to the other hosts. The test's clients can still reach it.
+    /// Drops the packets from a host to etcd and to the other hosts. The test's clients can still reach the host.
     /// </summary>
     public Task IsolateAsync(string name) =>
         IsolateAsync(name, [EtcdAddress, .. _hosts.Where(host => host.Key != name).Select(host => host.Value.Address)]);
@@ -72,7 +72,7 @@ public sealed class TestNetwork : IAsyncDisposable
     {
         foreach (var (index, host) in _hosts.Values.Index())
         {
-            // Deleting the namespace would also delete the veth pair, but asynchronously.
+            // Deleting the namespace would also delete the veth pair, but asynchronously, so delete the pair first.
             await RunIpAsync("link", "delete", GetVethName(index));
             await RunIpAsync("netns", "delete", host.Namespace);
         }
@@ -167,7 +167,7 @@ public sealed class TestNetwork : IAsyncDisposable
 }
 
 /// <summary>A host in a <see cref="TestNetwork"/>.</summary>
-/// <param name="Namespace">The name of its network namespace, as <c>ip netns list</c> shows it.</param>
+/// <param name="Namespace">The name of the host's network namespace, as <c>ip netns list</c> shows it.</param>
 public sealed record TestHost(string Namespace, string Address)
 {
     /// <summary>The arguments to put before a command so that it runs on this host. This requires root.</summary>
