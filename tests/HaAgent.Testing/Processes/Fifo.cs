@@ -50,7 +50,9 @@ public sealed unsafe class Fifo : IDisposable
         return Marshal.GetLastPInvokeError() == Libc.EAGAIN ? text.ToString() : throw CreateException("read", _path);
     }
 
-    /// <summary>Writes to the pipe. Returns false if it is full, in which case a blocking writer would wait.</summary>
+    /// <summary>
+    /// Writes to the pipe. Returns false if the pipe is full, in which case a blocking writer would wait.
+    /// </summary>
     public bool TryWrite(ReadOnlySpan<byte> bytes)
     {
         fixed (byte* buffer = bytes)
