@@ -159,10 +159,19 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
             ? new UriBuilder(published.Scheme, published.Host, published.Port, endpoint).Uri
             : null;
 
-    private static string DescribeFailure(Exception exception) =>
-        exception.InnerException is { } cause && !exception.Message.Contains(cause.Message, StringComparison.Ordinal)
+    private static string DescribeFailure(Exception exception)
+    {
+        if (TlsErrorText.TryDescribe(exception) is { } tlsError)
+        {
+            return $"TLS failed: {tlsError}";
+        }
+
+        return
+            exception.InnerException is { } cause
+            && !exception.Message.Contains(cause.Message, StringComparison.Ordinal)
             ? $"{exception.Message} {cause.Message}"
             : exception.Message;
+    }
 
     private static string GetTlsHint(Exception exception) =>
         exception.InnerException is AuthenticationException

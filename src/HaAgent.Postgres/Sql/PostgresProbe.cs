@@ -1,3 +1,4 @@
+using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 using HaAgent.Core.Server;
 using HaAgent.Postgres.Control;
@@ -217,6 +218,7 @@ internal static class SqlErrors
         e switch
         {
             PostgresException server => $"{server.SqlState}: {server.MessageText}",
+            _ when TlsErrorText.TryDescribe(e) is { } tlsError => $"TLS failed: {tlsError}",
             { InnerException: { } inner } => $"{e.Message} ({inner.Message})",
             _ => e.Message,
         };

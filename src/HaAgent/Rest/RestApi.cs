@@ -277,7 +277,11 @@ internal sealed class RestApi : IAsyncDisposable
             _dependencies.LoggerFactory,
             cancellationToken
         );
-        RestLog.Listening(_logger, string.Join(", ", listener.Addresses.Select(url => $"{url.Host}:{url.Port}")));
+        var scheme = _tls.Current is null ? "http" : "https";
+        RestLog.Listening(
+            _logger,
+            string.Join(", ", listener.Addresses.Select(url => $"{scheme}://{url.Host}:{url.Port}"))
+        );
         return listener;
     }
 

@@ -200,7 +200,7 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
             return new FailsafeResponse(
                 peer.Name,
                 PromisedFor: null,
-                e is OperationCanceledException ? "no answer in time" : e.Message
+                e is OperationCanceledException ? "no response in time" : PeerTlsException.Find(e)?.Message ?? e.Message
             );
         }
     }

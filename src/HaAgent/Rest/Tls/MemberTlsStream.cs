@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using HaAgent.Core.Formats;
 
 namespace HaAgent.Rest.Tls;
 
@@ -50,7 +51,7 @@ internal sealed class MemberTlsStream : SslStream
         catch (AuthenticationException e)
         {
             await stream.DisposeAsync().ConfigureAwait(false);
-            throw new PeerTlsException(rejection ?? e.InnerException?.Message ?? e.Message, e);
+            throw new PeerTlsException(rejection ?? TlsErrorText.Describe(e), e);
         }
         catch
         {
@@ -109,8 +110,5 @@ internal sealed class MemberTlsStream : SslStream
     }
 
     private static PeerTlsException CreateRejectedException(IOException e) =>
-        new(
-            $"no response after the handshake ({e.InnerException?.Message ?? e.Message}); the member may not accept ctl.certfile",
-            e
-        );
+        new($"no response after the handshake ({TlsErrorText.Describe(e)}); the member may not accept ctl.certfile", e);
 }

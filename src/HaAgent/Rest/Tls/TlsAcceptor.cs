@@ -1,6 +1,7 @@
 using System.Net;
 using System.Security.Authentication;
 using HaAgent.Configuration.Options;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
 
@@ -79,7 +80,7 @@ internal sealed class TlsAcceptor(TimeProvider clock, ILogger logger)
         }
         catch (AuthenticationException e)
         {
-            LogRejection(client, e.InnerException?.Message ?? e.Message, ref _nextHandshakeWarningAt);
+            LogRejection(client, TlsErrorText.Describe(e), ref _nextHandshakeWarningAt);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
