@@ -1,5 +1,6 @@
 using System.Globalization;
 using Grpc.Core;
+using HaAgent.Core.Formats;
 
 namespace HaAgent.Dcs.Grpc;
 
@@ -15,7 +16,8 @@ internal static class GrpcFailure
 
     /// <summary>Converts an expected exception to a status.</summary>
     /// <param name="timedOutAfter">The timeout of the call if it has elapsed; otherwise null.</param>
-    public static GrpcStatus ToStatus(Exception e, TimeSpan? timedOutAfter)
+    /// <param name="usesTls">Whether the connection uses TLS.</param>
+    public static GrpcStatus ToStatus(Exception e, TimeSpan? timedOutAfter, bool usesTls = false)
     {
         // A status that Grpc.Net.Client generates itself has a DebugException, or is Cancelled (for a response without
         // a status, or a closed channel). Any other status comes from the server.
@@ -24,22 +26,57 @@ internal static class GrpcFailure
             return new(status.StatusCode, status.Detail, GrpcOrigin.Server);
         }
 
-        return timedOutAfter is { } timeout
-            ? GrpcStatus.TimedOut(
-                string.Create(CultureInfo.InvariantCulture, $"no answer within {timeout.TotalSeconds:0.0##} s")
-            )
-            : GrpcStatus.TransportError(DescribeCause(e));
+        if (timedOutAfter is { } timeout)
+        {
+            return GrpcStatus.TimedOut(
+                string.Create(CultureInfo.InvariantCulture, $"no response within {timeout.TotalSeconds:0.0##} s")
+            );
+        }
+
+        var cause = FindCause(e);
+        if (TlsErrorText.TryDescribe(cause) is { } tlsError)
+        {
+            return GrpcStatus.TransportError($"TLS failed: {tlsError}") with { IsTlsFailure = true };
+        }
+
+        return cause switch
+        {
+            OperationCanceledException or ObjectDisposedException => ClosedByClient,
+            RpcException { Status.Detail: "gRPC call disposed." } => ClosedByClient,
+            _ when cause.Message.Contains("HTTP/2 handshake", StringComparison.Ordinal) => DescribeEarlyClose(usesTls),
+            HttpIOException { HttpRequestError: HttpRequestError.ResponseEnded } => GrpcStatus.TransportError(
+                "the server closed the connection"
+            ),
+            RpcException rpc => GrpcStatus.TransportError(rpc.Status.Detail),
+            _ => GrpcStatus.TransportError(cause.Message),
+        };
+    }
+
+    private static GrpcStatus ClosedByClient =>
+        GrpcStatus.TransportError("the connection was closed") with
+        {
+            IsCausedByClient = true,
+        };
+
+    // In TLS 1.3, the server checks the client certificate after the client has finished its handshake. The client
+    // therefore sees only that the connection ends before the first HTTP/2 frame.
+    private static GrpcStatus DescribeEarlyClose(bool usesTls)
+    {
+        var message = usesTls
+            ? "the server closed the connection after the TLS handshake; it may require a client certificate or "
+                + "reject the configured one (check cert and key)"
+            : "the server closed the connection without a response; if it requires TLS, set protocol to https";
+        return GrpcStatus.TransportError(message) with { IsTlsFailure = usesTls };
     }
 
     // The innermost exception has the most specific message, such as "connection refused", except when this process
     // closed the connection.
-    private static string DescribeCause(Exception e) =>
+    private static Exception FindCause(Exception e) =>
         e switch
         {
-            RpcException { Status: { DebugException: null } status } => status.Detail,
-            RpcException { Status.DebugException: { } cause } => DescribeCause(cause),
-            OperationCanceledException or ObjectDisposedException => "the connection was closed",
-            { InnerException: { } inner and not ObjectDisposedException } => DescribeCause(inner),
-            _ => e.Message,
+            RpcException { Status.DebugException: { } cause } => FindCause(cause),
+            RpcException or OperationCanceledException or ObjectDisposedException => e,
+            { InnerException: { } inner and not ObjectDisposedException } => FindCause(inner),
+            _ => e,
         };
 }

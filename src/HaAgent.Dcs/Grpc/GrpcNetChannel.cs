@@ -14,12 +14,14 @@ internal sealed class GrpcNetChannel : IGrpcChannel
     private readonly GrpcChannel _channel;
     private readonly CallInvoker _invoker;
     private readonly TimeProvider _clock;
+    private readonly bool _usesTls;
 
     /// <summary>Creates the channel. The connection is opened by the first call.</summary>
     /// <param name="clock">Measures the timeouts of calls.</param>
     public GrpcNetChannel(Uri server, HttpMessageHandler handler, TimeProvider clock)
     {
         _clock = clock;
+        _usesTls = server.Scheme == Uri.UriSchemeHttps;
         _channel = GrpcChannel.ForAddress(
             server,
             new GrpcChannelOptions
@@ -67,7 +69,7 @@ internal sealed class GrpcNetChannel : IGrpcChannel
             await Task.Yield();
             cancellationToken.ThrowIfCancellationRequested();
             return GrpcReply<TResponse>.Failed(
-                GrpcFailure.ToStatus(e, deadline.IsCancellationRequested ? call.Timeout : null)
+                GrpcFailure.ToStatus(e, deadline.IsCancellationRequested ? call.Timeout : null, _usesTls)
             );
         }
     }
@@ -96,7 +98,7 @@ internal sealed class GrpcNetChannel : IGrpcChannel
             watch?.Dispose();
             cancellationToken.ThrowIfCancellationRequested();
             return GrpcReply<IWatchStream>.Failed(
-                GrpcFailure.ToStatus(e, deadline.IsCancellationRequested ? call.Timeout : null)
+                GrpcFailure.ToStatus(e, deadline.IsCancellationRequested ? call.Timeout : null, _usesTls)
             );
         }
     }

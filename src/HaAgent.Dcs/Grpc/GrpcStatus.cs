@@ -29,6 +29,15 @@ internal readonly record struct GrpcStatus(StatusCode Code, string Message, Grpc
 
     public bool IsOk => Code == StatusCode.OK;
 
+    /// <summary>Whether TLS caused the failure. Used only for log messages.</summary>
+    public bool IsTlsFailure { get; init; }
+
+    /// <summary>
+    /// Whether the client caused the failure, by closing the connection or by leaving almost no time for the call. Such
+    /// a status must not hide the real cause in a log message.
+    /// </summary>
+    public bool IsCausedByClient { get; init; }
+
     public static GrpcStatus TimedOut(string message) => new(StatusCode.DeadlineExceeded, message, GrpcOrigin.Deadline);
 
     public static GrpcStatus TransportError(string message) =>
@@ -44,7 +53,7 @@ internal readonly record struct GrpcStatus(StatusCode Code, string Message, Grpc
     public override string ToString() =>
         Origin switch
         {
-            GrpcOrigin.Server => Message.Length == 0 ? $"status {Code}" : $"status {Code} ({Message})",
+            GrpcOrigin.Server => Message.Length == 0 ? $"gRPC status {Code}" : $"{Message} (gRPC status {Code})",
             _ => Message,
         };
 }

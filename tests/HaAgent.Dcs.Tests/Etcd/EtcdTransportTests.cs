@@ -48,7 +48,14 @@ public sealed class EtcdTransportTests : IDisposable
         await using var agent = EtcdTestAgent.Start("a", etcd.Hosts, ShortRetryTiming, section);
         Assert.Equal(LeaseOutcome.Unknown, (await agent.AcquireAsync()).Outcome);
         Assert.IsType<DcsReading.Unavailable>(agent.Dcs.Latest);
-        Assert.Contains("certificate", agent.Dcs.LastFailure, StringComparison.OrdinalIgnoreCase);
+        Assert.Contains("not signed by a trusted CA", agent.Dcs.LastFailure, StringComparison.Ordinal);
+
+        // A call without enough time for the handshake must not replace the cause.
+        await agent.Dcs.ReadFreshAsync(
+            agent.Deadline - agent.CallTimeout + TimeSpan.FromMilliseconds(1),
+            EtcdTestAgent.Cancellation
+        );
+        Assert.Contains("not signed by a trusted CA", agent.Dcs.LastFailure, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -63,6 +70,9 @@ public sealed class EtcdTransportTests : IDisposable
             TlsSection(certificates.CaCertificate)
         );
         Assert.Equal(LeaseOutcome.Unknown, (await agent.AcquireAsync()).Outcome);
+        await Eventually.HoldsAsync("the failure mentions the certificate", TimeSpan.FromSeconds(15), () =>
+            agent.Dcs.LastFailure.Contains("certificate", StringComparison.Ordinal)
+        );
     }
 
     [Fact]

@@ -18,7 +18,8 @@ internal sealed class SimLoggerFactory(SimLog log, string node) : ILoggerFactory
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => null;
 
-        public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Information;
+        // The busy-loop check counts repeated failures, which the agent logs at DEBUG.
+        public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Debug;
 
         public void Log<TState>(
             LogLevel logLevel,

@@ -116,6 +116,10 @@ internal sealed class EtcdWatch : IAsyncDisposable
 
                     _connection.ReportEndpointFailure(endpoint, status, _connection.AttemptTimeout);
                 }
+                else
+                {
+                    _connection.RecordOutageEvidence(endpoint, status);
+                }
 
                 RaiseIfAvailabilityChanged();
 
@@ -191,7 +195,10 @@ internal sealed class EtcdWatch : IAsyncDisposable
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return GrpcStatus.Unconfirmed("the client has switched to another endpoint");
+            return GrpcStatus.Unconfirmed("the client has switched to another endpoint") with
+            {
+                IsCausedByClient = true,
+            };
         }
         finally
         {

@@ -7,21 +7,21 @@ internal static partial class DcsLog
 {
     [LoggerMessage(
         EventId = 3100,
-        Level = LogLevel.Warning,
+        Level = LogLevel.Debug,
         Message = "Switching from etcd endpoint {Endpoint} to {Next}: {Status}"
     )]
     public static partial void EndpointSwitched(ILogger log, string endpoint, string next, string status);
 
     [LoggerMessage(
         EventId = 3101,
-        Level = LogLevel.Information,
+        Level = LogLevel.Debug,
         Message = "Watching {Prefix} at {Endpoint} from revision {Revision}"
     )]
     public static partial void WatchStarted(ILogger log, string prefix, string endpoint, long revision);
 
     [LoggerMessage(
         EventId = 3102,
-        Level = LogLevel.Warning,
+        Level = LogLevel.Debug,
         Message = "The watch on {Prefix} at {Endpoint} ended: {Status}"
     )]
     public static partial void WatchEnded(ILogger log, string prefix, string endpoint, string status);
@@ -40,7 +40,11 @@ internal static partial class DcsLog
     )]
     public static partial void LeaseGranted(ILogger log, long lease, double ttl);
 
-    [LoggerMessage(EventId = 3111, Level = LogLevel.Warning, Message = "Lease {Lease:x} no longer exists in etcd")]
+    [LoggerMessage(
+        EventId = 3111,
+        Level = LogLevel.Warning,
+        Message = "The etcd lease {Lease:x} of this node has expired or was revoked"
+    )]
     public static partial void LeaseNotFound(ILogger log, long lease);
 
     [LoggerMessage(
@@ -62,6 +66,23 @@ internal static partial class DcsLog
 
     [LoggerMessage(EventId = 3122, Level = LogLevel.Warning, Message = "{Notice}")]
     public static partial void Notice(ILogger log, string notice);
+
+    [LoggerMessage(EventId = 3130, Level = LogLevel.Warning, Message = "etcd is unavailable: {Cause} ({Failures})")]
+    public static partial void OutageStarted(ILogger log, string cause, string failures);
+
+    [LoggerMessage(
+        EventId = 3131,
+        Level = LogLevel.Warning,
+        Message = "etcd is still unavailable after {Seconds:0} s: {Cause} ({Failures})"
+    )]
+    public static partial void OutageContinues(ILogger log, double seconds, string cause, string failures);
+
+    [LoggerMessage(
+        EventId = 3132,
+        Level = LogLevel.Information,
+        Message = "etcd is available again after {Seconds:0.0} s"
+    )]
+    public static partial void OutageEnded(ILogger log, double seconds);
 
     [LoggerMessage(
         EventId = 3220,

@@ -36,7 +36,10 @@ public sealed class EtcdClient : IDisposable
     /// <summary>Warnings about etcd for the operator, such as an outdated version.</summary>
     public IReadOnlyList<string> Notices => Connection.Notices.All;
 
-    /// <summary>The error message of the last failed call; empty if no call has failed.</summary>
+    /// <summary>
+    /// The error message of the last failed call; empty if no call has failed. A call that had almost no time left does
+    /// not replace an earlier message.
+    /// </summary>
     public string LastFailure => _lastFailure;
 
     internal EtcdConnection Connection { get; }
@@ -280,7 +283,11 @@ public sealed class EtcdClient : IDisposable
     /// <summary>Stores the status as <see cref="LastFailure"/> and converts it to a <see cref="DcsFailure"/>.</summary>
     internal DcsFailure RecordFailure(GrpcStatus status)
     {
-        _lastFailure = status.ToString();
+        if (!status.IsCausedByClient || _lastFailure.Length == 0)
+        {
+            _lastFailure = status.ToString();
+        }
+
         return EtcdErrors.ToDcsFailure(status);
     }
 

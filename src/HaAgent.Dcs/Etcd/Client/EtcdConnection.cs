@@ -18,6 +18,13 @@ internal sealed class EtcdConnection : IDisposable
     /// <summary>A timeout shorter than this does not count as a failure of the endpoint.</summary>
     private static readonly TimeSpan MinConclusiveTimeout = TimeSpan.FromSeconds(0.9);
 
+    private static readonly GrpcStatus NotSentStatus = GrpcStatus.TimedOut(
+        "the deadline passed before a request could be sent"
+    ) with
+    {
+        IsCausedByClient = true,
+    };
+
     private static readonly TimeSpan InitialBackoff = TimeSpan.FromSeconds(0.1);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxJitter = TimeSpan.FromSeconds(0.8);
@@ -27,6 +34,7 @@ internal sealed class EtcdConnection : IDisposable
     private readonly Random _random;
     private readonly ILogger _log;
     private readonly SrvChannel? _srvChannel;
+    private readonly EtcdOutageReporter _outages;
     private volatile EtcdTiming _timing;
 
     /// <summary>Creates the connection. No request is sent yet.</summary>
@@ -45,6 +53,7 @@ internal sealed class EtcdConnection : IDisposable
         _clock = clock;
         _random = random;
         _log = log;
+        _outages = new EtcdOutageReporter(() => Now, log);
         Notices = new EtcdNotices(log);
         Login = new EtcdLogin(options.User, options.SectionName, Notices, log);
         Endpoints = new EtcdEndpoints(options.Endpoints, connect ?? Connect, random);
@@ -89,7 +98,7 @@ internal sealed class EtcdConnection : IDisposable
     /// Runs an operation, and retries it as the retry mode allows until it has a definite result or the deadline
     /// passes.
     /// </summary>
-    /// <returns>The definite result, or else the failure of the last attempt.</returns>
+    /// <returns>The definite result, or else the last failure that the client did not cause itself.</returns>
     /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
     public async Task<GrpcReply<T>> RunAsync<T>(
         EtcdChannelKind channelKind,
@@ -100,7 +109,7 @@ internal sealed class EtcdConnection : IDisposable
     )
         where T : class
     {
-        var lastReply = GrpcReply<T>.Failed(GrpcStatus.TimedOut("the deadline passed before a request could be sent"));
+        var lastReply = GrpcReply<T>.Failed(NotSentStatus);
         var backoff = InitialBackoff;
         while (true)
         {
@@ -122,7 +131,7 @@ internal sealed class EtcdConnection : IDisposable
                     return reply;
                 }
 
-                lastReply = reply;
+                lastReply = reply.Status.IsCausedByClient && !lastReply.Status.IsCausedByClient ? lastReply : reply;
                 if (statusKind == EtcdStatusKind.RetryOtherEndpoint)
                 {
                     ReportEndpointFailure(attempt.Endpoint, reply.Status, attempt.Deadline - started);
@@ -247,7 +256,13 @@ internal sealed class EtcdConnection : IDisposable
                 attempt.Endpoint.DropChannel(channel);
             }
 
-            return GrpcReply<TResponse>.Failed(reply.Status.WithEndpoint(attempt.Endpoint));
+            var isCausedByClient = reply.Status.IsCausedByClient || !IsEndpointFault(reply.Status, allowedTime);
+            return GrpcReply<TResponse>.Failed(
+                reply.Status.WithEndpoint(attempt.Endpoint) with
+                {
+                    IsCausedByClient = isCausedByClient,
+                }
+            );
         }
 
         RoundTrips.Add(allowedTime - (attempt.Deadline - Now));
@@ -260,9 +275,17 @@ internal sealed class EtcdConnection : IDisposable
         }
 
         var isLinearizableRead = request is RangeRequest { Serializable: false };
-        return TermTracker.CheckHeader(method.GetHeader(response), knownTerm, isLinearizableRead) is { } rejection
-            ? GrpcReply<TResponse>.Failed(rejection.WithEndpoint(attempt.Endpoint))
-            : reply;
+        if (TermTracker.CheckHeader(method.GetHeader(response), knownTerm, isLinearizableRead) is { } rejection)
+        {
+            return GrpcReply<TResponse>.Failed(rejection.WithEndpoint(attempt.Endpoint));
+        }
+
+        if (isLinearizableRead)
+        {
+            _outages.RecordSuccess();
+        }
+
+        return reply;
     }
 
     /// <summary>Opens a watch.</summary>
@@ -296,6 +319,8 @@ internal sealed class EtcdConnection : IDisposable
             return;
         }
 
+        RecordOutageEvidence(endpoint, status);
+
         // A token contains a Raft index. A restored etcd does not reject such a token, but blocks the request until its
         // log reaches that index.
         Login.ForgetToken();
@@ -306,13 +331,20 @@ internal sealed class EtcdConnection : IDisposable
         }
     }
 
+    /// <summary>Records a failure for the outage report. The endpoint stays in use.</summary>
+    public void RecordOutageEvidence(EtcdEndpoint endpoint, GrpcStatus status) =>
+        _outages.RecordFailure(endpoint.ToString(), status, Endpoints.Count);
+
     public void Dispose() => Endpoints.Dispose();
 
     private static bool IsEndpointFault(GrpcStatus status, TimeSpan allowedTime) =>
         status.Origin != GrpcOrigin.Deadline || allowedTime >= MinConclusiveTimeout;
 
     private static GrpcStatus CreateRemovedStatus(EtcdEndpoint endpoint) =>
-        GrpcStatus.TransportError("the endpoint is no longer in use").WithEndpoint(endpoint);
+        GrpcStatus.TransportError("the endpoint is no longer in use").WithEndpoint(endpoint) with
+        {
+            IsCausedByClient = true,
+        };
 
     private TimeSpan NextJitter()
     {

@@ -13,6 +13,7 @@ internal sealed class EtcdMemberRefresher(EtcdConnection connection, ILogger log
 
     private Instant _nextRefreshAt = Instant.Zero;
     private bool _isVersionChecked;
+    private string _loggedMembers = "";
 
     /// <summary>
     /// Refreshes the member list at startup, five minutes later, then every ten TTLs, and after an endpoint failure. If
@@ -60,10 +61,13 @@ internal sealed class EtcdMemberRefresher(EtcdConnection connection, ILogger log
         }
 
         connection.Endpoints.UpdateFromMemberList(attempt.Endpoint, others, memberCount);
-        DcsLog.MembersDiscovered(
-            log,
-            string.Join(", ", others.Select(url => url.Authority).Prepend(attempt.Endpoint.ToString()))
-        );
+        var addresses = others.Append(attempt.Endpoint.Address).Select(url => url.Authority);
+        var members = string.Join(", ", addresses.Order(StringComparer.Ordinal));
+        if (members != _loggedMembers)
+        {
+            _loggedMembers = members;
+            DcsLog.MembersDiscovered(log, members);
+        }
     }
 
     private async Task CheckVersionAsync(EtcdAttempt attempt, CancellationToken cancellationToken)
