@@ -177,7 +177,7 @@ public sealed class LocalPostgresServer : IPostgresServer
     ) => RunJobAsync(() => _starter.RunAsync(plan, deadline, timeout, cancellationToken));
 
     public bool Signal(StopMode mode) =>
-        _context.Postmaster.Signal(
+        _context.Postmaster.RequestStop(
             mode switch
             {
                 StopMode.Smart => PidFd.SigTerm,

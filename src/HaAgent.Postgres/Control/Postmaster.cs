@@ -19,6 +19,7 @@ internal sealed class Postmaster : IDisposable
     private volatile State _state;
     private volatile IReadOnlyCollection<string> _directories;
     private int _killCount;
+    private volatile int _stopRequestedPid;
 
     /// <summary>Creates an instance that tracks no process yet.</summary>
     /// <param name="dataDirectory">
@@ -137,10 +138,21 @@ internal sealed class Postmaster : IDisposable
     public bool Signal(int signal) =>
         _state is { Process: ServerProcess.Running, Tracked: { } tracked } && tracked.Signal(signal);
 
+    /// <summary>Sends one of the shutdown signals. Returns false if there is no postmaster.</summary>
+    public bool RequestStop(int signal)
+    {
+        RecordStopRequest();
+        return Signal(signal);
+    }
+
+    /// <summary>Whether this agent has stopped or killed the postmaster with this PID.</summary>
+    public bool WasStopRequested(int pid) => pid == _stopRequestedPid;
+
     /// <summary>Freezes the postmaster and kills all of the data directory's processes.</summary>
     public void Kill()
     {
         Interlocked.Increment(ref _killCount);
+        RecordStopRequest();
         using var processes = new ServerProcesses(_directories) { Identity = _state.Directory };
         processes.Kill();
     }
@@ -182,6 +194,8 @@ internal sealed class Postmaster : IDisposable
             _state.Tracked?.Dispose();
         }
     }
+
+    private void RecordStopRequest() => _stopRequestedPid = _state.Tracked?.Pid ?? _stopRequestedPid;
 
     private List<ProcEntry> FindServerProcesses() => ProcScan.FindServerProcesses(_directories, _state.Directory);
 

@@ -64,7 +64,7 @@ internal sealed class ServerCommands(ServerContext context)
     /// before the file is created, and a file that was created too late is removed before the signal is sent.
     /// </remarks>
     public Task<StepResult> PromoteAsync(Timeline next, Instant deadline, CancellationToken cancellationToken) =>
-        StepRunner.RunAsync(context, "promotion", () =>
+        StepRunner.RunAsync(context, "promotion", isRoutine: true, () =>
         {
             var isIssued = false;
             try
@@ -153,7 +153,7 @@ internal sealed class ServerCommands(ServerContext context)
         var control = PgControlFile.Read(context.DataDirectory);
         if (control.State != ControlState.InArchiveRecovery)
         {
-            return $"the server is not a standby: its control file says {control.State}";
+            return $"the server is not a standby: its cluster state is \"{control.State.Describe()}\"";
         }
 
         SkipUsedTimelines(control.Checkpoint.Timeline, next);

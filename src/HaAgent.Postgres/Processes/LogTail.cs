@@ -42,6 +42,9 @@ internal sealed class LogTail
         return new LogTail(path, length);
     }
 
+    /// <summary>Returns the end of a file, or an empty string unless it is a regular file of this user.</summary>
+    public static string ReadEnd(string path) => OwnedFile.IsOwnedRegularFile(path) ? new LogTail(path, 0).Read() : "";
+
     public string Read()
     {
         try

@@ -13,12 +13,6 @@ namespace HaAgent.Postgres.Reconfiguration;
 /// </summary>
 internal sealed class ReloadReporter(SqlSession session, ServerContext context)
 {
-    /// <summary>
-    /// Values of parameters whose names contain one of these are not logged. Commands, connection strings and extension
-    /// parameters may contain secrets.
-    /// </summary>
-    private static readonly string[] SecretNameParts = ["_command", "_conninfo", "."];
-
     private Dictionary<string, string> _settingsBeforeReload = [];
 
     /// <summary>Records the settings in effect before a reload.</summary>
@@ -32,10 +26,7 @@ internal sealed class ReloadReporter(SqlSession session, ServerContext context)
         {
             if (_settingsBeforeReload.TryGetValue(name, out var old) && old != value)
             {
-                var (from, to) = Array.Exists(SecretNameParts, part => name.Contains(part, StringComparison.Ordinal))
-                    ? ("...", "...")
-                    : (old, value);
-                PgLog.ParameterChanged(context.Log, name, from, to);
+                PgLog.ParameterChanged(context.Log, name, MaskSecrets(name, old), MaskSecrets(name, value));
             }
         }
     }
@@ -113,6 +104,17 @@ internal sealed class ReloadReporter(SqlSession session, ServerContext context)
         LogPendingRestart(pending, changedExternally);
         WarnAboutFileErrors(files, [.. pendingRows.Select(row => ((string)row[0]!).ToLowerInvariant())]);
         return pending.ToImmutable();
+    }
+
+    private static string MaskSecrets(string name, string value)
+    {
+        if (name == "primary_conninfo")
+        {
+            return SecretMask.MaskConnectionString(value);
+        }
+
+        // Any parameter of an extension may be a secret.
+        return name.Contains('.', StringComparison.Ordinal) ? SecretMask.Text : SecretMask.MaskParameter(name, value);
     }
 
     private void LogPendingRestart(IEnumerable<PendingParameter> pending, List<string> changedExternally)

@@ -69,7 +69,8 @@ internal sealed class DivergenceInspector(ServerContext context)
             _ => new DivergenceFacts
             {
                 Local = new WalPosition(Timeline.Max(minimum.Timeline, control.Checkpoint.Timeline), Lsn.Unknown),
-                Error = $"the local server was not shut down cleanly ({control.State}): the end of its WAL is unknown",
+                Error =
+                    $"the local server was not shut down cleanly (\"{control.State.Describe()}\"): the end of its WAL is unknown",
             },
         };
     }

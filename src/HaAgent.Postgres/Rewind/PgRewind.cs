@@ -44,8 +44,17 @@ internal sealed class PgRewind(
     public async Task<RewindResult?> PrepareAsync(CancellationToken cancellationToken) =>
         await CatchIoErrorsAsync(() => PrepareDataDirectoryAsync(cancellationToken));
 
-    public async Task<RewindResult> RunAsync(Upstream leader, CancellationToken cancellationToken) =>
-        (await CatchIoErrorsAsync(async () => await RewindAsync(leader, cancellationToken)))!;
+    public async Task<RewindResult> RunAsync(Upstream leader, CancellationToken cancellationToken)
+    {
+        var startedAt = context.Now;
+        var result = (await CatchIoErrorsAsync(async () => await RewindAsync(leader, cancellationToken)))!;
+        if (result.Outcome == RewindOutcome.Done)
+        {
+            PgLog.StepDone(context.Log, "rewind", (context.Now - startedAt).TotalSeconds);
+        }
+
+        return result;
+    }
 
     private async Task<RewindResult?> CatchIoErrorsAsync(Func<Task<RewindResult?>> step)
     {
@@ -347,17 +356,13 @@ internal sealed class PgRewind(
 
     private RewindResult Report(RewindOutcome outcome, string detail)
     {
-        if (outcome is RewindOutcome.Done or RewindOutcome.NotNeeded)
-        {
-            PgLog.StepDone(context.Log, $"rewind ({outcome})", 0);
-        }
-        else if (outcome is RewindOutcome.NotStarted)
+        if (outcome is RewindOutcome.NotStarted)
         {
             PgLog.StepFailed(context.Log, "rewind", $"{detail}. It will be retried");
         }
-        else
+        else if (outcome is RewindOutcome.Failed or RewindOutcome.NotPossible)
         {
-            PgLog.StepFailed(context.Log, $"rewind ({outcome})", detail);
+            PgLog.StepFailed(context.Log, "rewind", detail);
         }
 
         return new RewindResult(outcome, detail);

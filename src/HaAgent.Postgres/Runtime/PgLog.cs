@@ -17,8 +17,15 @@ internal static partial class PgLog
     [LoggerMessage(EventId = 4001, Level = LogLevel.Information, Message = "PostgreSQL is running (pid {Pid})")]
     public static partial void Running(ILogger logger, int pid);
 
-    [LoggerMessage(EventId = 4002, Level = LogLevel.Warning, Message = "PostgreSQL has exited")]
-    public static partial void Exited(ILogger logger);
+    [LoggerMessage(
+        EventId = 4002,
+        Level = LogLevel.Warning,
+        Message = "PostgreSQL has exited unexpectedly (pid {Pid}): {Cause}"
+    )]
+    public static partial void ExitedUnexpectedly(ILogger logger, int pid, string cause);
+
+    [LoggerMessage(EventId = 4021, Level = LogLevel.Information, Message = "PostgreSQL has stopped")]
+    public static partial void Stopped(ILogger logger);
 
     [LoggerMessage(EventId = 4003, Level = LogLevel.Warning, Message = "{Warning}")]
     public static partial void ConfigurationWarning(ILogger logger, string warning);

@@ -142,10 +142,11 @@ internal sealed class ServerMonitor : IAsyncDisposable
     private void OnProcessChanged()
     {
         ServerProcess process = new ServerProcess.None();
+        var previous = process;
         _context.Readings.Update(before =>
         {
             // Read the state under the cache's lock, so that a concurrent update cannot publish an older state last.
-            process = _context.Postmaster.Process;
+            (previous, process) = (before.Process, _context.Postmaster.Process);
             if (process == before.Process)
             {
                 return before;
@@ -165,7 +166,8 @@ internal sealed class ServerMonitor : IAsyncDisposable
         }
         else if (process is ServerProcess.None)
         {
-            PgLog.Exited(_context.PostmasterLog);
+            // The task handles its own errors.
+            _ = new ExitReporter(_context).ReportAsync(previous);
         }
 
         StartPoll(repeat: true);

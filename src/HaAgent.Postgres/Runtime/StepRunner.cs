@@ -12,7 +12,7 @@ internal static class StepRunner
     public static Task<StepResult> RunAsync(ServerContext context, string step, Func<Task<string?>> body) =>
         RunAsync(context, step, isRoutine: false, body);
 
-    /// <param name="isRoutine">Whether the step runs so often that only failures are logged.</param>
+    /// <param name="isRoutine">Whether only failures are logged.</param>
     /// <param name="body">Returns an error message, or null on success.</param>
     public static async Task<StepResult> RunAsync(
         ServerContext context,

@@ -54,6 +54,10 @@ public static partial class SecretMask
     public static string MaskCredentials(string text) =>
         SecretAssignment().Replace(UrlCredentials().Replace(text, Text), "${key}" + Text);
 
+    /// <summary>Masks only the passwords in a libpq connection string or URI.</summary>
+    public static string MaskConnectionString(string text) =>
+        ConnectionSecret().Replace(UrlCredentials().Replace(text, Text), "${key}" + Text);
+
     /// <summary>Restores the stored values where a client has sent back their masked form.</summary>
     /// <param name="submitted">The new document, which is modified in place.</param>
     /// <param name="stored">The current document; may be null.</param>
@@ -178,4 +182,10 @@ public static partial class SecretMask
 
     [GeneratedRegex(@"(?<=://)[^\s/]+(?=@)")]
     private static partial Regex UrlCredentials();
+
+    [GeneratedRegex(
+        @"(?<key>(password|secret|_key)\s*=\s*)('(\\.|[^'\\])*'?|(\\.|\S)*)",
+        AnyCase | RegexOptions.Singleline
+    )]
+    private static partial Regex ConnectionSecret();
 }

@@ -1,0 +1,116 @@
+using System.Text.RegularExpressions;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Postgres.Control;
+using HaAgent.Postgres.Processes;
+
+namespace HaAgent.Postgres.Runtime;
+
+/// <summary>Logs the exit of the postmaster, with the probable cause if the agent did not request it.</summary>
+/// <remarks>
+/// The postmaster is not a child of the agent, so its exit status is unavailable. The cause is derived from the files
+/// that it leaves behind.
+/// </remarks>
+internal sealed partial class ExitReporter(ServerContext context)
+{
+    private const int MaxLogLines = 4;
+    private const string StderrEntryPrefix = "stderr ";
+
+    private static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>Logs the exit. Does not block, and throws no I/O errors.</summary>
+    /// <param name="exited">The last known state of the process.</param>
+    public async Task ReportAsync(ServerProcess exited)
+    {
+        if (exited is not ServerProcess.Running { Pid: var pid })
+        {
+            return; // A single-user backend belongs to a job, such as initdb, which reports its own result.
+        }
+
+        if (context.Postmaster.WasStopRequested(pid))
+        {
+            PgLog.Stopped(context.PostmasterLog);
+            return;
+        }
+
+        string? cause;
+        try
+        {
+            // The server log may be on another disk. If that hangs, it must not block the data directory's disk thread.
+            cause = await Task.Run(() => FindCause(pid)).WaitAsync(DiskTimeout, context.Clock);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or TimeoutException)
+        {
+            cause = $"the cause is unknown, because its files cannot be read ({e.Message})";
+        }
+
+        if (cause is null)
+        {
+            PgLog.Stopped(context.PostmasterLog);
+        }
+        else
+        {
+            PgLog.ExitedUnexpectedly(context.PostmasterLog, pid, cause);
+        }
+    }
+
+    /// <summary>
+    /// Returns the last lines that may explain an exit. Other lines are omitted, because they can contain SQL text.
+    /// </summary>
+    internal static List<string> SelectLogLines(string log)
+    {
+        var lines = log.Split('\n');
+        var start = Array.FindLastIndex(lines, StartupLine().IsMatch) + 1;
+        return
+        [
+            .. lines[start..]
+                .Where(line => ExitLine().IsMatch(line))
+                .TakeLast(MaxLogLines)
+                .Select(SecretMask.MaskCredentials),
+        ];
+    }
+
+    /// <returns>Null for a temporary server of a bootstrap, whose job reports the result.</returns>
+    private string? FindCause(int pid)
+    {
+        if (context.CreationMarker.Exists)
+        {
+            return null;
+        }
+
+        var cause =
+            PostmasterPidFile.TryRead(context.DataDirectory)?.Pid == pid
+                ? "postmaster.pid was left behind, so the postmaster crashed or was killed, for example by the OOM killer"
+                : "it was stopped from outside the agent, or shut down after an error";
+        var path = FindServerLog();
+        var lines = SelectLogLines(LogTail.ReadEnd(path));
+        return lines.Count == 0 ? cause : $"{cause}. From {path}:\n{string.Join('\n', lines)}";
+    }
+
+    /// <summary>Returns the file of the logging collector if it is on, and otherwise the postmaster's output.</summary>
+    private string FindServerLog()
+    {
+        var entry = LogTail
+            .ReadEnd(Path.Combine(context.DataDirectory, "current_logfiles"))
+            .Split('\n')
+            .FirstOrDefault(line => line.StartsWith(StderrEntryPrefix, StringComparison.Ordinal));
+        return entry is null
+            ? context.Options.PostmasterLog
+            : Path.Combine(context.DataDirectory, entry[StderrEntryPrefix.Length..]);
+    }
+
+    [GeneratedRegex("LOG:  (starting PostgreSQL|database system is ready)")]
+    private static partial Regex StartupLine();
+
+    [GeneratedRegex(
+        """
+            PANIC:
+            | FATAL:\s\s(?!terminating\sconnection|the\sdatabase\ssystem\sis)
+            | LOG:\s\s(received\s\w+\sshutdown\srequest | shutting\sdown\s(due|because|at))
+            | LOG:\s\sperforming\simmediate\sshutdown
+            | LOG:\s\s[^:]*was\sterminated\sby\ssignal
+            """,
+        RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture
+    )]
+    private static partial Regex ExitLine();
+}
