@@ -28,6 +28,16 @@ internal static partial class HostLog
     [LoggerMessage(EventId = 6004, Level = LogLevel.Information, Message = "No local configuration items changed.")]
     public static partial void NothingReloaded(ILogger logger);
 
+    [LoggerMessage(EventId = 6014, Level = LogLevel.Information, Message = "The local configuration has been reloaded")]
+    public static partial void Reloaded(ILogger logger);
+
+    [LoggerMessage(
+        EventId = 6015,
+        Level = LogLevel.Warning,
+        Message = "{Setting} has changed, but a reload cannot apply it; the previous value stays in effect until the agent is restarted"
+    )]
+    public static partial void ChangeNeedsRestart(ILogger logger, string setting);
+
     [LoggerMessage(
         EventId = 6005,
         Level = LogLevel.Error,
@@ -52,10 +62,9 @@ internal static partial class HostLog
     [LoggerMessage(
         EventId = 6007,
         Level = LogLevel.Error,
-        Message = "{Setting} = {Value} is not supported by this version; "
-            + "this node will not become leader while it is set: {HoldsBack}"
+        Message = "{Setting} = {Value} is not supported by this version; {Consequence}"
     )]
-    public static partial void UnsupportedSetting(ILogger logger, string setting, string value, bool holdsBack);
+    public static partial void UnsupportedSetting(ILogger logger, string setting, string value, string consequence);
 
     [LoggerMessage(EventId = 6008, Level = LogLevel.Information, Message = "Received a stop request: shutting down")]
     public static partial void ShuttingDown(ILogger logger);

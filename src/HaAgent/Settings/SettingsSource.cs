@@ -36,6 +36,7 @@ internal sealed class SettingsSource : ISettingsSource
     private readonly ILogger _logger;
     private readonly SafetyConstants _constants;
     private readonly DcsCommandFilter _commandFilter;
+    private readonly LocalConfiguration _startupConfiguration;
     private AgentOptions _options;
     private CheckedConfig _dynamic;
 
@@ -65,6 +66,7 @@ internal sealed class SettingsSource : ISettingsSource
     public SettingsSource(AgentOptions options, ILogger logger, SafetyConstants? constants = null)
     {
         _options = options;
+        _startupConfiguration = options.Local;
         _logger = logger;
         _commandFilter = new DcsCommandFilter(logger);
         _constants = constants ?? DefaultConstants;
@@ -230,6 +232,15 @@ internal sealed class SettingsSource : ISettingsSource
 
             Changed?.Invoke();
             await (Listener?.ApplyReloadedOptionsAsync(options) ?? Task.CompletedTask);
+            foreach (var setting in StartupOnlySettings.FindChanged(_startupConfiguration.Root, options.Local.Root))
+            {
+                HostLog.ChangeNeedsRestart(_logger, setting);
+            }
+
+            if (reloaded is not null)
+            {
+                HostLog.Reloaded(_logger);
+            }
         }
         catch (ConfigurationException e)
         {
@@ -296,7 +307,10 @@ internal sealed class SettingsSource : ISettingsSource
 
         foreach (var setting in accepted.Settings.Unsupported)
         {
-            HostLog.UnsupportedSetting(_logger, setting.Name, setting.Value, setting.EndangersCommits);
+            var consequence = setting.EndangersCommits
+                ? "this node will not become leader while it is set"
+                : "it is ignored";
+            HostLog.UnsupportedSetting(_logger, setting.Name, setting.Value, consequence);
         }
 
         LogInvalidSettings();

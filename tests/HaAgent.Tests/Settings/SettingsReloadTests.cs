@@ -5,6 +5,7 @@ using HaAgent.Postgres.Settings;
 using HaAgent.ProcessOptions;
 using HaAgent.Settings;
 using HaAgent.Testing;
+using HaAgent.Tests.Support;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -49,6 +50,29 @@ public sealed class SettingsReloadTests : IDisposable
         Assert.Equal("8MB", server.GetParameters(isPrimary: true)["work_mem"]);
         Assert.Equal(["local all all reject"], server.GetHbaLines(isPrimary: true));
         Assert.Equal(1, settings.Current.Serial);
+    }
+
+    [Fact]
+    public async Task ConfirmsReloadAndWarnsAboutStartupOnlySettings()
+    {
+        using var log = new CapturedLog();
+        var settings = Open(InitialYaml, log);
+        Write(
+            InitialYaml
+                .Replace("name: a", "name: b", StringComparison.Ordinal)
+                .Replace("demo", "other", StringComparison.Ordinal)
+                .Replace("/nowhere/", "/elsewhere/", StringComparison.Ordinal)
+                .Replace("0.1:1'", "0.1:2'", StringComparison.Ordinal)
+                .Replace("4MB", "8MB", StringComparison.Ordinal)
+        );
+
+        await ReloadAsync(settings);
+
+        Assert.Equal(
+            ["name", "scope", "postgresql.data_dir", "etcd3.host"],
+            log.GetLines(LogLevel.Warning).Select(line => line.Split(" has changed, ")[0])
+        );
+        Assert.Contains("The local configuration has been reloaded", log.GetLines(LogLevel.Information));
     }
 
     [Fact]

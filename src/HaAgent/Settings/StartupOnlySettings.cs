@@ -1,0 +1,38 @@
+using System.Text.Json.Nodes;
+using HaAgent.Configuration.Local;
+
+namespace HaAgent.Settings;
+
+/// <summary>The local settings that the agent reads only at startup.</summary>
+internal static class StartupOnlySettings
+{
+    private static readonly string[] Paths =
+    [
+        "name",
+        "scope",
+        "namespace",
+        "haagent.guard",
+        "postgresql.data_dir",
+        "postgresql.config_dir",
+        "postgresql.listen",
+        "postgresql.connect_address",
+        "postgresql.proxy_address",
+        "postgresql.pgpass",
+    ];
+
+    /// <summary>Returns the dotted paths of those settings whose values differ.</summary>
+    public static IEnumerable<string> FindChanged(JsonObject atStartup, JsonObject reloaded) =>
+        Paths
+            .Union(GetDcsPaths(atStartup))
+            .Union(GetDcsPaths(reloaded))
+            .Where(path => Find(atStartup, path)?.ToString() != Find(reloaded, path)?.ToString());
+
+    /// <summary>Of the DCS section, only the credentials can be reloaded.</summary>
+    private static IEnumerable<string> GetDcsPaths(JsonObject root) =>
+        DcsSections.Find(root) is (var name, JsonObject section)
+            ? section.Where(pair => pair.Key is not ("username" or "password")).Select(pair => $"{name}.{pair.Key}")
+            : [];
+
+    private static JsonNode? Find(JsonObject root, string path) =>
+        path.Split('.').Aggregate<string, JsonNode?>(root, (node, key) => (node as JsonObject)?[key]);
+}
