@@ -6,6 +6,7 @@ using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
+using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Effects;
 
@@ -292,7 +293,15 @@ internal sealed class DcsEffects(
         // Use a new deadline, because the final records may have used up the old one. Without the release, the
         // candidates would have to wait for the lease to expire.
         var outcome = await dcs.ReleaseAsync(Now + view.Settings.RetryTimeout, CancellationToken.None);
-        EffectsLog.LeaseReleased(loop.Logger, release.FinalPosition, outcome);
+        if (outcome == WriteOutcome.Written)
+        {
+            EffectsLog.LeaseReleased(loop.Logger, release.FinalPosition);
+        }
+        else
+        {
+            EffectsLog.LeaseNotReleased(loop.Logger, GetLevel(outcome), outcome.Describe());
+        }
+
         if (outcome == WriteOutcome.Unknown)
         {
             // Back off, because the same rule may fire again immediately.
@@ -330,11 +339,15 @@ internal sealed class DcsEffects(
         loop.Node.ApplyAndWake(new RecordWriteCompleted());
     }
 
+    /// <summary>A conflict is normal when several members compete, as they do for the initialize key.</summary>
+    private static LogLevel GetLevel(WriteOutcome outcome) =>
+        outcome == WriteOutcome.Conflict ? LogLevel.Information : LogLevel.Warning;
+
     private void LogRecord(string record, WriteOutcome outcome)
     {
         if (outcome != WriteOutcome.Written)
         {
-            EffectsLog.RecordNotWritten(loop.Logger, record, outcome);
+            EffectsLog.RecordNotWritten(loop.Logger, GetLevel(outcome), record, outcome.Describe());
         }
     }
 
@@ -346,13 +359,21 @@ internal sealed class DcsEffects(
                 when request != DcsRequest.Renewing
                     || view.State.Leadership.Authority is not WriteAuthority.Lease
                     || view.State.Leadership.IsRenewalUnconfirmed:
-                EffectsLog.LeaseHeld(loop.Logger, result.GuaranteedFor, now - result.SentAt);
+                EffectsLog.LeaseHeld(
+                    loop.Logger,
+                    result.GuaranteedFor.TotalSeconds,
+                    (now - result.SentAt).TotalSeconds
+                );
                 break;
             case LeaseOutcome.NotHeld:
-                EffectsLog.LeaseNotHeld(loop.Logger, result.Detail);
+                // Losing an election to another candidate is normal.
+                var level = request == DcsRequest.Acquiring ? LogLevel.Information : LogLevel.Warning;
+                EffectsLog.LeaseNotHeld(loop.Logger, level, result.Detail);
                 break;
             case LeaseOutcome.Unknown:
-                EffectsLog.LeaseUnknown(loop.Logger, result.Detail);
+                // In failsafe mode, every renewal fails until the outage ends.
+                var isExpected = view.State.Leadership.Authority is WriteAuthority.FailsafePromises;
+                EffectsLog.LeaseUnknown(loop.Logger, isExpected ? LogLevel.Debug : LogLevel.Warning, result.Detail);
                 break;
         }
     }

@@ -158,7 +158,7 @@ internal sealed class DecisionExecutor(
 
     private void Exit(NodeView view, Decision.Exit exit)
     {
-        var text = ReasonText.Render(view.Self, exit.Reason, view.Settings.Pause);
+        var text = ReasonText.Render(view.Self, exit.Reason, view.At, view.Settings.Pause);
         if (exit.StopFirst && !view.State.IsShutdownRequested)
         {
             loop.Node.PendingExitCode = exit.Code;

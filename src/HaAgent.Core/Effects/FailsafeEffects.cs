@@ -25,6 +25,8 @@ internal sealed class FailsafeEffects(
 {
     private const string Activity = "the failsafe promise file";
 
+    private readonly RepeatFilter _refusals = new(clock, LogLevel.Warning, TimeSpan.FromSeconds(30));
+
     /// <summary>The last promise that was saved to disk; null if there is none.</summary>
     private FailsafePromise? _saved;
 
@@ -66,7 +68,7 @@ internal sealed class FailsafeEffects(
         var promise = new FailsafePromise(request.Leader, now, now + request.Duration);
         if (node.State.Failsafe.Promise is not { } last || last.Until < now)
         {
-            EffectsLog.PromiseGiven(logger, promise.To, request.Duration);
+            EffectsLog.PromiseGiven(logger, promise.To, request.Duration.TotalSeconds);
         }
 
         node.Apply(new PromiseGiven(promise));
@@ -86,7 +88,8 @@ internal sealed class FailsafeEffects(
             : await peers.RequestFailsafeAsync(decision.Members, body, decision.Timeout, CancellationToken.None);
         foreach (var refusal in responses.Where(response => response.PromisedFor is null))
         {
-            EffectsLog.FailsafeRefused(logger, refusal.Name, refusal.Detail);
+            var level = _refusals.GetLevel(refusal.Name.Value, refusal.Detail);
+            EffectsLog.FailsafeRefused(logger, level, refusal.Name, refusal.Detail);
         }
 
         // The shortest promise applies, up to ttl, and only if every member gave one.

@@ -236,11 +236,11 @@ internal sealed class JobRunner(
                 or JobResult.Rewound { Outcome: not (RewindOutcome.Done or RewindOutcome.NotNeeded) }
         )
         {
-            EffectsLog.JobFailed(loop.Logger, spec.Label, duration, JobSteps.Describe(result));
+            EffectsLog.JobFailed(loop.Logger, spec.Label, duration.TotalSeconds, JobSteps.Describe(result));
         }
         else
         {
-            EffectsLog.JobEnded(loop.Logger, spec.Label, duration, JobSteps.Describe(result));
+            EffectsLog.JobEnded(loop.Logger, spec.Label, duration.TotalSeconds, JobSteps.Describe(result));
         }
     }
 }

@@ -508,18 +508,22 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
             JobResult.Done => "done",
             JobResult.Canceled => "canceled",
             JobResult.Failed failed => failed.Detail,
-            JobResult.Started { Outcome: StartOutcome.Running } => "running",
-            JobResult.Started { Outcome: StartOutcome.StillStarting } => "still starting",
+            JobResult.Started { Outcome: StartOutcome.Running } => "PostgreSQL is ready",
+            JobResult.Started { Outcome: StartOutcome.StillStarting } => "PostgreSQL is still starting",
             JobResult.Started { Outcome: StartOutcome.DeadlinePassed } started => $"not started: {started.Detail}",
             JobResult.Started started => started.Detail,
+            JobResult.ShutDown { StreamingStandbys.IsEmpty: true } down =>
+                $"shut down cleanly at {down.Facts.FinalPosition}; no standby was streaming",
             JobResult.ShutDown down =>
                 $"shut down cleanly at {down.Facts.FinalPosition}; streaming standbys: {string.Join(", ", down.StreamingStandbys)}",
-            JobResult.DivergenceChecked { Facts.Error.Length: > 0 } compared => $"not known: {compared.Facts.Error}",
+            JobResult.DivergenceChecked { Facts.Error.Length: > 0 } compared => compared.Facts.Error,
             JobResult.DivergenceChecked compared =>
-                $"local {compared.Facts.Local}, leader on timeline {compared.Facts.LeaderTimeline}",
-            JobResult.Rewound rewound => rewound.Detail.Length > 0
-                ? $"{rewound.Outcome}: {rewound.Detail}"
-                : $"{rewound.Outcome}",
+                $"this node is at {compared.Facts.Local.Lsn} on timeline {compared.Facts.Local.Timeline}, "
+                    + $"and the leader is on timeline {compared.Facts.LeaderTimeline}",
+            JobResult.Rewound { Outcome: RewindOutcome.Done } => "done",
+            JobResult.Rewound { Outcome: RewindOutcome.NotNeeded } => "no rewind was required",
+            JobResult.Rewound { Outcome: RewindOutcome.NotStarted } rewound => $"will be retried: {rewound.Detail}",
+            JobResult.Rewound rewound => rewound.Detail,
             _ => throw new System.Diagnostics.UnreachableException(),
         };
 

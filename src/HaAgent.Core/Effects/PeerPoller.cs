@@ -3,12 +3,15 @@ using HaAgent.Core.Election;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Server;
+using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Effects;
 
 /// <summary>Polls the other members for their WAL positions, and reports each response as an event.</summary>
 internal sealed class PeerPoller(IPeers peers, IPostgresServer postgres, LoopServices loop)
 {
+    private readonly RepeatFilter _statuses = new(loop.Clock, LogLevel.Information, TimeSpan.FromSeconds(30));
+
     /// <summary>Starts a poll in the background.</summary>
     public void Start(NodeView view, ImmutableArray<PeerAddress> addresses, TimeSpan timeout)
     {
@@ -43,7 +46,8 @@ internal sealed class PeerPoller(IPeers peers, IPostgresServer postgres, LoopSer
         );
         foreach (var reading in readings)
         {
-            EffectsLog.PeerStatus(loop.Logger, reading.Name, Describe(reading.Response));
+            var status = Describe(reading.Response);
+            EffectsLog.PeerStatus(loop.Logger, _statuses.GetLevel(reading.Name.Value, status), reading.Name, status);
             loop.Node.ApplyAndWake(new PeerResponded(reading));
         }
     }
@@ -52,10 +56,16 @@ internal sealed class PeerPoller(IPeers peers, IPostgresServer postgres, LoopSer
     {
         if (response is not PeerResponse.Answered status)
         {
-            return ((PeerResponse.Unreachable)response).Failure.ToString();
+            return ((PeerResponse.Unreachable)response).Failure switch
+            {
+                PeerFailure.Refused => "connection refused, so its agent is not running",
+                PeerFailure.TlsFailed => "unknown, because the TLS handshake failed",
+                PeerFailure.NoPosition => "its agent responds, but its PostgreSQL is stopped or cannot be queried",
+                _ => "unknown, because it did not respond",
+            };
         }
 
         var role = status.InRecovery ? "in recovery" : "primary";
-        return $"{role} at {status.Timeline}:{status.Position}, {status.State}";
+        return $"{status.State}, {role}, at {status.Position} on timeline {status.Timeline}";
     }
 }

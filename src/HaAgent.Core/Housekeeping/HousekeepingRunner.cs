@@ -6,6 +6,7 @@ using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
+using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Housekeeping;
 
@@ -33,6 +34,7 @@ internal sealed class HousekeepingRunner(
 
     private readonly HistoryPublisher _history = new(dcs, postgres);
     private readonly Dictionary<string, Instant> _notBefore = new(StringComparer.Ordinal);
+    private readonly RepeatFilter _failures = new(loop.Clock, LogLevel.Warning, TimeSpan.FromMinutes(5));
     private bool _isRunning;
 
     /// <summary>Starts a round unless one is running. Tasks that are skipped remain due for the next round.</summary>
@@ -204,7 +206,7 @@ internal sealed class HousekeepingRunner(
         CheckResult(task, history);
         if (timelines != WriteOutcome.Written)
         {
-            HandleFailure(task, $"could not record the used timeline IDs ({timelines})", LongRetryDelay);
+            HandleFailure(task, $"could not record the used timeline IDs: {timelines.Describe()}", LongRetryDelay);
         }
     }
 
@@ -243,7 +245,7 @@ internal sealed class HousekeepingRunner(
     {
         if (outcome != WriteOutcome.Written)
         {
-            HandleFailure(task, outcome.ToString());
+            HandleFailure(task, outcome.Describe());
         }
     }
 
@@ -259,7 +261,7 @@ internal sealed class HousekeepingRunner(
 
     private void HandleFailure(HousekeepingTask task, string detail, TimeSpan delay)
     {
-        HousekeepingLog.TaskFailed(loop.Logger, task.Name, detail);
+        HousekeepingLog.TaskFailed(loop.Logger, _failures.GetLevel(task.Name, detail), task.Name, detail);
         RetryAfter(task, delay);
     }
 

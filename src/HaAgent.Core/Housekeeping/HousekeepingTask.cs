@@ -13,7 +13,7 @@ internal abstract record HousekeepingTask(string Name)
 {
     public sealed record WriteMember(string Json) : HousekeepingTask("member record");
 
-    public sealed record RenewSession() : HousekeepingTask("session");
+    public sealed record RenewSession() : HousekeepingTask("renewal of the member lease");
 
     public sealed record WriteStatus(string Json) : HousekeepingTask("status record");
 

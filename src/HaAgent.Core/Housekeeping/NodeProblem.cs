@@ -50,7 +50,7 @@ internal static class NodeProblem
         }
 
         return (Eligibility.CheckData(view) ?? Eligibility.CheckIncomingWal(view)) is { } reason
-            ? ReasonText.Render(view.Self, reason, isPaused: false) + "; haagentctl failover overrides this"
+            ? ReasonText.Render(view.Self, reason, view.At, isPaused: false) + "; haagentctl failover overrides this"
             : null;
     }
 
@@ -116,7 +116,7 @@ internal static class NodeProblem
 
         if (Disqualification.Find(view) is { Id: ReasonId.WatchdogUnusable or ReasonId.UnsupportedSettings } reason)
         {
-            return ReasonText.Render(view.Self, reason, isPaused: false);
+            return ReasonText.Render(view.Self, reason, view.At, isPaused: false);
         }
 
         if (view.Sql()?.Slots.FirstOrDefault(slot => slot.Name == view.State.Housekeeping.OversizedSlot) is { } large)

@@ -1,4 +1,3 @@
-using HaAgent.Core.Cluster;
 using HaAgent.Core.Model;
 using Microsoft.Extensions.Logging;
 
@@ -19,7 +18,7 @@ internal static partial class SyncLog
         Level = LogLevel.Warning,
         Message = "Could not write /sync ({Outcome}); the choice of synchronous standbys will be retried"
     )]
-    public static partial void SyncNotWritten(ILogger logger, WriteOutcome outcome);
+    public static partial void SyncNotWritten(ILogger logger, string outcome);
 
     [LoggerMessage(
         EventId = 2072,

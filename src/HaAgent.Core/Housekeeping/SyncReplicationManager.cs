@@ -160,7 +160,7 @@ internal sealed class SyncReplicationManager(IDcs dcs, IPostgresServer postgres,
         }
         else if (outcome != WriteOutcome.Written && outcome != _lastWrite)
         {
-            SyncLog.SyncNotWritten(loop.Logger, outcome);
+            SyncLog.SyncNotWritten(loop.Logger, outcome.Describe());
         }
 
         _lastWrite = outcome;

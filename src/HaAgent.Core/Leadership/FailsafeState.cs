@@ -55,6 +55,9 @@ public sealed record FailsafeState
     /// <summary>The last <c>/failsafe</c> that was seen. It still applies if the DCS loses the key.</summary>
     private ImmutableSortedDictionary<string, string>? LastList { get; init; }
 
+    /// <summary>Whether at least one member did not acknowledge the last failsafe request.</summary>
+    internal bool HasLastRequestFailed => NextRequestAt != default;
+
     internal FailsafeState WithRequestSent(Instant at) => this with { RequestSentAt = at };
 
     /// <summary>Whether the responses belong to the latest round under the current write authority.</summary>

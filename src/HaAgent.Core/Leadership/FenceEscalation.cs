@@ -44,7 +44,7 @@ internal sealed class FenceEscalation(IPostgresServer postgres, ILeaseGuard guar
             )
         )
         {
-            LeadershipLog.Fenced(logger, StopMode.Fast, Instant.Now(clock) - startedAt);
+            LeadershipLog.Fenced(logger, "fast", (Instant.Now(clock) - startedAt).TotalSeconds);
 
             // No client backend can start any more, so the rest of the shutdown needs no deadline.
             guard.TryDisarm(onlyIfNothingRuns: false);
@@ -58,14 +58,14 @@ internal sealed class FenceEscalation(IPostgresServer postgres, ILeaseGuard guar
         var gracePeriod = remaining > TimeSpan.Zero ? ImmediateShutdownGrace : OverdueShutdownGrace;
         if (await HasExitedByAsync(Instant.Max(deadline, Instant.Now(clock) + gracePeriod), cancellationToken))
         {
-            LeadershipLog.Fenced(logger, StopMode.Immediate, Instant.Now(clock) - startedAt);
+            LeadershipLog.Fenced(logger, "immediate", (Instant.Now(clock) - startedAt).TotalSeconds);
 
             // Disarm here, because on a busy host the deadline may pass before the loop's next iteration.
             guard.TryDisarm(onlyIfNothingRuns: true);
             return;
         }
 
-        LeadershipLog.Killing(logger, Instant.Now(clock) - startedAt);
+        LeadershipLog.Killing(logger, (Instant.Now(clock) - startedAt).TotalSeconds);
         do
         {
             postgres.Kill();

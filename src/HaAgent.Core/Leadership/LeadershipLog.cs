@@ -1,4 +1,3 @@
-using HaAgent.Core.Server;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Leadership;
@@ -6,20 +5,20 @@ namespace HaAgent.Core.Leadership;
 /// <summary>Log messages about late lease renewals and fencing.</summary>
 internal static partial class LeadershipLog
 {
-    [LoggerMessage(EventId = 1005, Level = LogLevel.Warning, Message = "The lease renewal was sent {Late} late")]
-    public static partial void LateRenewal(ILogger logger, TimeSpan late);
+    [LoggerMessage(EventId = 1005, Level = LogLevel.Warning, Message = "The lease renewal was sent {Late:0.00} s late")]
+    public static partial void LateRenewal(ILogger logger, double late);
 
     [LoggerMessage(
         EventId = 2011,
         Level = LogLevel.Warning,
-        Message = "Fenced by a {Mode} stop: no client backend was left after {Took}"
+        Message = "Fenced by {Mode} shutdown: no client backend was left after {Took:0.000} s"
     )]
-    public static partial void Fenced(ILogger logger, StopMode mode, TimeSpan took);
+    public static partial void Fenced(ILogger logger, string mode, double took);
 
     [LoggerMessage(
         EventId = 2012,
         Level = LogLevel.Error,
-        Message = "PostgreSQL did not stop within {Took}: killing its processes"
+        Message = "PostgreSQL did not stop within {Took:0.000} s: killing its processes"
     )]
-    public static partial void Killing(ILogger logger, TimeSpan took);
+    public static partial void Killing(ILogger logger, double took);
 }

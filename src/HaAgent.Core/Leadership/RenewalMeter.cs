@@ -29,7 +29,7 @@ internal sealed class RenewalMeter(ILogger logger)
         Delays = Delays.With(late);
         if (late > WarningThreshold)
         {
-            LeadershipLog.LateRenewal(logger, late);
+            LeadershipLog.LateRenewal(logger, late.TotalSeconds);
         }
     }
 

@@ -30,6 +30,7 @@ internal sealed class Cycle(
     private readonly PatroniLogLines _patroniLog = new(loop.Logger);
     private readonly TimingUpdater _timing = new(dependencies, loop.Node, loop.Logger);
     private readonly UnreadableRecordReporter _unreadable = new(loop.Logger);
+    private readonly LeaderChangeReporter _leaderChanges = new(loop.Logger);
     private ConfigDocument? _appliedConfig;
     private (string RuleId, ReasonId Reason) _lastLogged;
     private bool _guardFiringLogged;
@@ -204,25 +205,26 @@ internal sealed class Cycle(
 
         _guardFiringLogged = view.Guard.HasFired;
         _unreadable.Report(view.Cluster);
+        _leaderChanges.Report(view);
         _patroniLog.Write(view, result.Decision);
         var reason = result.Decision.Reason;
-        var text = ReasonText.Render(view.Self, reason, view.Settings.Pause);
+        var text = ReasonText.Render(view.Self, reason, view.At, view.Settings.Pause);
         if (result.Decision is Decision.Fence fence)
         {
             var remaining = view.Authority is WriteAuthority.None ? TimeSpan.Zero : view.Authority.Until - view.At;
             LoopLog.Fencing(
                 loop.Logger,
                 view.Self,
-                fence.Deadline - view.At,
+                Math.Max(0, (fence.Deadline - view.At).TotalSeconds),
                 text,
                 result.RuleId,
-                remaining,
+                remaining.TotalSeconds,
                 reason.Id
             );
         }
         else if (IsNewDecision(result))
         {
-            LoopLog.Decided(loop.Logger, text, result.RuleId, reason.Id);
+            LoopLog.Decided(loop.Logger, GetLevel(result.Decision), text, result.RuleId, reason.Id);
         }
 
         if (!IsRoutine(result))
@@ -233,7 +235,11 @@ internal sealed class Cycle(
         if (_heartbeatDue && result.Decision is Decision.Wait && reason.Id is not ReasonId.DcsRequestPending)
         {
             _heartbeatDue = false;
-            LoopLog.LockOwner(_heartbeat, view.Cluster?.Leader is { } leader ? leader.Name.Value : "None", view.Self);
+            if (view.Cluster is { } cluster)
+            {
+                LoopLog.LockOwner(_heartbeat, cluster.Leader?.Name.Value ?? "None", view.Self);
+            }
+
             LoopLog.Heartbeat(_heartbeat, text, result.RuleId, reason.Id);
         }
     }
@@ -244,10 +250,31 @@ internal sealed class Cycle(
     private bool IsNewDecision(RuleDecision result) =>
         !IsRoutine(result) && _lastLogged != (result.RuleId, result.Decision.Reason.Id);
 
+    /// <summary>A leader that releases its lock because of a failure causes a failover, which is a warning.</summary>
+    private static LogLevel GetLevel(Decision decision) =>
+        decision
+            is Decision.ReleaseLock
+            {
+                Reason.Id: ReasonId.FailoverAfterCrash
+                    or ReasonId.StartFailedAsLeader
+                    or ReasonId.StartTimedOut
+                    or ReasonId.PromotionFailed
+                    or ReasonId.PrePromoteFailed
+                    or ReasonId.GuardFired
+                    or ReasonId.GuardUnavailable
+                    or ReasonId.WatchdogUnusable
+                    or ReasonId.DirectoryEmptyWhileLeading
+                    or ReasonId.DirectoryInvalidWhileLeading
+                    or ReasonId.DirectoryReplacedWhileLeading
+            }
+            ? LogLevel.Warning
+            : LogLevel.Information;
+
     private static bool IsRoutine(RuleDecision result) =>
         result.Decision.Reason.Id
             is ReasonId.RenewalDue
                 or ReasonId.DcsRequestPending
+                or ReasonId.JobRunning
                 or ReasonId.HandoverAwaitsCandidate
                 or ReasonId.HandoverPollingCandidates
                 or ReasonId.WaitingForPeers

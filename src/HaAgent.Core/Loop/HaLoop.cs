@@ -226,7 +226,7 @@ public sealed class HaLoop : IDisposable
             LoopLog.Adopted(
                 _logger,
                 view.Postgres.InRecovery == false ? "primary" : "possibly primary",
-                provisional.Deadline - view.At,
+                (provisional.Deadline - view.At).TotalSeconds,
                 inheritedDeadline is not null
             );
         }

@@ -41,9 +41,9 @@ internal static partial class LoopLog
         EventId = 1008,
         Level = LogLevel.Information,
         Message = "Found PostgreSQL running as {Role}. It will be fenced unless its leader lock is confirmed within "
-            + "{Within} (deadline inherited from the previous agent: {HasPredecessor})"
+            + "{Within:0.0} s"
     )]
-    public static partial void Adopted(ILogger logger, string role, TimeSpan within, bool hasPredecessor);
+    public static partial void Adopted(ILogger logger, string role, double within, bool hasPredecessor);
 
     [LoggerMessage(
         EventId = 1020,
@@ -78,21 +78,21 @@ internal static partial class LoopLog
     )]
     public static partial void ShortTimingActive(ILogger logger, Timing current);
 
-    [LoggerMessage(EventId = 2001, Level = LogLevel.Information, Message = "{Reason} (rule {RuleId})")]
-    public static partial void Decided(ILogger logger, string reason, string ruleId, ReasonId reasonId);
+    [LoggerMessage(EventId = 2001, Message = "{Reason} (rule {RuleId})")]
+    public static partial void Decided(ILogger logger, LogLevel level, string reason, string ruleId, ReasonId reasonId);
 
     [LoggerMessage(
         EventId = 2010,
         Level = LogLevel.Warning,
-        Message = "Fencing {Node} within {Within}: {Reason} (rule {RuleId}, authority left {AuthorityLeft})"
+        Message = "{Reason} (rule {RuleId}); PostgreSQL must stop accepting writes within {Within:0.0} s"
     )]
     public static partial void Fencing(
         ILogger logger,
         NodeName node,
-        TimeSpan within,
+        double within,
         string reason,
         string ruleId,
-        TimeSpan authorityLeft,
+        double authorityLeft,
         ReasonId reasonId
     );
 
@@ -102,6 +102,41 @@ internal static partial class LoopLog
         Message = "The lease guard has stopped PostgreSQL, because the agent did not extend its deadline in time"
     )]
     public static partial void GuardFired(ILogger logger);
+
+    [LoggerMessage(
+        EventId = 2014,
+        Level = LogLevel.Warning,
+        Message = "The lease of the leader {Leader} has expired or was revoked"
+    )]
+    public static partial void LeaderLeaseExpired(ILogger logger, NodeName leader);
+
+    [LoggerMessage(
+        EventId = 2015,
+        Level = LogLevel.Information,
+        Message = "The leader {Leader} has released the leader lock"
+    )]
+    public static partial void LeaderReleasedLock(ILogger logger, NodeName leader);
+
+    [LoggerMessage(
+        EventId = 2016,
+        Level = LogLevel.Warning,
+        Message = "The leader {Leader} has lost the leader lock; the DCS does not show whether its lease expired"
+    )]
+    public static partial void LeaderKeyDisappeared(ILogger logger, NodeName leader);
+
+    [LoggerMessage(
+        EventId = 2017,
+        Level = LogLevel.Warning,
+        Message = "Failover: this node takes over from {Previous}, which lost the leader lock without a handover"
+    )]
+    public static partial void FailingOver(ILogger logger, NodeName previous);
+
+    [LoggerMessage(
+        EventId = 2018,
+        Level = LogLevel.Information,
+        Message = "The leader has changed from {Previous} to {Leader}"
+    )]
+    public static partial void LeaderChanged(ILogger logger, NodeName previous, NodeName leader);
 
     [LoggerMessage(EventId = 1101, Level = LogLevel.Error, Message = "Error communicating with DCS")]
     public static partial void DcsUnavailable(ILogger logger);

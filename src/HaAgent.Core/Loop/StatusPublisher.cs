@@ -71,8 +71,9 @@ internal sealed class StatusPublisher(
                 IneligibilityReason = Describe(() => DescribeIneligibility(view)),
                 Problem = Describe(() => NodeProblem.Describe(view)),
                 RuleId = result.RuleId,
-                ReasonText = Describe(() => ReasonText.Render(view.Self, result.Decision.Reason, view.Settings.Pause))
-                    ?? "",
+                ReasonText = Describe(() =>
+                    ReasonText.Render(view.Self, result.Decision.Reason, view.At, view.Settings.Pause)
+                ) ?? "",
                 Job = view.Job?.Label,
                 RenewalDelays = renewalMeter.Delays,
                 RenewalLatencies = renewalMeter.Latencies,
@@ -87,7 +88,9 @@ internal sealed class StatusPublisher(
         faults.Evaluate("a status description", describe, fallback: null);
 
     private static string? DescribeIneligibility(NodeView view) =>
-        Disqualification.Find(view) is { } reason ? ReasonText.Render(view.Self, reason, isPaused: false) : null;
+        Disqualification.Find(view) is { } reason
+            ? ReasonText.Render(view.Self, reason, view.At, isPaused: false)
+            : null;
 
     /// <summary>
     /// Returns the last known replication state of the running postmaster. A restart or a promotion invalidates it.

@@ -93,4 +93,15 @@ internal static class JobDecisions
     /// <summary>Returns <c>primary_stop_timeout</c>, or null if a shutdown of the primary has no time limit.</summary>
     public static TimeSpan? GetStopTimeout(NodeView view) =>
         view.Settings.PrimaryStopTimeout > TimeSpan.Zero ? view.Settings.PrimaryStopTimeout : null;
+
+    /// <summary>Returns the job label for a start as standby. It mentions a failure only after one.</summary>
+    public static string GetStandbyStartLabel(NodeView view)
+    {
+        if (view.State.Operation is Switchover)
+        {
+            return "starting after demotion";
+        }
+
+        return view.State.Server.WasStoppedByAgent ? "starting PostgreSQL as a standby" : "restarting after failure";
+    }
 }

@@ -197,7 +197,7 @@ internal static class WriteGate
         var start = new JobSpec.StartReplica(
             Follow: null,
             view.Settings.PgCtlTimeout,
-            "restarting after failure",
+            JobDecisions.GetStandbyStartLabel(view),
             view.GetExpectedDirectory()
         );
         return new StartJob(

@@ -11,17 +11,18 @@ public static class ReasonText
     /// <summary>Returns the message for a reason.</summary>
     /// <param name="self">This node's member name.</param>
     /// <param name="reason">The reason to describe.</param>
+    /// <param name="now">The current time. Deadlines are shown relative to it.</param>
     /// <param name="isPaused">True to add Patroni's prefix <c>PAUSE: </c>.</param>
-    public static string Render(NodeName self, Reason reason, bool isPaused)
+    public static string Render(NodeName self, Reason reason, Instant now, bool isPaused)
     {
-        var text = RenderAuthority(self, reason)
+        var text = RenderAuthority(self, reason, now)
             ?? RenderPreconditions(self, reason)
             ?? RenderBootstrap(reason)
             ?? RenderStoppedServer(reason)
             ?? RenderLeader(self, reason)
             ?? RenderHandover(reason)
             ?? RenderReplica(self, reason)
-            ?? RenderElection(self, reason)
+            ?? RenderElection(self, reason, now)
             ?? RenderPause(self, reason)
             ?? RenderRequestsAndShutdown(reason)
             ?? WriteGateReasonText.Render(reason)
@@ -29,21 +30,26 @@ public static class ReasonText
         return isPaused ? "PAUSE: " + text : text;
     }
 
-    private static string? RenderAuthority(NodeName self, Reason reason) =>
+    private static string FormatSeconds(Instant from, Instant to) =>
+        FormattableString.Invariant($"{Math.Max(0, (to - from).TotalSeconds):0.0} s");
+
+    private static string DescribeExpiry(Instant deadline, Instant now) =>
+        deadline > now ? $"expires in {FormatSeconds(now, deadline)}" : $"expired {FormatSeconds(deadline, now)} ago";
+
+    private static string? RenderAuthority(NodeName self, Reason reason, Instant now) =>
         (reason.Id, reason.Facts) switch
         {
             (ReasonId.WriteAuthorityExpired, { Deadline.Ticks: < 0 }) =>
                 "fencing: this node has no lease that allows it to accept writes",
-            (ReasonId.WriteAuthorityExpired, var facts) =>
-                $"fencing: the lease expired at {facts.Deadline} (boot clock)",
+            (ReasonId.WriteAuthorityExpired, var facts) => $"fencing: the lease {DescribeExpiry(facts.Deadline, now)}",
             (ReasonId.LockHeldByOtherMember, var facts) =>
                 $"demoting self because I do not have the lock and I was a leader: {facts.Node} has it",
             (ReasonId.LeaderKeyMissing, _) =>
                 "demoted self because failed to update leader lock in DCS: the key is gone",
             (ReasonId.LeaseTooShortToStart, var facts) =>
-                $"not starting as primary: the lease was not renewed in time and ends at {facts.Deadline} (boot clock)",
+                $"not starting as primary: the lease was not renewed in time and {DescribeExpiry(facts.Deadline, now)}",
             (ReasonId.LeaseAboutToExpire, var facts) =>
-                $"fencing: the lease could not be renewed in time and ends at {facts.Deadline} (boot clock)",
+                $"fencing: the lease could not be renewed in time and {DescribeExpiry(facts.Deadline, now)}",
             (ReasonId.LockNotConfirmed, _) =>
                 "fencing: PostgreSQL is running as primary, but its leader lock could not be confirmed in time",
             (ReasonId.GuardFired, _) =>
@@ -58,11 +64,13 @@ public static class ReasonText
             (ReasonId.DcsRequestPending, _) => "waiting for a response from the DCS",
             (ReasonId.RenewalDue, _) => $"renewing the leader lock of {self}",
             (ReasonId.RequestingFailsafe, var facts) =>
-                $"the leader lock could not be renewed and expires at {facts.Deadline} (boot clock): requesting failsafe acknowledgements from all members",
+                $"the leader lock could not be renewed and {DescribeExpiry(facts.Deadline, now)}: requesting failsafe acknowledgements from all members",
+            (ReasonId.FailsafeActive, { Deadline.Ticks: > 0 } facts) =>
+                $"not all members acknowledged the last failsafe request: this node stays primary on their earlier acknowledgement, which {DescribeExpiry(facts.Deadline, now)}",
             (ReasonId.FailsafeActive, _) =>
                 "continue to run as a leader because failsafe mode is enabled and all members are accessible",
             (ReasonId.FailsafePromiseActive, var facts) =>
-                $"not eligible to lead until {facts.Deadline} (boot clock): {facts.Node} is running as primary in failsafe mode, and this node has acknowledged it",
+                $"not eligible to lead for another {FormatSeconds(now, facts.Deadline)}: {facts.Node} is running as primary in failsafe mode, and this node has acknowledged it",
             (ReasonId.NotListedInFailsafe, _) =>
                 "not eligible to lead: this node is not listed in /failsafe, and the previous leader may still be running in failsafe mode",
             (ReasonId.ConfirmingLock, _) => "confirming the leader lock because PostgreSQL is running as primary",
@@ -130,7 +138,7 @@ public static class ReasonText
     private static string? RenderStoppedServer(Reason reason) =>
         (reason.Id, reason.Facts) switch
         {
-            (ReasonId.RestartAfterCrash, _) => "starting primary after failure",
+            (ReasonId.RestartAfterCrash, var facts) => facts.Text ?? "starting primary after failure",
             (ReasonId.FailoverAfterCrash, _) => "stopped PostgreSQL to fail over after a crash",
             (ReasonId.StartAsReadOnly, _) => "starting as readonly because i had the session lock",
             (ReasonId.StartFailedAsLeader, _) => "removed leader key after trying and failing to start postgres",
@@ -140,6 +148,7 @@ public static class ReasonText
             (ReasonId.StartDuringDcsOutage, _) => "demoted self because DCS is not accessible and I was a leader",
             (ReasonId.RewindNeeded, { Node.IsNone: true }) =>
                 "the local timeline has diverged from the cluster's; waiting for a leader to rewind from",
+            (ReasonId.RewindNeeded, { Text: { } cause } facts) => $"rewinding from {facts.Node}, because {cause}",
             (ReasonId.RewindNeeded, var facts) =>
                 $"the local timeline has diverged from the leader's; waiting to rewind from {facts.Node}",
             (ReasonId.CheckingDivergence, var facts) => $"comparing timelines with {facts.Node}",
@@ -249,7 +258,7 @@ public static class ReasonText
             _ => null,
         };
 
-    private static string? RenderElection(NodeName self, Reason reason) =>
+    private static string? RenderElection(NodeName self, Reason reason, Instant now) =>
         (reason.Id, reason.Facts) switch
         {
             (ReasonId.NoFailoverTag, _) => "following a different leader because I am not allowed to promote",
@@ -270,7 +279,7 @@ public static class ReasonText
             (ReasonId.QuorumNotReached, var facts) =>
                 $"waiting for a quorum: {facts.Text} more of the synchronous standbys must confirm that they are not ahead",
             (ReasonId.BehindReleasedLeader, var facts) =>
-                $"{facts.Node} released the leader lock at {facts.OtherLsn}, but this node is at {facts.LocalLsn}: waiting until {facts.Deadline} for unreachable members that may have all WAL",
+                $"{facts.Node} released the leader lock at {facts.OtherLsn}, but this node is at {facts.LocalLsn}: waiting up to {FormatSeconds(now, facts.Deadline)} for unreachable members that may have all WAL",
             (ReasonId.TimelineBehind, var facts) =>
                 $"My timeline {facts.LocalTimeline} is behind last known cluster timeline {facts.OtherTimeline}",
             (ReasonId.PollingPeers or ReasonId.WaitingForPeers, _) =>
@@ -287,7 +296,7 @@ public static class ReasonText
             (ReasonId.PeerHasMoreSlots, var facts) =>
                 $"following a different leader because i am not the healthiest node ({facts.Node} has more logical slots)",
             (ReasonId.PeerTlsFailed, var facts) =>
-                $"{facts.Node} is up and may be ahead, but cannot be polled because of a TLS error: waiting until {facts.Deadline}",
+                $"{facts.Node} is up and may be ahead, but cannot be polled because of a TLS error: waiting up to {FormatSeconds(now, facts.Deadline)}",
             (ReasonId.YieldingToRequestedCandidate, { Node.IsNone: true }) =>
                 "leaving the lock to the other members because this node was asked to step down",
             (ReasonId.YieldingToRequestedCandidate, var facts) =>
@@ -315,7 +324,8 @@ public static class ReasonText
     private static string? RenderRequestsAndShutdown(Reason reason) =>
         (reason.Id, reason.Facts) switch
         {
-            (ReasonId.RequestAdmitted, _) => "an operator's request was admitted",
+            (ReasonId.RequestAdmitted, { Text: { } action }) => $"accepted an operator's request for {action}",
+            (ReasonId.RequestAdmitted, _) => "accepted an operator's request",
             (ReasonId.FailsafeAcknowledged, var facts) => $"acknowledging {facts.Node} as primary in failsafe mode",
             (ReasonId.RequestRejected, var facts) => $"an operator's request was rejected: {facts.Text}",
             (ReasonId.RequestPollingCandidates, _) =>
@@ -337,7 +347,7 @@ public static class ReasonText
                 "stopping PostgreSQL before the agent exits",
             (ReasonId.ShutdownCancelsJob, var facts) => $"canceling {facts.Text} before the agent exits",
             (ReasonId.ShutdownReleasingLock, _) => "released leader key at shutdown",
-            (ReasonId.ShutdownComplete, _) => "the agent is exiting",
+            (ReasonId.ShutdownComplete, _) => "the shutdown is complete",
             _ => null,
         };
 }

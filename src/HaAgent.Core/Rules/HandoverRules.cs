@@ -153,7 +153,7 @@ internal static class HandoverRules
         }
 
         var reason = new Reason(reasonId, new Facts { Node = handover.Candidate, OtherLsn = handover.FinalPosition });
-        return JobDecisions.StartPrimary(view, view.Settings.PgCtlTimeout, "starting primary after failure", reason);
+        return JobDecisions.StartPrimary(view, view.Settings.PgCtlTimeout, JobSpec.StartAsPrimary, reason);
     }
 
     private static Decision? PollCandidates(NodeView view)

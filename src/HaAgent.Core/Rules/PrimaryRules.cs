@@ -56,15 +56,16 @@ internal static class PrimaryRules
             return null;
         }
 
+        // The deadline selects a text that does not claim that all members are accessible.
+        var facts = view.State.Failsafe.HasLastRequestFailed ? new Facts { Deadline = view.Authority.Until } : default;
+        var reason = new Reason(ReasonId.FailsafeActive, facts);
         if (view.IsDcsUnavailable())
         {
-            return new Wait(ReasonId.FailsafeActive);
+            return new Wait(reason);
         }
 
         // The DCS is back and the lock is free. Rule P30 acquires it when the next attempt is due.
-        return view.IsLeaderless() && !view.IsRenewalDue()
-            ? new Wait(ReasonId.FailsafeActive, view.State.Leadership.RenewAt)
-            : null;
+        return view.IsLeaderless() && !view.IsRenewalDue() ? new Wait(reason, view.State.Leadership.RenewAt) : null;
     }
 
     private static Decision? WaitForDcs(NodeView view) =>

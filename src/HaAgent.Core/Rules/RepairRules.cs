@@ -130,7 +130,10 @@ internal static class RepairRules
             return null;
         }
 
-        var reason = new Reason(ReasonId.RewindNeeded, new Facts { Node = leader.Name });
+        var cause = view.HasDiverged()
+            ? "the local timeline has diverged"
+            : "PostgreSQL was not shut down cleanly and may have diverged";
+        var reason = new Reason(ReasonId.RewindNeeded, new Facts { Node = leader.Name, Text = cause });
         return JobDecisions.StartRepair(view, new JobSpec.Rewind(leader), reason);
     }
 

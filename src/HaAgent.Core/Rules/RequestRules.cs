@@ -60,5 +60,22 @@ internal static class RequestRules
     private static AdmitRequest Accept(RequestView request) =>
         request.Request is OperatorRequest.Failsafe { Leader: var leader }
             ? new AdmitRequest(request.Id, new Reason(ReasonId.FailsafeAcknowledged, new Facts { Node = leader }))
-            : new AdmitRequest(request.Id, ReasonId.RequestAdmitted);
+            : new AdmitRequest(
+                request.Id,
+                new Reason(ReasonId.RequestAdmitted, new Facts { Text = Describe(request.Request) })
+            );
+
+    private static string? Describe(OperatorRequest request) =>
+        request switch
+        {
+            OperatorRequest.Switchover => "a switchover",
+            OperatorRequest.Failover => "a failover",
+            OperatorRequest.Restart => "a restart",
+            OperatorRequest.ScheduleRestart => "a scheduled restart",
+            OperatorRequest.CancelRestart => "the cancellation of the scheduled restart",
+            OperatorRequest.Reinitialize => "a reinitialization",
+            OperatorRequest.CheckPromotion => "a check for missing commits",
+            OperatorRequest.Reload => "a reload",
+            _ => null,
+        };
 }

@@ -112,19 +112,15 @@ internal static class StoppedServerRules
             return null;
         }
 
-        return IsRequestedRestart(view)
-            ? JobDecisions.StartPrimary(
-                view,
-                JobDecisions.GetStartTimeout(view),
-                JobSpec.Restart,
-                ReasonId.RestartStarting
-            )
-            : JobDecisions.StartPrimary(
-                view,
-                JobDecisions.GetStartTimeout(view),
-                "starting primary after failure",
-                ReasonId.RestartAfterCrash
-            );
+        var timeout = JobDecisions.GetStartTimeout(view);
+        if (IsRequestedRestart(view))
+        {
+            return JobDecisions.StartPrimary(view, timeout, JobSpec.Restart, ReasonId.RestartStarting);
+        }
+
+        var label = view.State.Server.WasStoppedByAgent ? JobSpec.StartAsPrimary : "starting primary after failure";
+        var reason = new Reason(ReasonId.RestartAfterCrash, new Facts { Text = label });
+        return JobDecisions.StartPrimary(view, timeout, label, reason);
     }
 
     private static Decision? StartLeaderAsStandby(NodeView view)
@@ -137,7 +133,7 @@ internal static class StoppedServerRules
         var job = new JobSpec.StartReplica(
             Follow: null,
             view.Settings.PgCtlTimeout,
-            "restarting after failure",
+            JobDecisions.GetStandbyStartLabel(view),
             view.GetExpectedDirectory()
         );
         return new StartJob(job, ReasonId.StartAsReadOnly);
@@ -188,7 +184,7 @@ internal static class StoppedServerRules
         var start = new JobSpec.StartReplica(
             view.GetUpstream(),
             view.Settings.PgCtlTimeout,
-            "restarting after failure",
+            JobDecisions.GetStandbyStartLabel(view),
             expectedDirectory
         );
         return new StartJob(start, view.IsStandbyLeader() ? ReasonId.StartAsStandbyLeader : ReasonId.StartAsReplica);

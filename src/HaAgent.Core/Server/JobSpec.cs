@@ -12,6 +12,7 @@ public abstract record JobSpec
     /// <summary>The label of a restart. Patroni's tools match this label and the next one by text.</summary>
     public const string Restart = "restart";
     public const string Reinitialize = "reinitialize";
+    public const string StartAsPrimary = "starting PostgreSQL as primary";
 
     private JobSpec() { }
 
@@ -121,7 +122,7 @@ public abstract record JobSpec
     /// </summary>
     public sealed record ReceiveRemainingWal(Upstream Remote) : JobSpec
     {
-        public override string Label => $"receiving the last records of {Remote.Name}";
+        public override string Label => $"receiving the remaining WAL from {Remote.Name}";
     }
 
     /// <summary>

@@ -6,9 +6,9 @@ internal static partial class GuardLog
     [LoggerMessage(
         EventId = 6101,
         Level = LogLevel.Information,
-        Message = "Lease guard started (pid {Pid}, in {Took})"
+        Message = "Lease guard started (pid {Pid}, in {Took:0.00} s)"
     )]
-    public static partial void Started(ILogger logger, int pid, TimeSpan took);
+    public static partial void Started(ILogger logger, int pid, double took);
 
     [LoggerMessage(
         EventId = 6102,
@@ -27,16 +27,16 @@ internal static partial class GuardLog
     [LoggerMessage(
         EventId = 6104,
         Level = LogLevel.Error,
-        Message = "Lease guard has not polled its deadline for {Limit} (pid {Pid}): replacing it"
+        Message = "Lease guard has not polled its deadline for {Limit:0.#} s (pid {Pid}): replacing it"
     )]
-    public static partial void Hung(ILogger logger, int pid, TimeSpan limit);
+    public static partial void Hung(ILogger logger, int pid, double limit);
 
     [LoggerMessage(
         EventId = 6105,
         Level = LogLevel.Error,
-        Message = "Lease guard was not ready within {Took}: retrying. This node cannot be the leader without a lease guard"
+        Message = "Lease guard was not ready within {Took:0.#} s: retrying. This node cannot be the leader without a lease guard"
     )]
-    public static partial void StartTimedOut(ILogger logger, TimeSpan took);
+    public static partial void StartTimedOut(ILogger logger, double took);
 
     [LoggerMessage(
         EventId = 6108,

@@ -164,7 +164,7 @@ internal sealed class GuardSupervisor : IDisposable
         {
             if (_deadlineRecord.GuardPid == started.Pid && HasPolled(since: startedAt))
             {
-                GuardLog.Started(_log, started.Pid, Now - startedAt);
+                GuardLog.Started(_log, started.Pid, (Now - startedAt).TotalSeconds);
                 return started;
             }
 
@@ -173,7 +173,7 @@ internal sealed class GuardSupervisor : IDisposable
 
         if (!_stop.IsSet)
         {
-            GuardLog.StartTimedOut(_log, Now - startedAt);
+            GuardLog.StartTimedOut(_log, (Now - startedAt).TotalSeconds);
             _launcher.SwitchExecutable();
         }
 
@@ -206,7 +206,7 @@ internal sealed class GuardSupervisor : IDisposable
             (lastGuardPoll, lastCheck) = (guardPoll, now);
             if (missedPolls == MaxMissedPolls)
             {
-                GuardLog.Hung(_log, guard.Pid, CheckInterval * MaxMissedPolls);
+                GuardLog.Hung(_log, guard.Pid, (CheckInterval * MaxMissedPolls).TotalSeconds);
                 return false;
             }
         }

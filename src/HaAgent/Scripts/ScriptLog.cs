@@ -9,11 +9,11 @@ internal static partial class ScriptLog
     [LoggerMessage(EventId = 4101, Level = LogLevel.Information, Message = "{Script} started")]
     public static partial void Started(ILogger logger, string script);
 
-    [LoggerMessage(EventId = 4102, Level = LogLevel.Information, Message = "{Script} succeeded after {Took}")]
-    public static partial void Succeeded(ILogger logger, string script, TimeSpan took);
+    [LoggerMessage(EventId = 4102, Level = LogLevel.Information, Message = "{Script} succeeded after {Took:0.00} s")]
+    public static partial void Succeeded(ILogger logger, string script, double took);
 
-    [LoggerMessage(EventId = 4103, Level = LogLevel.Warning, Message = "{Script} failed after {Took}: {Detail}")]
-    public static partial void Failed(ILogger logger, string script, TimeSpan took, string detail);
+    [LoggerMessage(EventId = 4103, Level = LogLevel.Warning, Message = "{Script} failed after {Took:0.00} s: {Detail}")]
+    public static partial void Failed(ILogger logger, string script, double took, string detail);
 
     [LoggerMessage(
         EventId = 4104,

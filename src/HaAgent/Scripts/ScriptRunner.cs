@@ -60,11 +60,11 @@ internal sealed class ScriptRunner(TimeProvider clock, ILogger logger, Action<Pr
         var elapsed = clock.GetElapsedTime(startedAt);
         if (failure is null)
         {
-            ScriptLog.Succeeded(logger, name, elapsed);
+            ScriptLog.Succeeded(logger, name, elapsed.TotalSeconds);
             return StepResult.Ok(elapsed);
         }
 
-        ScriptLog.Failed(logger, name, elapsed, failure);
+        ScriptLog.Failed(logger, name, elapsed.TotalSeconds, failure);
         return StepResult.Failed(failure, elapsed);
     }
 

@@ -165,6 +165,8 @@ internal sealed class LogLineRecorder : ILoggerFactory, ILogger
 {
     private readonly List<string> _lines = [];
 
+    public IReadOnlyList<string> Lines => _lines;
+
     public IReadOnlyList<string> WithEventId(int eventId) =>
         [.. _lines.Where(line => line.Contains($" {eventId}: ", StringComparison.Ordinal))];
 

@@ -121,7 +121,9 @@ public class DynamicConfigFuzzTests
     {
         var identity = new NodeIdentity(view.Self, "demo", "postgres://a:5432/postgres", "http://a:8008/patroni", null);
         view = view with { State = view.State.After(new Observed(view)) };
-        Assert.NotEmpty(ReasonText.Render(view.Self, Decider.Decide(view).Decision.Reason, view.Settings.Pause));
+        Assert.NotEmpty(
+            ReasonText.Render(view.Self, Decider.Decide(view).Decision.Reason, view.At, view.Settings.Pause)
+        );
         _ = SlotsTask.GetRetainedSlots(view);
         _ = HousekeepingPlanner.GetDueTasks(view, identity);
         Assert.NotNull(JsonNode.Parse(MemberRecordTask.BuildJson(view, identity)));

@@ -24,7 +24,7 @@ internal sealed partial class FenceLogReader(TestNode node)
         ];
 
     /// <summary>
-    /// Describes how the agent fenced PostgreSQL: <c>Fast</c>, <c>Immediate</c> or <c>Kill</c>. The result is empty if
+    /// Describes how the agent fenced PostgreSQL: <c>fast</c>, <c>immediate</c> or <c>kill</c>. The result is empty if
     /// it did not fence.
     /// </summary>
     public string GetFenceModes() =>
@@ -32,7 +32,7 @@ internal sealed partial class FenceLogReader(TestNode node)
             " then ",
             FenceLine()
                 .Matches(ReadNewText())
-                .Select(match => match.Groups["mode"] is { Success: true, Value: var mode } ? mode : "Kill")
+                .Select(match => match.Groups["mode"] is { Success: true, Value: var mode } ? mode : "kill")
         );
 
     /// <summary>
@@ -41,7 +41,7 @@ internal sealed partial class FenceLogReader(TestNode node)
     /// </summary>
     public TimeSpan? GetFenceDuration() =>
         FenceLine().Match(ReadNewText()) is { Success: true } match
-            ? TimeSpan.Parse(match.Groups["took"].Value, CultureInfo.InvariantCulture)
+            ? TimeSpan.FromSeconds(double.Parse(match.Groups["took"].Value, CultureInfo.InvariantCulture))
             : null;
 
     private static TimeSpan ParseMilliseconds(Match match, string name) =>
@@ -61,7 +61,7 @@ internal sealed partial class FenceLogReader(TestNode node)
     private static partial Regex FiringLine();
 
     [GeneratedRegex(
-        @"Fenced by a (?<mode>\w+) stop: no client backend was left after (?<took>[\d:.]+)|did not stop within (?<took>[\d:.]+): killing its processes"
+        @"Fenced by (?<mode>\w+) shutdown: no client backend was left after (?<took>[\d.]+) s|did not stop within (?<took>[\d.]+) s: killing its processes"
     )]
     private static partial Regex FenceLine();
 }

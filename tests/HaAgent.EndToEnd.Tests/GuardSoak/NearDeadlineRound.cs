@@ -31,7 +31,7 @@ internal sealed record NearDeadlineRound(
     /// Whether the agent fenced in time, but the machine was too busy for PostgreSQL to close its sessions before the
     /// deadline.
     /// </summary>
-    public bool IsServerSlow => FenceModes == "Kill" && FenceDuration >= MinFenceAttempt;
+    public bool IsServerSlow => FenceModes == "kill" && FenceDuration >= MinFenceAttempt;
 
     private static readonly TimeSpan MaxResumeDelay = TimeSpan.FromMilliseconds(100);
 

@@ -36,7 +36,7 @@ public class StandbyClusterPromotionTests : ClusterTestBase
 
         Assert.True(await standby.IsWritableAsync());
         Assert.Equal("t", await standby.QueryAsync($"SELECT count(*) = {Rows} FROM t"));
-        Assert.Contains("Job ended: receiving the last records", standby.ReadLogTail(200), StringComparison.Ordinal);
+        Assert.Contains("Job ended: receiving the remaining WAL", standby.ReadLogTail(200), StringComparison.Ordinal);
     }
 
     [Fact]

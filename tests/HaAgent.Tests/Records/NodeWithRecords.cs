@@ -210,7 +210,7 @@ internal sealed class NodeWithRecords
         View = view with { State = _state };
         _reporter.Report(Cluster);
         var decision = Decider.Decide(View).Decision;
-        var reason = ReasonText.Render(Self, decision.Reason, isPaused: false);
+        var reason = ReasonText.Render(Self, decision.Reason, Instant.Zero, isPaused: false);
         Assert.True(PrintableText.IsPrintable(reason), reason);
         return decision;
     }

@@ -81,7 +81,7 @@ public class RuleTests
         foreach (var example in Examples)
         {
             var reason = Decider.Decide(example.View).Decision.Reason;
-            var text = ReasonText.Render(example.View.Self, reason, isPaused: false);
+            var text = ReasonText.Render(example.View.Self, reason, example.View.At, isPaused: false);
             Assert.NotEqual(example.Reason.ToString(), text);
             Assert.Equal(text.Trim(), text);
             Assert.DoesNotContain("  ", text, StringComparison.Ordinal);

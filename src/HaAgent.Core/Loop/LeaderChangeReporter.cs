@@ -1,0 +1,61 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Core.Loop;
+
+/// <summary>Logs how the leader lost its lock, and which member has succeeded it.</summary>
+internal sealed class LeaderChangeReporter(ILogger logger)
+{
+    private NodeName _leader = NodeName.None;
+    private LeaderLoss? _loss;
+
+    public void Report(NodeView view)
+    {
+        if (view.Cluster?.Leader is { Name: var leader })
+        {
+            ReportLeader(view.Self, leader);
+        }
+        else if (view.State.Dcs.Loss is { } loss && loss != _loss)
+        {
+            ReportLoss(view.Self, loss);
+        }
+    }
+
+    private void ReportLoss(NodeName self, LeaderLoss loss)
+    {
+        (_leader, _loss) = (loss.Leader, loss);
+        switch (loss.ByExpiry)
+        {
+            case true:
+                LoopLog.LeaderLeaseExpired(logger, loss.Leader);
+                break;
+            case false when loss.Leader != self: // A leader logs its own release.
+                LoopLog.LeaderReleasedLock(logger, loss.Leader);
+                break;
+            case null:
+                LoopLog.LeaderKeyDisappeared(logger, loss.Leader);
+                break;
+        }
+    }
+
+    private void ReportLeader(NodeName self, NodeName leader)
+    {
+        var (previous, loss) = (_leader, _loss);
+        (_leader, _loss) = (leader, null);
+        if (previous.IsNone || previous == leader)
+        {
+            return;
+        }
+
+        if (leader == self && loss is { ByExpiry: not false })
+        {
+            LoopLog.FailingOver(logger, previous);
+        }
+        else
+        {
+            LoopLog.LeaderChanged(logger, previous, leader);
+        }
+    }
+}

@@ -1,0 +1,103 @@
+using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+
+namespace HaAgent.EndToEnd.Tests.Lifecycle;
+
+/// <summary>Planned operations log no warnings, and failures are logged with their cause.</summary>
+public class LogMessageTests : ClusterTestBase
+{
+    [Fact]
+    public async Task LogsNoWarning_WhenOperationsArePlanned()
+    {
+        var oldLeader = await StartAsync(new ClusterOptions());
+        var candidate = Cluster.Nodes.Last(node => node != oldLeader);
+
+        await RunCtlAsync("switchover", "--leader", oldLeader.Name, "--candidate", candidate.Name, "--force");
+        await Cluster.WaitForLeaderAsync(candidate, ShortTimeout);
+        await Cluster.WaitForReplicasAsync(2, LongTimeout);
+        await RunCtlAsync("restart", Cluster.Scope, "--force");
+        await Cluster.WaitForReplicasAsync(2, LongTimeout);
+        foreach (var node in Cluster.Nodes.OrderBy(node => node == candidate))
+        {
+            Assert.Equal(0, await node.StopAsync(LongTimeout));
+        }
+
+        Assert.Empty(Cluster.Nodes.SelectMany(ReadWarnings));
+        Assert.All(Cluster.Nodes, node => Assert.Empty(FindLines(node, "after failure")));
+        Assert.Single(FindLines(candidate, $"INFO: The leader {oldLeader.Name} has released the leader lock"));
+        Assert.Contains(FindLines(candidate, "Changed primary_conninfo"), line =>
+            line.Contains("host=", StringComparison.Ordinal)
+        );
+        Assert.InRange(FindLines(candidate, $"Status of member {oldLeader.Name}: connection refused").Count, 0, 1);
+    }
+
+    [Fact]
+    public async Task WarnsWithLastServerOutput_WhenPostgresCrashes()
+    {
+        var leader = await StartAsync(new ClusterOptions { Nodes = 1 });
+
+        leader.KillPostgres();
+
+        await WaitForLineAsync(leader, "WARNING: PostgreSQL has exited unexpectedly");
+        Assert.Single(FindLines(leader, "postmaster.pid was left behind"));
+        await Eventually.HoldsAsync("the primary is back", LongTimeout, leader.IsWritableAsync);
+
+        await leader.RunPgCtlAsync("stop", "-m", "fast");
+
+        await WaitForLineAsync(leader, "received fast shutdown request");
+    }
+
+    [Fact]
+    public async Task WarnsWhoseLeaseExpired_WhenPrimaryHostIsLost()
+    {
+        var oldLeader = await StartAsync(new ClusterOptions());
+
+        await oldLeader.KillHostAsync();
+
+        var successor = await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: oldLeader);
+        Assert.Single(FindLines(successor, $"WARNING: The lease of the leader {oldLeader.Name} has expired"));
+        Assert.Single(FindLines(successor, $"WARNING: Failover: this node takes over from {oldLeader.Name}"));
+        oldLeader.Start();
+        await Cluster.WaitUntilStreamingAsync(oldLeader, LongTimeout);
+    }
+
+    [Fact]
+    public async Task ReportsCauseOnceAndRecovery_WhenEtcdLosesQuorum()
+    {
+        var leader = await StartAsync(new ClusterOptions { EtcdMembers = 3 });
+        var lostMembers = Cluster.Etcd.Members.Skip(1).ToList();
+
+        await Task.WhenAll(lostMembers.Select(member => member.KillAsync()));
+        await WaitForLineAsync(leader, "demoted self because DCS is not accessible");
+        await Task.WhenAll(Cluster.Nodes.Select(node => WaitForLineAsync(node, "etcd is unavailable")));
+        lostMembers.ForEach(member => member.Start());
+        await Task.WhenAll(Cluster.Nodes.Select(node => WaitForLineAsync(node, "etcd is available again")));
+        await Cluster.WaitForLeaderAsync(LongTimeout);
+        await Cluster.WaitForReplicasAsync(2, LongTimeout);
+
+        foreach (var node in Cluster.Nodes)
+        {
+            var report = Assert.Single(FindLines(node, "etcd is unavailable"));
+            Assert.Contains("quorum", report, StringComparison.Ordinal);
+            Assert.Empty(FindLines(node, "The watch on"));
+            Assert.Empty(FindLines(node, "Switching from etcd endpoint"));
+        }
+    }
+
+    private async Task RunCtlAsync(params string[] arguments) =>
+        (await Cluster.Ctl.RunAsync(arguments)).EnsureSuccess();
+
+    private static Task WaitForLineAsync(TestNode node, string text) =>
+        Eventually.HoldsAsync($"{node.Name} logs \"{text}\"", LongTimeout, () => FindLines(node, text).Count > 0);
+
+    private static List<string> FindLines(TestNode node, string text) =>
+        [.. File.ReadLines(node.LogFile).Where(line => line.Contains(text, StringComparison.Ordinal))];
+
+    /// <summary>Returns the warnings and errors, except those about the test cluster's own configuration.</summary>
+    private static IEnumerable<string> ReadWarnings(TestNode node) =>
+        FindLines(node, " WARNING: ")
+            .Concat(FindLines(node, " ERROR: "))
+            .Except(FindLines(node, "in the systemd unit"))
+            .Except(FindLines(node, "may revoke a lease before its TTL"));
+}
