@@ -42,11 +42,7 @@ internal static partial class EffectsLog
     )]
     public static partial void JobEnded(ILogger logger, string label, double took, string result);
 
-    [LoggerMessage(
-        EventId = 2032,
-        Level = LogLevel.Warning,
-        Message = "Job failed: {Label} ({Took:0.00} s): {Result}"
-    )]
+    [LoggerMessage(EventId = 2032, Level = LogLevel.Warning, Message = "Job failed: {Label} ({Took:0.00} s): {Result}")]
     public static partial void JobFailed(ILogger logger, string label, double took, string result);
 
     [LoggerMessage(EventId = 2033, Level = LogLevel.Information, Message = "{Label}: {Phase}")]

@@ -65,7 +65,7 @@ internal static class GrpcFailure
         var message = usesTls
             ? "the server closed the connection after the TLS handshake; it may require a client certificate or "
                 + "reject the configured one (check cert and key)"
-            : "the server closed the connection without a response; if it requires TLS, set protocol to https";
+            : "the server did not respond with HTTP/2; it may not be etcd, or may require TLS (protocol: https)";
         return GrpcStatus.TransportError(message) with { IsTlsFailure = usesTls };
     }
 

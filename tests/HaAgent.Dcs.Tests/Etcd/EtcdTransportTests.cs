@@ -70,8 +70,11 @@ public sealed class EtcdTransportTests : IDisposable
             TlsSection(certificates.CaCertificate)
         );
         Assert.Equal(LeaseOutcome.Unknown, (await agent.AcquireAsync()).Outcome);
-        await Eventually.HoldsAsync("the failure mentions the certificate", TimeSpan.FromSeconds(15), () =>
-            agent.Dcs.LastFailure.Contains("certificate", StringComparison.Ordinal)
+        await Eventually.HoldsAsync(
+            "the failure mentions the certificate",
+            TimeSpan.FromSeconds(15),
+            () => agent.Dcs.LastFailure.Contains("certificate", StringComparison.Ordinal),
+            cancellationToken: EtcdTestAgent.Cancellation
         );
     }
 
