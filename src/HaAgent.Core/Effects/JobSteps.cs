@@ -254,7 +254,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
         return await StopImmediatelyAsync(CancellationToken.None) is JobResult.Failed failed
             ? failed
             : new JobResult.Failed(
-                $"PostgreSQL did not stop within primary_stop_timeout ({stop.Timeout}) and was shut down in immediate mode"
+                $"PostgreSQL did not stop within primary_stop_timeout ({stop.Timeout?.TotalSeconds:0} s) and was shut down in immediate mode"
             );
     }
 

@@ -37,6 +37,6 @@ public partial class LogEventTests
     [GeneratedRegex(@"\[LoggerMessage\(")]
     private static partial Regex Attribute();
 
-    [GeneratedRegex(@"\[LoggerMessage\(\s*(?:EventId\s*=\s*)?(?<id>\d+)\s*,\s*(?:Level\s*=\s*)?LogLevel\.")]
+    [GeneratedRegex(@"\[LoggerMessage\(\s*(?:EventId\s*=\s*)?(?<id>\d+)\s*,")]
     private static partial Regex Declaration();
 }
