@@ -6,6 +6,7 @@ using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Server;
 using HaAgent.Core.Settings;
+using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Housekeeping;
 
@@ -36,6 +37,7 @@ internal sealed class HousekeepingRunner(
 
     private readonly HistoryPublisher _history = new(dcs, postgres);
     private readonly Dictionary<string, Instant> _notBefore = new(StringComparer.Ordinal);
+    private readonly RepeatFilter _failures = new(loop.Clock, LogLevel.Warning, TimeSpan.FromMinutes(5));
     private bool _isRunning;
 
     /// <summary>
@@ -210,7 +212,7 @@ internal sealed class HousekeepingRunner(
         CheckResult(task, history);
         if (timelines != WriteOutcome.Written)
         {
-            HandleFailure(task, $"could not record the used timeline IDs ({timelines})", LongRetryDelay);
+            HandleFailure(task, $"could not record the used timeline IDs: {timelines.Describe()}", LongRetryDelay);
         }
     }
 
@@ -249,7 +251,7 @@ internal sealed class HousekeepingRunner(
     {
         if (outcome != WriteOutcome.Written)
         {
-            HandleFailure(task, outcome.ToString());
+            HandleFailure(task, outcome.Describe());
         }
     }
 
@@ -265,7 +267,7 @@ internal sealed class HousekeepingRunner(
 
     private void HandleFailure(HousekeepingTask task, string detail, TimeSpan delay)
     {
-        HousekeepingLog.TaskFailed(loop.Logger, task.Name, detail);
+        HousekeepingLog.TaskFailed(loop.Logger, _failures.GetLevel(task.Name, detail), task.Name, detail);
         RetryAfter(task, delay);
     }
 

@@ -14,6 +14,7 @@ public abstract record JobSpec
 
     /// <summary>The label of a reinitialization. Patroni's tools match this text, so it must not change.</summary>
     public const string Reinitialize = "reinitialize";
+    public const string StartAsPrimary = "starting PostgreSQL as primary";
 
     private JobSpec() { }
 
@@ -123,7 +124,7 @@ public abstract record JobSpec
     /// </summary>
     public sealed record ReceiveRemainingWal(Upstream Remote) : JobSpec
     {
-        public override string Label => $"receiving the last records of {Remote.Name}";
+        public override string Label => $"receiving the remaining WAL from {Remote.Name}";
     }
 
     /// <summary>

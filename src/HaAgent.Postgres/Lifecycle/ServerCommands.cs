@@ -67,7 +67,7 @@ internal sealed class ServerCommands(ServerContext context)
     /// signal is sent.
     /// </remarks>
     public Task<StepResult> PromoteAsync(Timeline next, Instant deadline, CancellationToken cancellationToken) =>
-        StepRunner.RunAsync(context, "promotion", () =>
+        StepRunner.RunAsync(context, "promotion", isRoutine: true, () =>
         {
             var isIssued = false;
             try
@@ -156,7 +156,7 @@ internal sealed class ServerCommands(ServerContext context)
         var control = PgControlFile.Read(context.DataDirectory);
         if (control.State != ControlState.InArchiveRecovery)
         {
-            return $"the server is not a standby: its control file says {control.State}";
+            return $"the server is not a standby: its cluster state is \"{control.State.Describe()}\"";
         }
 
         SkipUsedTimelines(control.Checkpoint.Timeline, next);

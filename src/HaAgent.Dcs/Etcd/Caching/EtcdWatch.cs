@@ -118,6 +118,10 @@ internal sealed class EtcdWatch : IAsyncDisposable
 
                     _connection.ReportEndpointFailure(endpoint, status, _connection.AttemptTimeout);
                 }
+                else
+                {
+                    _connection.RecordOutageEvidence(endpoint, status);
+                }
 
                 RaiseIfAvailabilityChanged();
 
@@ -193,7 +197,10 @@ internal sealed class EtcdWatch : IAsyncDisposable
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return GrpcStatus.Unconfirmed("the client has switched to another endpoint");
+            return GrpcStatus.Unconfirmed("the client has switched to another endpoint") with
+            {
+                IsCausedByClient = true,
+            };
         }
         finally
         {
