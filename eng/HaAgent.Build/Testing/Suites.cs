@@ -46,11 +46,11 @@ internal static class Suites
     public static TestSuite EtcdCompatibility { get; } =
         Dcs.WithArguments(
             "-method",
-            "*.Tests.Etcd.*",
+            "*.EtcdContractTests.*",
             "-method",
-            "*.The_connection_to_etcd.*",
+            "*.EtcdTransportTests.*",
             "-method",
-            "*.Let_a_renewal_succeed_within_the_lease_*"
+            "*.RenewsWithinTtl_WhenEtcdLeaderFreezes"
         );
 
     /// <summary>The end-to-end tests that depend on the PostgreSQL version.</summary>

@@ -9,7 +9,7 @@ internal enum TestVerdict
 
 /// <summary>The result of a test, of a mutant, or of a step that failed outside of any test.</summary>
 /// <param name="Details">The failure message or the reason for the skip. Empty for a test that passed.</param>
-internal sealed record TestOutcome(string Name, TestVerdict TestVerdict, TimeSpan Duration, string Details = "")
+internal sealed record TestOutcome(string Name, TestVerdict Verdict, TimeSpan Duration, string Details = "")
 {
     public static TestOutcome Failure(string name, string details) =>
         new(name, TestVerdict.Failed, TimeSpan.Zero, details);

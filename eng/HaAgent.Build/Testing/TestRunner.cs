@@ -44,7 +44,7 @@ internal sealed class TestRunner(TestSummary summary, CancellationToken cancella
             return $"The suite exited with code {exitCode} without writing its report.";
         }
 
-        if (exitCode != 0 && reported.All(outcome => outcome.TestVerdict != TestVerdict.Failed))
+        if (exitCode != 0 && reported.All(outcome => outcome.Verdict != TestVerdict.Failed))
         {
             return $"The suite exited with code {exitCode}, although no test failed.";
         }
@@ -84,7 +84,7 @@ internal sealed class TestRunner(TestSummary summary, CancellationToken cancella
             PrintMeasurements(results);
         }
 
-        if (outcomes.Any(outcome => outcome.TestVerdict == TestVerdict.Failed))
+        if (outcomes.Any(outcome => outcome.Verdict == TestVerdict.Failed))
         {
             Console.WriteLine($"  The full output is in {Paths.Relative(results)}.");
             Console.WriteLine("  To keep the data directories and all server logs, run with HAAGENT_TEST_KEEP=1.");

@@ -48,7 +48,7 @@ internal sealed class TestSummary(TextWriter output)
     }
 
     private static IEnumerable<TestOutcome> With(TestVerdict verdict, IEnumerable<TestOutcome> outcomes) =>
-        outcomes.Where(outcome => outcome.TestVerdict == verdict);
+        outcomes.Where(outcome => outcome.Verdict == verdict);
 
     private static string Totals(IReadOnlyCollection<TestOutcome> outcomes)
     {

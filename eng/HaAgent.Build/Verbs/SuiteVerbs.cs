@@ -65,7 +65,7 @@ internal sealed class SuiteVerbs(CancellationToken cancellation)
         RegenerateAsync(Suites.Core.WithVariable("HAAGENT_WRITE_DECISIONS", "1"), "DecisionsDocumentTests");
 
     public Task<int> WriteManualPageAsync() =>
-        RegenerateAsync(Suites.Ctl.WithVariable("HAAGENT_WRITE_MAN", "1"), "The_manual_page");
+        RegenerateAsync(Suites.Ctl.WithVariable("HAAGENT_WRITE_MAN", "1"), "ManPageTests");
 
     private async Task TestWithPostgresAsync(int major)
     {

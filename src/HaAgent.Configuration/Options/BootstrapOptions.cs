@@ -43,7 +43,10 @@ public sealed record BootstrapOptions(bool IsPresent, JsonObject Dcs)
         return new BootstrapOptions(IsPresent: true, dcs.Document)
         {
             Errors = [.. byIsBelowMinimum[false]],
-            Warnings = [.. byIsBelowMinimum[true].Select(warning => warning.Message + " It is not used as written.")],
+            Warnings =
+            [
+                .. byIsBelowMinimum[true].Select(warning => warning.Message + " The configured value is not used."),
+            ],
         };
     }
 }

@@ -67,6 +67,6 @@ internal sealed class PeerPoller(IPeers peers, IPostgresServer postgres, LoopSer
         }
 
         var role = status.InRecovery ? "in recovery" : "primary";
-        return $"{status.State}, {role}, at {status.Position} on timeline {status.Timeline}";
+        return $"{status.StateText}, {role}, at {status.Position} on timeline {status.Timeline}";
     }
 }

@@ -38,7 +38,7 @@ internal static class CandidateRanking
         PausedAfterWaiting,
     }
 
-    public readonly record struct RankingResult(RankingVerdict RankingVerdict, NodeName Node, Lsn PeerLsn);
+    public readonly record struct RankingResult(RankingVerdict Verdict, NodeName Node, Lsn PeerLsn);
 
     /// <summary>Finds the first member to which this node must yield, if any.</summary>
     /// <param name="position">This node's WAL position, measured during this election.</param>

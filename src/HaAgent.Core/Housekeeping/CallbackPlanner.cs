@@ -13,7 +13,7 @@ internal static class CallbackPlanner
 {
     /// <summary>Determines the callback that a new view calls for.</summary>
     /// <returns>The server state as reported to callbacks after this call, and the callback to run, if any.</returns>
-    public static (CallbackState? Announced, Callback? News) Plan(NodeView view)
+    public static (CallbackState? Announced, Callback? Callback) Plan(NodeView view)
     {
         var reported = view.State.Housekeeping.Callbacks is { } previous
             ? previous with
@@ -72,7 +72,7 @@ internal static class CallbackPlanner
     private static bool IsStandbyLeader(NodeView view, CallbackState? reported) =>
         view.IsDcsUnavailable() ? reported?.Role == PostgresRole.StandbyLeader : view.IsStandbyLeader();
 
-    private static (CallbackState? Announced, Callback? News) PlanForRunningServer(
+    private static (CallbackState? Announced, Callback? Callback) PlanForRunningServer(
         CallbackState? reported,
         PostgresRole role,
         int pid
@@ -92,7 +92,7 @@ internal static class CallbackPlanner
         return (new CallbackState(role, pid), new Callback(kind, role));
     }
 
-    private static (CallbackState? Announced, Callback? News) PlanForStoppedServer(
+    private static (CallbackState? Announced, Callback? Callback) PlanForStoppedServer(
         NodeView view,
         CallbackState reported
     )

@@ -40,7 +40,7 @@ internal abstract record HousekeepingTask(string Name)
 
     public sealed record Checkpoint() : HousekeepingTask("checkpoint after promotion");
 
-    public sealed record ResumeReplay() : HousekeepingTask("resume of replay");
+    public sealed record ResumeReplay() : HousekeepingTask("resuming WAL replay");
 
     /// <summary>
     /// Opens connections to the other members ahead of a switchover or failover to this node. Runs once for each

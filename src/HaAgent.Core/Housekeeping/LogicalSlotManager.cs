@@ -182,7 +182,7 @@ internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlot
 
         if (!await recreated.RecordAsync(view, changes))
         {
-            problems.Add("the DCS did not confirm the record of the lost slots, so they are not recreated yet");
+            problems.Add("the lost slots could not be recorded in the DCS, so they are not recreated yet");
             changes = [];
         }
 

@@ -18,7 +18,7 @@ internal sealed class PatroniLogLines(ILogger logger)
 {
     private bool _wasDcsUnavailable;
     private DateTimeOffset? _loggedSchedule;
-    private (ReasonId Why, NodeName Peer) _yieldedTo;
+    private (ReasonId Reason, NodeName Peer) _yieldedTo;
 
     public void Write(NodeView view, Decision decision)
     {

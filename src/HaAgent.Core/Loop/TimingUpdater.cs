@@ -15,7 +15,7 @@ namespace HaAgent.Core.Loop;
 /// </summary>
 internal sealed class TimingUpdater(HaLoopDependencies dependencies, NodeContext node, ILogger logger)
 {
-    private (Timing? Short, NodeName? Because) _lastLogged;
+    private (Timing? Short, NodeName? Blocker) _lastLogged;
 
     /// <summary>Applies the timing settings if they have changed. Called before each decision.</summary>
     /// <returns>The view, updated with the new deadlines.</returns>

@@ -35,6 +35,6 @@ internal static class PromotionCheck
         {
             JobResult.Done => (RequestOutcome.Done, "all commits of the source have been received"),
             JobResult.Failed failed => (RequestOutcome.PreconditionFailed, failed.Detail),
-            _ => (RequestOutcome.Failed, "the check was cancelled"),
+            _ => (RequestOutcome.Failed, "the check was canceled"),
         };
 }

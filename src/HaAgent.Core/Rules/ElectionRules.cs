@@ -256,7 +256,7 @@ internal static class ElectionRules
     private static Decision? YieldToBetterCandidate(NodeView view)
     {
         var ranking = RankCandidates(view);
-        if (ranking.RankingVerdict == CandidateRanking.RankingVerdict.Healthiest)
+        if (ranking.Verdict == CandidateRanking.RankingVerdict.Healthiest)
         {
             return null;
         }
@@ -267,7 +267,7 @@ internal static class ElectionRules
             LocalLsn = view.Position(),
             OtherLsn = ranking.PeerLsn,
         };
-        return new Wait(new Reason(ToReasonId(ranking.RankingVerdict), facts), GetRecheckTime(view));
+        return new Wait(new Reason(ToReasonId(ranking.Verdict), facts), GetRecheckTime(view));
     }
 
     private static Decision? WaitForQuorum(NodeView view)

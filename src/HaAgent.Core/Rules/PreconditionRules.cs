@@ -196,7 +196,7 @@ internal static class PreconditionRules
         }
 
         return new StartJob(
-            new JobSpec.Stop("stopping an unfinished server", Immediate: true),
+            new JobSpec.Stop("stopping a server with an incomplete data directory", Immediate: true),
             ReasonId.DirectoryIncomplete
         );
     }

@@ -20,7 +20,7 @@ internal static class PrimaryRules
     [
         new(
             "P05",
-            "Remain primary without a lease while all members acknowledge it in failsafe mode.",
+            "Remain primary without a lease while all members confirm this leader in failsafe mode.",
             ContinueInFailsafeMode
         ),
         new("P10", "Wait while the DCS is unavailable.", WaitForDcs),

@@ -30,7 +30,7 @@ public sealed record MethodCommand(ImmutableArray<string> Command, ImmutableArra
         {
             if (ShellArguments.Split(text) is not ([{ Length: > 0 }, ..] and var arguments))
             {
-                throw new FormatException("the program has no name");
+                throw new FormatException("the executable name is empty");
             }
 
             var options = (section ?? [])

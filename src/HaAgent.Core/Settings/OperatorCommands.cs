@@ -139,14 +139,14 @@ public sealed record OperatorCommands
             throw new ConfigurationException(
                 path + name,
                 Hidden,
-                "must be one line of text: a program and its arguments."
+                "must be one line of text: an executable and its arguments."
             );
         }
 
         try
         {
             var arguments = ShellArguments.Split(text);
-            return arguments is ["", ..] ? throw new FormatException("the program has no name") : [.. arguments];
+            return arguments is ["", ..] ? throw new FormatException("the executable name is empty") : [.. arguments];
         }
         catch (FormatException e)
         {

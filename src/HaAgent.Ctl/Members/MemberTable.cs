@@ -234,7 +234,7 @@ internal sealed class MemberTable
     private string FormatRecreatedSlotWarning(RecreatedSlot slot) =>
         $" Logical slot {slot.Name} had to be recreated on {slot.Member} at {slot.At}:"
         + " its consumer may have missed changes."
-        + $" Resynchronize it, then run \"haagentctl acknowledge-slot {_name} {slot.Name}\"\n";
+        + $" Resynchronize the consumer, then run \"haagentctl acknowledge-slot {_name} {slot.Name}\"\n";
 
     private string RenderFooter()
     {

@@ -58,7 +58,7 @@ internal sealed class GuardSupervisor : IDisposable
         _clock = clock;
         _log = log;
         _missingSince = Now.Ticks;
-        _thread = new Thread(Supervise) { IsBackground = true, Name = "haagent-guard-keeper" };
+        _thread = new Thread(Supervise) { IsBackground = true, Name = "haagent-guard-supervisor" };
     }
 
     /// <summary>Raised on the supervisor thread when a guard starts monitoring or is lost.</summary>

@@ -54,7 +54,7 @@ internal sealed class SettingsSource : ISettingsSource
     /// False while <see cref="_dynamic"/> may contain fallback values because the last good values are unknown.
     /// </summary>
     private bool _hasLastGood;
-    private List<(string Problem, string DescribeConsequence)> _invalidLogged = [];
+    private List<(string Problem, string Consequence)> _invalidLogged = [];
     private long _serial;
     private long _reloadCount;
     private bool _isSaved = true;

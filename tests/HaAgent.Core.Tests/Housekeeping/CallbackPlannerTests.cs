@@ -220,5 +220,5 @@ public class CallbackPlannerTests
     }
 
     private static string? GetCallback(Given given, CallbackState? reported) =>
-        CallbackPlanner.Plan(given.Copy().WithState(s => s.With(new() { Callbacks = reported }))).News?.ToString();
+        CallbackPlanner.Plan(given.Copy().WithState(s => s.With(new() { Callbacks = reported }))).Callback?.ToString();
 }

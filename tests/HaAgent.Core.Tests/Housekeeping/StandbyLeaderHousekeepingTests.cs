@@ -62,7 +62,7 @@ public class StandbyLeaderHousekeepingTests
         Assert.Null(
             CallbackPlanner
                 .Plan(Leader().WithDcsUnavailable().WithState(s => s.After(new CallbackStateChanged(reported!))))
-                .News
+                .Callback
         );
     }
 

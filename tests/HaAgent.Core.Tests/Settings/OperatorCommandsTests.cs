@@ -22,7 +22,7 @@ public class OperatorCommandsTests
     [Theory]
     [InlineData("it 'secret", "the quote ' is not closed")]
     [InlineData("it \0 secret", "NUL")]
-    [InlineData("'' secret", "the program has no name")]
+    [InlineData("'' secret", "the executable name is empty")]
     public void RejectsMalformedLocalCommandWithoutShowingIt(string command, string reason)
     {
         var local = new JsonObject { ["callbacks"] = new JsonObject { ["on_role_change"] = command } };

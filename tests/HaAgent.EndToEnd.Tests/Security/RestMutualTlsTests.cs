@@ -47,7 +47,7 @@ public class RestMutualTlsTests : ClusterTestBase
         File.Copy(renewed.ServerKey, certificates.ServerKey, overwrite: true);
         candidate.Agent.Send(Signal.Hangup);
         using var newCertificate = X509CertificateLoader.LoadCertificateFromFile(renewed.ServerCertificate);
-        await WaitForLogAsync(candidate, $"certificate of serial number {newCertificate.SerialNumber}");
+        await WaitForLogAsync(candidate, $"certificate with serial number {newCertificate.SerialNumber}");
         using (var oldCaClient = new RestClient(candidate.Configuration.RestPort, certificates))
         {
             Assert.Equal(0, await oldCaClient.CheckHealthAsync("/primary"));

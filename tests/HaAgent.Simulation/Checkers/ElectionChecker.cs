@@ -8,7 +8,7 @@ namespace HaAgent.Simulation.Checkers;
 
 /// <summary>
 /// Checks that the winner of an election has all the WAL of every eligible replica that the winner could have polled.
-/// Violations are reported under the name "race".
+/// Violations are reported under the name "election".
 /// </summary>
 internal sealed class ElectionChecker(SimCluster cluster, InvariantExemptions exemptions)
 {
@@ -96,7 +96,7 @@ internal sealed class ElectionChecker(SimCluster cluster, InvariantExemptions ex
         )
         {
             cluster.Violations.Add(
-                "race",
+                "election",
                 string.Create(
                     System.Globalization.CultureInfo.InvariantCulture,
                     $"{winner} won the election at {winnerPosition.End}, but the reachable member {node} had WAL up to {peerPosition}"

@@ -5,7 +5,7 @@ using HaAgent.Simulation.Postgres;
 namespace HaAgent.Simulation.Checkers;
 
 /// <summary>
-/// Checks two invariants. "hand-over": no acknowledged commit is lost in a handover that the candidate has confirmed.
+/// Checks two invariants. "handover": no acknowledged commit is lost in a handover that the candidate has confirmed.
 /// "lag": the winner of an election does not lag by more than <c>maximum_lag_on_failover</c>.
 /// </summary>
 internal sealed class HandoverChecker(SimCluster cluster, InvariantExemptions exemptions)
@@ -76,7 +76,7 @@ internal sealed class HandoverChecker(SimCluster cluster, InvariantExemptions ex
         )
         {
             cluster.Violations.Add(
-                "hand-over",
+                "handover",
                 $"{node} took over from {handover.From} without the acknowledged commit at {handover.Last.Lsn}"
             );
         }

@@ -22,7 +22,7 @@ internal sealed class WriteOutcomeChecker(SimCluster cluster)
         if (isDelete ? current is null : current?.ModRevision == call.Revision)
         {
             cluster.Violations.Add(
-                "answers",
+                "write-outcome",
                 $"the write of {key} by {node} was reported as refused, but took effect at revision {call.Revision}"
             );
         }

@@ -184,7 +184,7 @@ internal sealed record ClusterPlan
     public override string ToString()
     {
         var etcd =
-            $"{EtcdMemberCount} {(HasOldEtcd ? "old " : "")}etcd members {(HasDedicatedEtcdHosts ? "apart" : "colocated")}";
+            $"{EtcdMemberCount} {(HasOldEtcd ? "old " : "")}etcd members {(HasDedicatedEtcdHosts ? "on dedicated hosts" : "colocated")}";
         var strict = IsStrict ? " strict" : "";
         var sync = SyncMode == "off" ? SyncMode : $"{SyncMode} {SyncNodeCount}{strict}";
         return string.Create(

@@ -143,7 +143,7 @@ internal static class SimPgRewind
             return NotNeeded;
         }
 
-        return fork.WalBranch.FindLastCheckpoint(fork.At).Redo < directory.OldestLsn
+        return fork.Branch.FindLastCheckpoint(fork.At).Redo < directory.OldestLsn
             ? "could not find previous WAL record"
             : null;
     }
@@ -185,12 +185,12 @@ internal static class SimPgRewind
             directory.DynamicConfig = sourceDirectory.DynamicConfig;
             directory.Written = directory.Flushed = copiedLsn;
             directory.MinimumRecoveryEnd = (sourceDirectory.Branch!, sourceDirectory.Flushed);
-            directory.Checkpoint = fork.WalBranch.FindLastCheckpoint(fork.At);
+            directory.Checkpoint = fork.Branch.FindLastCheckpoint(fork.At);
             directory.OldestLsn = Lsn.Max(sourceDirectory.OldestLsn, directory.Checkpoint.Redo);
             directory.HasBackupLabel = true;
             directory.Slots.Clear();
             directory.State = ControlState.InArchiveRecovery;
-            target.Log($"is rewound to {fork.WalBranch}:{fork.At} and copied from {source.Name} up to {copiedLsn}");
+            target.Log($"is rewound to {fork.Branch}:{fork.At} and copied from {source.Name} up to {copiedLsn}");
             target.World.Count("rewind done");
             tool.Exit(null);
         });

@@ -72,7 +72,7 @@ internal sealed class WalBranch(int id, Timeline timelineId, WalBranch? parent, 
     /// <summary>
     /// Returns the end of the WAL that two histories have in common, or null if they have no common ancestor.
     /// </summary>
-    public (WalBranch WalBranch, Lsn At)? FindForkPoint(Lsn end, WalBranch other, Lsn otherEnd)
+    public (WalBranch Branch, Lsn At)? FindForkPoint(Lsn end, WalBranch other, Lsn otherEnd)
     {
         for (WalBranch? ancestor = this; ancestor is not null; ancestor = ancestor.Parent)
         {

@@ -17,10 +17,7 @@ internal sealed record HistoryResult(
 )
 {
     /// <summary>Runs one history.</summary>
-    public static (HistoryResult HistoryResult, SimHistoryRun History) Run(
-        ulong seed,
-        Action<SimHistoryRun>? prepare = null
-    )
+    public static (HistoryResult Result, SimHistoryRun History) Run(ulong seed, Action<SimHistoryRun>? prepare = null)
     {
         var history = new SimHistoryRun(seed);
         prepare?.Invoke(history);

@@ -46,7 +46,7 @@ internal sealed class InvariantMonitor
     private readonly WriteGateChecker _gate;
     private readonly UndetectableRollbacks _undetectableRollbacks;
     private readonly NewerHistoryChecker _newerHistory;
-    private readonly List<(string GetNode, TimeSpan At)> _recentLockAttempts = [];
+    private readonly List<(string Node, TimeSpan At)> _recentLockAttempts = [];
     private readonly Dictionary<SimNode, TimeSpan> _promotedAt = [];
     private string? _lastLeader;
     private bool _didLastLockExpire;
@@ -165,7 +165,7 @@ internal sealed class InvariantMonitor
         servers.PromoteIssued += _timelines.OnPromoteIssued;
         servers.PromoteIssued += OnPromoteIssued;
         servers.DeadlineMissed += server =>
-            _cluster.Violations.Add("not-after", $"{server.Name} is made writable after its deadline");
+            _cluster.Violations.Add("deadline", $"{server.Name} is made writable after its deadline");
         servers.RewindStarted += (target, _) => _dataRemoval.OnDataDestroyed(GetNode(target), "rewound");
         servers.Discarded += (server, _) =>
         {
@@ -317,7 +317,7 @@ internal sealed class InvariantMonitor
 
         var now = _cluster.World.Time.Now;
         _recentLockAttempts.RemoveAll(attempt => now - attempt.At > TimeSpan.FromMilliseconds(50));
-        if (_recentLockAttempts.Exists(attempt => attempt.GetNode != node.Name))
+        if (_recentLockAttempts.Exists(attempt => attempt.Node != node.Name))
         {
             Count("two candidates raced within 50 ms");
         }

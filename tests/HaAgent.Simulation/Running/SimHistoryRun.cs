@@ -40,7 +40,7 @@ internal sealed class SimHistoryRun
     /// <summary>More events than this within 100 ms indicate a busy loop.</summary>
     private const int MaxEventsPer100Ms = 20_000;
 
-    private readonly List<(string Name, Action HealAll)> _activeFaults = [];
+    private readonly List<(string Name, Action Heal)> _activeFaults = [];
     private readonly SimRandom _random;
     private readonly InvariantMonitor _monitor;
     private readonly SnapshotScheduler _snapshots;
@@ -232,13 +232,13 @@ internal sealed class SimHistoryRun
         }
     }
 
-    private void EndFault((string Name, Action HealAll) activeFault)
+    private void EndFault((string Name, Action Heal) activeFault)
     {
         if (_activeFaults.Remove(activeFault))
         {
             World.Log.Write("FAULT", $"healed: {activeFault.Name}");
             _monitor.Availability.LastFaultAt = World.Time.Now;
-            activeFault.HealAll();
+            activeFault.Heal();
         }
     }
 

@@ -84,7 +84,7 @@ internal sealed partial class ScenarioRunner
         WaitUntil("a node bootstraps the cluster", StartupTimeout, () =>
             _decisions.Any(IsBootstrap) ? null : "no node has started"
         );
-        _nodesByAlias[name] = Cluster.Find(_decisions.First(IsBootstrap).GetNode)!;
+        _nodesByAlias[name] = Cluster.Find(_decisions.First(IsBootstrap).Node)!;
 
         static bool IsBootstrap((string Node, DecisionKind Kind) decided) =>
             decided.Kind.Reason == ReasonId.Bootstrapping;

@@ -151,7 +151,7 @@ internal sealed partial class ScenarioRunner
     {
         var actual = string.Join(
             ", ",
-            _callbacks.Where(entry => entry.GetNode == node.Name).Select(entry => entry.Callback)
+            _callbacks.Where(entry => entry.Node == node.Name).Select(entry => entry.Callback)
         );
         return actual.EndsWith(expected, StringComparison.Ordinal) ? null : $"the callbacks were {actual}";
     }

@@ -17,8 +17,8 @@ internal sealed partial class ScenarioRunner
 
     private readonly Scenario _scenario;
     private readonly Dictionary<string, SimNode> _nodesByAlias = new(StringComparer.Ordinal);
-    private readonly HashSet<(string GetNode, DecisionKind Kind)> _decisions = [];
-    private readonly List<(string GetNode, string Callback)> _callbacks = [];
+    private readonly HashSet<(string Node, DecisionKind Kind)> _decisions = [];
+    private readonly List<(string Node, string Callback)> _callbacks = [];
     private readonly Dictionary<SimPostgresServer, CommitAck> _lastAck = [];
     private ClusterPlan _plan = new();
     private SimWorld? _world;

@@ -19,7 +19,7 @@ internal static partial class DynamicSchema
     private static readonly SettingConstraint Timeout = Integer(0, HaSettings.MaxTimeoutSeconds, "of seconds ");
 
     private static readonly SettingConstraint Command = new SettingConstraint(
-        "must be a program and its arguments, with all quotes closed",
+        "must be an executable and its arguments, with all quotes closed",
         IsCommand
     ).OrEmpty();
 

@@ -35,7 +35,7 @@ internal sealed class OperatorRequestDispatcher(RequestQueue requestQueue, TimeP
         {
             return HttpReply.Text(
                 503,
-                "The HA loop is busy and has not looked at the request within 5 seconds: nothing was done, try again"
+                "The HA loop is busy and has not evaluated the request within 5 seconds: nothing was done, try again"
             );
         }
 

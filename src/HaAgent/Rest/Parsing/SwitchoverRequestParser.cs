@@ -68,7 +68,7 @@ internal static class SwitchoverRequestParser
         return ParsedRequest.Accept(request) with { IsFailoverWithLeader = isFailoverWithLeader };
     }
 
-    private static (int Code, string ReadText)? Validate(
+    private static (int Code, string Text)? Validate(
         bool isSwitchover,
         string leader,
         string candidate,
@@ -105,7 +105,7 @@ internal static class SwitchoverRequestParser
         return null;
     }
 
-    private static (int Code, string ReadText)? ValidateSchedule(
+    private static (int Code, string Text)? ValidateSchedule(
         bool isSwitchover,
         string scheduledAt,
         bool isPaused,

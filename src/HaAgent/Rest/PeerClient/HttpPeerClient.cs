@@ -332,7 +332,7 @@ internal static partial class PeersLog
         EventId = 6350,
         Level = LogLevel.Error,
         Message = "The member at {Address} does not use TLS, so it is not sent the REST password, and failsafe mode "
-            + "cannot reach it. Set restapi.certfile there, or ctl.insecure here"
+            + "cannot reach it. Set restapi.certfile on that member, or ctl.insecure on this one"
     )]
     public static partial void PasswordWithheld(ILogger logger, string address);
 }

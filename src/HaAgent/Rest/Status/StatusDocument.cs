@@ -123,7 +123,7 @@ internal static class StatusDocument
         if (status.AreCommitsDelayed)
         {
             extension["commits_wait"] =
-                "no synchronous standby is there to confirm them, and synchronous_mode_strict is on";
+                "no synchronous standby is available to acknowledge commits, and synchronous_mode_strict is on";
         }
 
         if (node.Reading.CopiedBytes is { } copied)

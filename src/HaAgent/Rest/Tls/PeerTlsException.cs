@@ -35,6 +35,6 @@ internal sealed class PeerTlsException(string message, Exception inner) : IOExce
             .Where(text => text.Length > 0)
             .Distinct();
         var serial = certificate.GetSerialNumberString();
-        return $"the certificate of serial number {serial} is not accepted: {string.Join("; ", errors)}";
+        return $"the certificate with serial number {serial} is not accepted: {string.Join("; ", errors)}";
     }
 }

@@ -113,7 +113,7 @@ internal static partial class TlsLog
     [LoggerMessage(
         EventId = 5200,
         Level = LogLevel.Information,
-        Message = "The REST API uses TLS with the certificate of serial number {Serial}, valid until {NotAfter:u}"
+        Message = "The REST API uses TLS with the certificate with serial number {Serial}, valid until {NotAfter:u}"
     )]
     public static partial void CertificateLoaded(ILogger logger, string serial, DateTimeOffset notAfter);
 

@@ -88,7 +88,7 @@ public sealed class PeerTlsTests : IDisposable
             message,
             StringComparison.Ordinal
         );
-        Assert.Matches(@"the certificate of serial number [0-9A-F]+ is not accepted: \w", message);
+        Assert.Matches(@"the certificate with serial number [0-9A-F]+ is not accepted: \w", message);
 
         // The same error is logged again only after a reload.
         peers.CheckPeersIfDue(cluster, NodeStatusBuilder.Self);

@@ -246,7 +246,7 @@ public sealed class RestTlsTests : IDisposable
         Assert.Null(await TlsTestClient.SendOnceAsync(api, ReadRequest, certificate));
         await WaitForWarningsAsync(2);
         Assert.Matches(
-            $"TLS handshake with 127.0.0.1 failed: the certificate of serial number {certificate.SerialNumber} is not accepted: .*expired",
+            $"TLS handshake with 127.0.0.1 failed: the certificate with serial number {certificate.SerialNumber} is not accepted: .*expired",
             log.GetLines(LogLevel.Warning)[1]
         );
 
