@@ -13,10 +13,9 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Core.Tests;
 
 /// <summary>
-/// Builds a <see cref="NodeView"/> for tests. It starts from a healthy cluster with the leader a and the replicas b and
-/// c, and each method changes one aspect.
+/// Builds a <see cref="NodeView"/>, the input of the decision rules, for tests. The starting point is a healthy cluster
+/// with the leader <c>a</c> and the replicas <c>b</c> and <c>c</c>. Each method changes one aspect.
 /// </summary>
-/// <remarks>The builder is mutable. Use <see cref="Copy"/> to derive several views from one.</remarks>
 internal sealed class Given
 {
     public const string SystemId = "7710413840860529352";
@@ -37,7 +36,7 @@ internal sealed class Given
     /// <summary>Returns an independent builder for the same view.</summary>
     public Given Copy() => new(_view);
 
-    /// <summary>Creates a switchover whose primary has shut down.</summary>
+    /// <summary>Creates a switchover in which the old primary has already shut down.</summary>
     public static Switchover StoppedSwitchover(
         NodeName candidate,
         Lsn finalLsn,
@@ -56,11 +55,11 @@ internal sealed class Given
     public static Given Primary(string self = "a") =>
         new Given(CreateBaseView(self)).Running(inRecovery: false).WithLease(TimeSpan.Zero).WithLeader(self);
 
-    /// <summary>Starts with a replica that streams from the leader a.</summary>
+    /// <summary>Starts with a replica that streams from the leader <c>a</c>.</summary>
     public static Given Replica(string self = "b") =>
         new Given(CreateBaseView(self)).Running(inRecovery: true).WithLeader("a");
 
-    /// <summary>Starts with a stopped server in a cluster that a leads.</summary>
+    /// <summary>Starts with a stopped server in a cluster whose leader is <c>a</c>.</summary>
     public static Given Stopped(string self = "b") => new(CreateBaseView(self));
 
     public static Given EmptyDirectory(string self = "b") =>
@@ -112,7 +111,9 @@ internal sealed class Given
         return this;
     }
 
-    /// <summary>Makes the member key of a show a running primary, regardless of who holds the lock.</summary>
+    /// <summary>
+    /// Publishes the member <c>a</c> as a running primary, regardless of which member holds the lock.
+    /// </summary>
     public Given WithOldPrimaryRunning() =>
         WithCluster(c => c with { Members = c.Members.SetItem(0, CreateMember("a", "primary")) });
 
@@ -204,7 +205,8 @@ internal sealed class Given
             .WithState(s => s.With(new() { ReservedTimeline = new(number) }));
 
     /// <summary>
-    /// Adds failsafe acknowledgements for 30 seconds that were requested <paramref name="sentAgo"/> before now.
+    /// Adds write authority from failsafe promises. The promises are valid for 30 seconds and were requested
+    /// <paramref name="sentAgo"/> before now.
     /// </summary>
     public Given WithFailsafeAuthority(TimeSpan sentAgo) =>
         WithAuthority(
@@ -225,7 +227,8 @@ internal sealed class Given
     }
 
     /// <summary>
-    /// Adds a failsafe promise to the leader a that is valid for another <paramref name="remaining"/>.
+    /// Adds a failsafe promise that this node has made to the leader <c>a</c>. The promise expires after
+    /// <paramref name="remaining"/>.
     /// </summary>
     public Given WithFailsafePromise(TimeSpan remaining) =>
         WithState(s => s.With(new() { Promise = new(new("a"), Now - TimeSpan.FromSeconds(1), Now + remaining) }));
@@ -254,7 +257,7 @@ internal sealed class Given
             }
         );
 
-    /// <summary>Turns on synchronous replication and writes <c>/sync</c> with the leader a.</summary>
+    /// <summary>Turns on synchronous replication and writes <c>/sync</c> with the leader <c>a</c>.</summary>
     /// <param name="quorum">
     /// The quorum in <c>/sync</c>. Zero selects the mode <c>on</c>, and any other value the mode <c>quorum</c>.
     /// </param>

@@ -40,7 +40,7 @@ internal static class StateAfter
     public static NodeState RestartStarted(NodeView view, long requestId, TimeSpan? timeout) =>
         view.State.After(new OperationStarted(Operations.Restart.Create(view, requestId, timeout)));
 
-    /// <summary>Returns the request id and the outcome of the last finished restart.</summary>
+    /// <summary>Returns the request ID and the outcome of the last finished restart.</summary>
     public static (long RequestId, RestartOutcome? Outcome) GetLastRestart(this NodeState state) =>
         state.LastOperation is Restart restart ? (restart.RequestId, restart.Outcome) : default;
 }

@@ -13,8 +13,8 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Core.Tests;
 
 /// <summary>
-/// Values that a test writes into a <see cref="NodeState"/>. It uses reflection to bypass the private setters, through
-/// which only events can change the state in production.
+/// Values that a test writes into a <see cref="NodeState"/>. In production, the setters are private and only events can
+/// change the state, so this class uses reflection.
 /// </summary>
 internal sealed class StateOverrides
 {

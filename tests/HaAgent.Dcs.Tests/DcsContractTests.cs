@@ -321,7 +321,7 @@ public abstract class DcsContractTests
             Assert.False(woken.IsCompleted);
         });
 
-    /// <summary>Starts the DCS client of an agent with this name. The base class disposes it.</summary>
+    /// <summary>Starts the DCS client of the agent with the given name. The base class disposes the client.</summary>
     protected abstract IDcs Start(string name);
 
     /// <summary>Runs a test. The simulator overrides this to run the test in simulated time.</summary>
@@ -362,8 +362,8 @@ public abstract class DcsContractTests
 
     private static Task WaitForChangeAsync(IDcs dcs, DcsChange expected)
     {
-        // On an event loop, continuations must stay on the loop thread. Otherwise the test must not continue on the
-        // thread that raises the event.
+        // On an event loop, continuations must stay on the loop thread. Without an event loop, the test must not
+        // continue on the thread that raises the event.
         var notified =
             SynchronizationContext.Current is LoopContext
                 ? new TaskCompletionSource()

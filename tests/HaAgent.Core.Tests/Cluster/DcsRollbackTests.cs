@@ -7,6 +7,7 @@ using HaAgent.Core.Tests.Fakes;
 
 namespace HaAgent.Core.Tests.Cluster;
 
+/// <summary>Tests how a node reacts to a DCS rollback: a wipe of the DCS, or a restore from an older backup.</summary>
 public class DcsRollbackTests
 {
     private static readonly Dictionary<string, Func<ClusterState, ClusterState>> Rollbacks = new()

@@ -7,7 +7,9 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Core.Tests.Cluster;
 
 /// <summary>
-/// Tests how successive snapshots turn short timing on and off. Node <c>a</c> is the leader and <c>b</c> a replica.
+/// Tests how successive DCS snapshots turn short timing on and off. Short timing means a <c>ttl</c>, <c>loop_wait</c>
+/// or <c>retry_timeout</c> below Patroni's minimums, and every member must support it. Node <c>a</c> is the leader, and
+/// <c>b</c> is a replica.
 /// </summary>
 public class ShortTimingStateTests
 {
@@ -119,9 +121,9 @@ public class ShortTimingStateTests
     }
 
     [Theory]
-    [InlineData(8, false)] // lowered from 8 to 5; the leader has not seen the change yet
+    [InlineData(8, false)] // ttl was lowered from 8 to 5, and the leader has not applied the change yet
     [InlineData(5, true)]
-    [InlineData(4, true)] // raised from 4 to 5
+    [InlineData(4, true)] // ttl was raised from 4 to 5
     public void StaysInactiveOnReplica_WhenLeaderHasLongerLease(int leaderTtl, bool areUsed) =>
         Assert.Equal(areUsed, Replica(TimeSpan.FromSeconds(leaderTtl)).Then().GetShortTiming().IsActive);
 
@@ -214,7 +216,10 @@ public class ShortTimingStateTests
 
 file static class ShortTimingSteps
 {
-    /// <summary>Returns a copy that has observed the same snapshot again after the given time.</summary>
+    /// <summary>
+    /// Returns a copy of the view in which the clock has advanced by <paramref name="later"/> and the short-timing
+    /// state has been updated from the DCS reading.
+    /// </summary>
     public static Given Then(this Given given, TimeSpan later = default) =>
         given
             .Copy()

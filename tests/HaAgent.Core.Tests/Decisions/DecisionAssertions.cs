@@ -9,7 +9,7 @@ namespace HaAgent.Core.Tests.Decisions;
 /// <summary>Assertions on the decision that the rules make for a view.</summary>
 internal static class DecisionAssertions
 {
-    /// <summary>Asserts the type and the reason of the decision, and returns it.</summary>
+    /// <summary>Asserts the type and the reason of the decision, and returns the decision.</summary>
     public static T AssertDecision<T>(this Given given, ReasonId reason)
         where T : Decision
     {
@@ -22,7 +22,7 @@ internal static class DecisionAssertions
     public static T AssertStartsJob<T>(this Given given, ReasonId reason)
         where T : JobSpec => Assert.IsType<T>(given.AssertDecision<Decision.StartJob>(reason).Job);
 
-    /// <summary>Asserts the type of the decision, and returns it.</summary>
+    /// <summary>Asserts the type of the decision, and returns the decision.</summary>
     public static T AssertDecisionType<T>(this Given given)
         where T : Decision => Assert.IsType<T>(Decider.Decide((NodeView)given).Decision);
 }

@@ -6,6 +6,10 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Tests.Decisions;
 
+/// <summary>
+/// Tests elections after timeline 2 has forked from timeline 1. WAL on timeline 1 beyond the fork is an abandoned
+/// branch, so a higher LSN there must not win.
+/// </summary>
 public class ForkedTimelineElectionTests
 {
     private static readonly HistoryLine Fork = new(new(1), new(0x4000000), "", null, null);
@@ -48,7 +52,7 @@ public class ForkedTimelineElectionTests
         Assert.Equal(reason, Decider.Decide(AfterFork(timeline, position)).Decision.Reason.Id);
 
     /// <summary>
-    /// Builds an election in which the leader of timeline 2 was lost before it could write <c>/history</c>.
+    /// Builds an election after a promotion to timeline 2 whose leader was lost before writing <c>/history</c>.
     /// </summary>
     private static Given AfterUnrecordedFork(uint timeline, ulong position, uint primaryTimeline, uint peerTimeline) =>
         AfterFork(timeline, position)
@@ -104,7 +108,10 @@ public class ForkedTimelineElectionTests
                 .Decision.Reason.Id
         );
 
-    /// <summary>The replica never streamed from the last leader, and its divergence check did not run.</summary>
+    /// <summary>
+    /// The replica never streamed from the last leader and has not run its divergence check, so it may be on the
+    /// abandoned branch.
+    /// </summary>
     [Fact]
     public void ReplicaYields_WhenDivergenceCheckWasDue() =>
         Assert.Equal(
@@ -161,7 +168,7 @@ public class ForkedTimelineElectionTests
             AbandonedBranch.MustWithholdPosition(
                 Given.Replica().WithState(s => s.With(new() { Rewind = RewindState.Failed }))
             )
-        ); // The cluster has a leader.
+        ); // The cluster has a leader, so there is no election.
     }
 
     [Fact]

@@ -9,7 +9,9 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Tests.Decisions;
 
-/// <summary>Tests that a promotion uses a timeline ID that no member has used (invariant S7).</summary>
+/// <summary>
+/// Tests that a promotion uses a timeline ID that no member has used (invariant S7 in docs/invariants.md).
+/// </summary>
 public class NextTimelineTests
 {
     private static Given LockHolder() => Given.Replica().WithLeader("b").WithLease(TimeSpan.Zero);
@@ -25,8 +27,10 @@ public class NextTimelineTests
     public void SkipsTimelinesInHistory() =>
         AssertReserves(4, LockHolder().WithCluster(c => c with { History = [new(new(2), new(1), "", null, "c")] }));
 
+    /// <summary>
+    /// The departed member may have been a Patroni leader, which does not reserve its timeline ID in the DCS.
+    /// </summary>
     [Fact]
-    // For example, a Patroni leader, which reserves no ID.
     public void SkipsTimelineOfDepartedMember() =>
         AssertReserves(
             8,

@@ -88,7 +88,7 @@ public class PrePromoteRuleTests
         }
     }
 
-    /// <summary>Otherwise the script would be started and killed in a loop.</summary>
+    /// <summary>Such a script would be started and killed in an endless loop.</summary>
     [Fact]
     public void NeverStartsScriptThatWouldBeCanceledAtOnce()
     {
@@ -124,7 +124,7 @@ public class PrePromoteRuleTests
         AssertCanceled(RunningScript().WithTags(t => t with { NoFailover = true }));
         AssertCanceled(RunningScript().WithFailoverRequest("", "c"));
         AssertCanceled(RunningScript().WithFailoverRequest("b", ""));
-        // The member a was started as primary by hand.
+        // An operator has started the member a as a primary.
         AssertCanceled(RunningScript().Paused().WithOldPrimaryRunning());
         AssertCanceled(Given.Stopped().WithLeader("b").WithLease(TimeSpan.Zero).WithJob(Script));
 
@@ -148,7 +148,7 @@ public class PrePromoteRuleTests
         AssertContinues(RunningScript().WithFailoverRequest("a", "c"));
         AssertContinues(RunningScript().WithoutOldPrimary().Paused());
         AssertContinues(RunningScript().Paused().WithFailoverRequest("", "b"));
-        // This request is older than the script.
+        // This request already existed when the script was started.
         AssertContinues(LockHolder().WithFailoverRequest("", "c").WithJob(Script with { Request = new(99) }));
 
         static void AssertContinues(Given given) => given.AssertDecision<Decision.Wait>(ReasonId.JobRunning);
@@ -166,12 +166,12 @@ public class PrePromoteRuleTests
 
         LockHolder()
             .Paused()
-            .WithOldPrimaryRunning() // The member a has since been started by hand (invariant S1).
+            .WithOldPrimaryRunning() // An operator has started a as a primary (invariant S1).
             .WithState(s => s.With(new() { Promotion = PromotionStep.Approved }))
             .AssertDecision<Decision.ReleaseLock>(ReasonId.PauseReleaseNotPrimary);
 
-        // The approval ends with the promotion. If an operator later makes the server a standby, it is not promoted
-        // again.
+        // The script's approval is valid for one promotion only. If an operator later makes the server a standby, the
+        // agent does not promote it again.
         var primaryState = StateAfter.Readings(
             Given.Primary("b").WithState(s => s.With(new() { Promotion = PromotionStep.Approved }))
         );

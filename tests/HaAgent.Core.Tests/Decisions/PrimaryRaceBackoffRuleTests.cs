@@ -14,7 +14,7 @@ public class PrimaryRaceBackoffRuleTests
     private static readonly TimeSpan Backoff = TimeSpan.FromSeconds(25);
 
     [Theory]
-    [InlineData(0, false, true)] // It is too early to know whether WAL arrives.
+    [InlineData(0, false, true)] // It is too early to know whether WAL is still arriving.
     [InlineData(9, false, true)]
     [InlineData(10, false, false)]
     [InlineData(10, true, true)]

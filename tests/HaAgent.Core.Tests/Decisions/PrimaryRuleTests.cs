@@ -164,8 +164,8 @@ public class HandoverRuleTests
         );
 
     /// <summary>
-    /// A candidate that is not streaming may report the wrong timeline. An LSN beyond the end of the local WAL proves
-    /// that.
+    /// A candidate that is not streaming may report the wrong timeline. If its LSN is beyond the end of the old
+    /// primary's WAL, it must be on another timeline and cannot confirm the handover.
     /// </summary>
     [Theory]
     [InlineData(120, ReasonId.HandoverConfirmed)]
@@ -194,8 +194,8 @@ public class HandoverRuleTests
         );
 
     /// <summary>
-    /// The replica may still receive the remaining WAL. The wait is limited, because a hung archiver would otherwise
-    /// keep the agent running and the lock held.
+    /// A replica that was streaming may still receive the remaining WAL, so the agent waits. The wait is limited,
+    /// because a hung archiver would otherwise keep the agent running and the lock held.
     /// </summary>
     [Fact]
     public void WaitsOneMinuteForStreamingReplica_WhenAgentExits()
@@ -227,8 +227,8 @@ public class HandoverRuleTests
                 );
     }
 
+    /// <summary>The postmaster can outlive the shutdown checkpoint, for example because of a slow archiver.</summary>
     [Fact]
-    // For example, because of a slow archiver.
     public void OnlyWaitsForExit_WhenPostmasterLingers() =>
         Assert.True(
             WithHandover(Given.Primary("a").WithLeader("b"), released: true)

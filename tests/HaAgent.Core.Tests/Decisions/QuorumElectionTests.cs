@@ -7,8 +7,9 @@ using HaAgent.Core.Server;
 namespace HaAgent.Core.Tests.Decisions;
 
 /// <summary>
-/// Tests elections in quorum mode, in which every commit is on at least one of the standbys b and c. After the loss of
-/// the leader, b may lead only if c is not ahead of it.
+/// Tests elections in quorum mode, in which every commit is on at least one of the standbys <c>b</c> and <c>c</c>.
+/// After the loss of the leader, the local node <c>b</c> needs the vote of <c>c</c>. A peer's response counts as a vote
+/// if the peer is not ahead.
 /// </summary>
 public class QuorumElectionTests
 {
@@ -56,10 +57,13 @@ public class QuorumElectionTests
             election => Assert.False(HasQuorum(election))
         );
 
-    /// <summary>The last leader's agent failed before it could write its name to <c>/sync</c>.</summary>
+    /// <summary>
+    /// The last leader's agent failed before writing its name to <c>/sync</c>. That node has every acknowledged commit,
+    /// so it needs no vote.
+    /// </summary>
     [Theory]
     [InlineData("b", 2u, 2u, true)]
-    [InlineData("b", 2u, 3u, false)] // Another member has been promoted since.
+    [InlineData("b", 2u, 3u, false)] // Another member was promoted later.
     [InlineData("a", 2u, 2u, false)] // Another member was the last leader.
     [InlineData("b", 1u, 2u, false)] // This node was primary on an older timeline.
     public void NeedsNoVote_WhenNodeWasLastLeader(string lastLeader, uint primaryTimeline, uint highest, bool leads) =>
@@ -74,7 +78,10 @@ public class QuorumElectionTests
             )
         );
 
-    /// <summary><c>/sync</c> names a as the leader, but a is now a replica with more WAL.</summary>
+    /// <summary>
+    /// <c>/sync</c> names <c>a</c> as the leader, but <c>a</c> is now a replica with more WAL. If another member has
+    /// led since then, that WAL may contain acknowledged commits.
+    /// </summary>
     [Fact]
     public void YieldsToFormerLeader_WhenItFollowedALaterLeader()
     {
@@ -88,8 +95,8 @@ public class QuorumElectionTests
     }
 
     /// <summary>
-    /// The leader of timeline 2 was lost before it wrote <c>/sync</c> or <c>/history</c>. A member on timeline 1 gets
-    /// no vote from b, so b must lead.
+    /// The leader of timeline 2 was lost before writing <c>/sync</c> or <c>/history</c>. The local node <c>b</c> is on
+    /// timeline 2, so a member on timeline 1 cannot get its vote. Therefore <c>b</c> must lead.
     /// </summary>
     [Theory]
     [InlineData("a", "c", 1u, true)]

@@ -10,8 +10,8 @@ public class ReplicaRuleTests
     private const ulong DefaultLsn = 0x5000000;
 
     /// <summary>
-    /// The outcome of the release is unknown, and the key expires with its lease at the latest. Renewing it would lead
-    /// to a promotion without an election.
+    /// If the outcome of a release is unknown, the leader key may still name this node until the lease expires.
+    /// Renewing the lease would lead to a promotion without an election.
     /// </summary>
     [Fact]
     public void DoesNotRenewLock_WhenJustReleased()
@@ -63,8 +63,11 @@ public class ReplicaRuleTests
             given.WithState(s => s.With(new() { PollingSince = Given.Now - TimeSpan.FromMilliseconds(milliseconds) }));
     }
 
+    /// <summary>
+    /// A poll of an unreachable peer takes the whole timeout. If the other responses were too old by then, the election
+    /// would never finish.
+    /// </summary>
     [Fact]
-    // Otherwise an unreachable peer would block the election.
     public void AcceptsResponsesAsOldAsPollTimeout() =>
         Given
             .Replica()
@@ -74,7 +77,10 @@ public class ReplicaRuleTests
             .With(view => view with { At = Given.Now + TimeSpan.FromSeconds(2) })
             .AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsBestCandidate);
 
-    /// <summary>It yields to a replaying peer at the same LSN, but for at most one <c>ttl</c> (invariant L1).</summary>
+    /// <summary>
+    /// The node yields to a replaying peer at the same LSN, but for at most one <c>ttl</c> (invariant L1 in
+    /// docs/invariants.md).
+    /// </summary>
     [Fact]
     public void YieldsToReplayingPeer_WhenOwnReplayIsPaused()
     {
@@ -128,7 +134,8 @@ public class ReplicaRuleTests
     }
 
     /// <summary>
-    /// If all certificates expire together, a lagging replica cannot poll the members that are ahead of it.
+    /// If all certificates expire together, a lagging replica cannot poll the members that are ahead. It therefore
+    /// waits, so that one of those members can acquire the lock first.
     /// </summary>
     [Fact]
     public void WaitsOneTtl_WhenPeerHasTlsError()
@@ -153,7 +160,8 @@ public class ReplicaRuleTests
     }
 
     /// <summary>
-    /// Otherwise both would wait: a candidate within the lag limit can still be behind, and yields to this node.
+    /// A candidate within the lag limit can still be behind the old leader, and then yields to the old leader. If the
+    /// old leader also yielded, neither would acquire the lock.
     /// </summary>
     [Fact]
     public void OldLeaderYieldsOnlyToPeerWithAsMuchWal()

@@ -13,11 +13,11 @@ using HaAgent.Core.Tests.Decisions.Examples;
 namespace HaAgent.Core.Tests.Decisions;
 
 /// <summary>
-/// Checks the invariants of docs/invariants.md, and that the rules are pure, on thousands of random views.
+/// Checks on thousands of random views that the decision rules are pure and keep the invariants of docs/invariants.md.
 /// </summary>
 public class RuleInvariantTests
 {
-    /// <summary>This fails if a rule compares references, or depends on anything other than the view.</summary>
+    /// <summary>This test fails if a rule compares references, or depends on anything other than the view.</summary>
     [Fact]
     public void DecidesEqually_WhenViewsAreEqual() =>
         ForEachRandomView(
@@ -163,7 +163,7 @@ public class RuleInvariantTests
                 var modified = view with
                 {
                     Settings = view.Settings with { Pause = false },
-                    // During an operation, the job runner enforces this.
+                    // During an operation, the job runner checks for the guard instead of the rules.
                     State = view.State.With(new() { Operation = null }),
                     Guard = GuardReading.Watching with { MissingSince = view.At },
                 };
@@ -231,7 +231,7 @@ public class RuleInvariantTests
                 if (
                     modified.Postgres is { IsRunning: true, InRecovery: false }
                     && modified.State.Leadership.Authority is not WriteAuthority.Bootstrap
-                    // A rollback of the DCS brings back old leader keys.
+                    // Exclude a DCS rollback, which may have brought back an old leader key.
                     && modified.State.Leadership.ReclaimUntil is null
                     && modified.Cluster is { Leader: { } leader }
                     && leader.Name != modified.Self
@@ -247,7 +247,8 @@ public class RuleInvariantTests
         ForEachRandomView(
             (seed, view) =>
             {
-                // In that case, the start job enforces the invariant.
+                // If the agent is exiting during a switchover, the start job enforces the invariant instead of the
+                // rules.
                 var isExitingDuringSwitchover = view.State is { IsShutdownRequested: true, Operation: Switchover };
                 if (
                     view.Postgres.Directory is DataDirectory.Initialized { IsDamaged: true }
@@ -392,7 +393,10 @@ public class RuleInvariantTests
     private static bool HasValidLease(NodeView view) =>
         view.State.Leadership.Authority is WriteAuthority.Lease lease && !lease.HasExpired(view.At);
 
-    /// <summary>Returns a deep copy, so that the readings share no object with the state.</summary>
+    /// <summary>
+    /// Returns a copy whose readings share no object with the state, so that a comparison of references gives a
+    /// different result.
+    /// </summary>
     private static NodeView DeepCopy(NodeView view) =>
         view with
         {

@@ -5,8 +5,8 @@ using HaAgent.Core.Server;
 namespace HaAgent.Core.Tests.Decisions;
 
 /// <summary>
-/// Tests a replica whose leader has a different timeline with the same ID. PostgreSQL connects, fails to apply the WAL,
-/// disconnects, and tries again.
+/// Tests a replica whose leader has a different timeline with the same ID. The replica connects, fails to apply the
+/// WAL, disconnects, and tries again. The lack of replay progress must trigger a divergence check.
 /// </summary>
 public class StalledReplayTests
 {

@@ -23,7 +23,10 @@ public class StoppedServerRuleTests
             Given.Stopped().AssertStartsJob<JobSpec.StartReplica>(ReasonId.StartAsReplica).Follow?.Name.Value
         );
 
-    /// <summary>The leader's pre_promote script may run for minutes.</summary>
+    /// <summary>
+    /// The leader's <c>pre_promote</c> script may run for minutes, so a stopped replica does not wait indefinitely for
+    /// its divergence check.
+    /// </summary>
     [Fact]
     public void WaitsLimitedTime_WhenLeaderIsBeingPromoted()
     {
@@ -60,8 +63,8 @@ public class StoppedServerRuleTests
     }
 
     /// <summary>
-    /// A volume that is mounted at that moment may hold older data, which must not be promoted with a lock that the
-    /// newer data has won.
+    /// A volume that is mounted while the server is down may hold older data. That data must not be promoted under a
+    /// lock that was acquired with the newer data.
     /// </summary>
     [Fact]
     public void RestartsLockHolderOnlyFromSameDirectory()
@@ -76,7 +79,7 @@ public class StoppedServerRuleTests
     }
 
     /// <summary>
-    /// The server was fenced during the handover because the guard was missing, and this node still holds the lock.
+    /// The server was fenced during a handover because the lease guard was missing, and this node still holds the lock.
     /// </summary>
     [Fact]
     public void PublishesFinalLsn_WhenReleasingWithoutGuard() =>

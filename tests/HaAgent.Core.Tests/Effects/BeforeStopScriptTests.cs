@@ -32,7 +32,9 @@ public class BeforeStopScriptTests
         Assert.Equal([StopMode.Fast], _server.Signals);
     }
 
-    /// <summary>A fence cancels the job and signals the server itself.</summary>
+    /// <summary>
+    /// Fencing cancels the stop job and signals the server directly, so the canceled job must send no signal.
+    /// </summary>
     [Fact]
     public async Task SendsNoSignal_WhenCanceled()
     {

@@ -11,6 +11,9 @@ using HaAgent.Core.Tests.Fakes;
 
 namespace HaAgent.Core.Tests.Effects;
 
+/// <summary>
+/// Tests the job that shuts the primary down before its leader lock is handed over to another member.
+/// </summary>
 public class HandoverStopTests
 {
     private static readonly JobSpec.StopForHandover ForSwitchover = new(
@@ -39,7 +42,8 @@ public class HandoverStopTests
     }
 
     /// <summary>
-    /// When the agent shuts down, a replica takes over even if it lacks WAL, so its WAL sender must keep running.
+    /// When the agent shuts down, a replica takes over even if it lacks WAL. The WAL senders must therefore keep
+    /// running, to send as much WAL as possible.
     /// </summary>
     [Theory]
     [InlineData(false, true)]

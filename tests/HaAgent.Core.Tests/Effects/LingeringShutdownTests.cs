@@ -7,7 +7,8 @@ using HaAgent.Core.Tests.Fakes;
 namespace HaAgent.Core.Tests.Effects;
 
 /// <summary>
-/// The server has written its shutdown checkpoint, but the archiver or a WAL sender keeps the postmaster running.
+/// Tests stopping a server that has written its shutdown checkpoint, but whose postmaster keeps running because of the
+/// archiver or a WAL sender.
 /// </summary>
 public class LingeringShutdownTests
 {

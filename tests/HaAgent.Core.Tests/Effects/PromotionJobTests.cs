@@ -26,7 +26,9 @@ public class PromotionJobTests
         Assert.Equal([StopMode.Immediate], server.Signals);
     }
 
-    /// <summary>Otherwise the new primary could acknowledge commits that no standby has.</summary>
+    /// <summary>
+    /// Without <c>synchronous_standby_names</c>, the new primary could acknowledge commits that no standby has.
+    /// </summary>
     [Fact]
     public async Task DoesNotPromote_WhenSyncStandbyNamesCannotBeSet()
     {

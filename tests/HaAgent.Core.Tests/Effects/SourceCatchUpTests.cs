@@ -6,7 +6,10 @@ using static HaAgent.Core.Server.SourceHostState;
 
 namespace HaAgent.Core.Tests.Effects;
 
-/// <summary>The local server is at <see cref="Given.DefaultLsn"/>, and receives nothing more.</summary>
+/// <summary>
+/// Tests the job that receives the remaining WAL from the source cluster before a standby leader is promoted. The local
+/// server is at <see cref="Given.DefaultLsn"/> and receives no further WAL.
+/// </summary>
 public class SourceCatchUpTests
 {
     private static readonly Upstream Source = new(new("10.9.9.9:5432"), "postgres://10.9.9.9:5432");
@@ -87,6 +90,6 @@ public class SourceCatchUpTests
             var result = await records.ReceiveAsync(Source, CancellationToken.None);
             ended = (result, (int)(time.Now - began).TotalSeconds);
         });
-        return ended!.Value; // a minute is enough
+        return ended!.Value; // The job always ends within the simulated minute.
     }
 }

@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Core.Tests.Effects;
 
-/// <summary>The job runner keeps a standby cluster read-only, whatever the rules decide.</summary>
+/// <summary>Tests that the job runner keeps a standby cluster read-only, whatever the rules decide.</summary>
 public class StandbyClusterJobTests
 {
     public static TheoryData<JobSpec> WritableJobs =>

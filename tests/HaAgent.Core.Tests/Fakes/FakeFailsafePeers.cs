@@ -5,12 +5,18 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Tests.Fakes;
 
-/// <summary>Fake members that respond to failsafe requests. They are unreachable in elections.</summary>
+/// <summary>
+/// Fake members that respond to the failsafe requests that a leader sends during a DCS outage. They do not respond to
+/// election polls.
+/// </summary>
 internal sealed class FakeFailsafePeers(VirtualClock time) : IPeers
 {
     private readonly UnreachablePeers _unreachable = new();
 
-    /// <summary>The duration that each member promises, by name. A member without an entry does not respond.</summary>
+    /// <summary>
+    /// How long each member promises not to become the leader, by member name. A member without an entry does not
+    /// respond.
+    /// </summary>
     public Dictionary<string, TimeSpan> Promises { get; } = [];
 
     /// <summary>The response time of each member.</summary>

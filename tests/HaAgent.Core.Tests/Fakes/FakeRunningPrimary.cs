@@ -94,7 +94,9 @@ internal sealed class FakeRunningPrimary(TimeProvider clock) : IPostgresServer
     public Task<DivergenceFacts> CollectDivergenceFactsAsync(Upstream leader, CancellationToken cancellationToken) =>
         throw Unexpected();
 
-    /// <summary>Produces each survey of the source of a standby cluster.</summary>
+    /// <summary>
+    /// Supplies the results of <see cref="SurveySourceAsync"/>, which queries the source hosts of a standby cluster.
+    /// </summary>
     public Func<SourceSurvey>? Survey { get; init; }
 
     public Task<SourceSurvey> SurveySourceAsync(Upstream source, CancellationToken cancellationToken) =>

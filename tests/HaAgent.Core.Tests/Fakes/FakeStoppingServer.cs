@@ -19,7 +19,8 @@ internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : TimeProvide
     public List<StopMode> Signals { get; } = [];
 
     /// <summary>
-    /// Simulates a standby whose replay PostgreSQL has paused. It accepts a promotion, but never completes it.
+    /// Whether to simulate a standby whose replay PostgreSQL has paused. Such a standby accepts a promotion request,
+    /// but never completes the promotion.
     /// </summary>
     public bool IsStuckStandby { get; init; }
 

@@ -2,7 +2,10 @@ using System.Reflection;
 
 namespace HaAgent.Core.Tests.Fakes;
 
-/// <summary>Replaces methods of the loop's interfaces, for example to simulate a bug in an adapter.</summary>
+/// <summary>
+/// Wraps the interfaces that the HA loop depends on, so that a test can replace their methods, for example to simulate
+/// a bug in an adapter.
+/// </summary>
 internal sealed class FaultInjector
 {
     private readonly Dictionary<string, Func<object?>> _replacements = [];

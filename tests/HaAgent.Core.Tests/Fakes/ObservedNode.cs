@@ -7,10 +7,15 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Tests.Fakes;
 
-/// <summary>A node whose state follows from a series of readings, one second apart.</summary>
+/// <summary>
+/// A test node that updates its state from each simulated reading, as the HA loop does. By default, the readings are
+/// one second apart.
+/// </summary>
 internal sealed class ObservedNode
 {
-    /// <summary>An LSN at the end of a record. <see cref="Given.DefaultLsn"/> is at a page boundary.</summary>
+    /// <summary>
+    /// An LSN at which a WAL record can end, unlike <see cref="Given.DefaultLsn"/>, which is at a page boundary.
+    /// </summary>
     public const ulong Start = 0x5000100;
 
     public ObservedNode(Given given)
@@ -72,7 +77,9 @@ internal sealed class ObservedNode
             )
         );
 
-    /// <summary>Restarts the agent with the node record that it saved.</summary>
+    /// <summary>
+    /// Simulates a restart of the agent. All state is lost, except the node record that the agent saves to disk.
+    /// </summary>
     public ObservedNode RestartAgent(Func<Given, Given> meanwhile) =>
         Observe(given =>
             meanwhile(given).WithState(state => new NodeState().After(new RecordLoaded(state.Data.Record)))

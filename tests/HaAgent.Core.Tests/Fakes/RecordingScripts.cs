@@ -17,7 +17,7 @@ internal sealed class RecordingScripts : IOperatorScripts
         Commands.AddRange(command.IsEmpty ? [] : [string.Join('|', command)]);
     }
 
-    /// <summary>Produces the result of a script that the caller awaits.</summary>
+    /// <summary>Supplies the results of <see cref="RunAsync"/>.</summary>
     public Func<CancellationToken, Task<StepResult>> OnRun { get; set; } =
         _ => Task.FromResult(StepResult.Ok(TimeSpan.Zero));
 

@@ -17,8 +17,8 @@ internal enum NetworkState
 }
 
 /// <summary>
-/// A fake DCS with expiring leases, as seen by one node. After a change of <c>ttl</c>, the next renewal grants a new
-/// lease.
+/// A fake DCS for a single node, with leases that expire in virtual time. After a change of <c>ttl</c>, the next
+/// renewal grants a new lease.
 /// </summary>
 internal sealed class VirtualDcs(NodeName self, VirtualClock time) : IDcs
 {

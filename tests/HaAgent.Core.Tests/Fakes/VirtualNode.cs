@@ -20,7 +20,7 @@ internal sealed class VirtualNode : IDisposable
     /// <summary>Creates the node without starting it.</summary>
     /// <param name="config">The dynamic configuration, both in the DCS and as known to the agent at startup.</param>
     /// <param name="inheritedTimeLeft">
-    /// The time until the deadline inherited from a previous agent; null for none.
+    /// The time left until a previous agent's lease guard deadline; null if there is no such deadline.
     /// </param>
     public VirtualNode(string config, TimeSpan? inheritedTimeLeft = null)
     {

@@ -90,11 +90,11 @@ public class CallbackPlannerTests
     public void ReportsDemotion_WhenPrimaryCrashedAndLockIsLost()
     {
         Assert.Equal("on_role_change demoted", GetCallback(Given.Stopped(), Primary));
-        // the server may restart in a moment
+        // This node still holds the lock or is starting the server, so no demotion is reported.
         Assert.Null(GetCallback(Given.Stopped().WithLease(TimeSpan.Zero), Primary));
         Assert.Null(GetCallback(Given.Stopped().WithJob(new JobSpec.StartReplica(null, TimeSpan.Zero, "")), Primary));
 
-        // Fencing is reported as a stop when it has finished.
+        // Fencing is reported as a stop, but only after it has finished.
         Assert.Null(GetCallback(Given.Stopped().WithState(s => s.With(new() { IsBeingFenced = true })), Primary));
         Assert.Null(GetCallback(Given.Stopped(), Replica));
         Assert.Null(GetCallback(Given.Stopped().Paused(), Primary));
@@ -109,7 +109,7 @@ public class CallbackPlannerTests
         static Given AfterGuardFired(Given given) => given.WithGuard(g => g with { FiredBeforeStartup = true });
         Assert.Equal("on_role_change demoted", GetCallback(AfterGuardFired(Given.Stopped()), null));
         Assert.Equal("on_role_change replica", GetCallback(AfterGuardFired(Given.Replica()), null));
-        // the node won the lock again
+        // This node has acquired the lock again.
         Assert.Equal("on_start primary", GetCallback(AfterGuardFired(Given.Primary()), null));
         Assert.Null(GetCallback(AfterGuardFired(Given.Stopped()), new(PostgresRole.Demoted, 0)));
     }
@@ -129,7 +129,7 @@ public class CallbackPlannerTests
         Assert.Equal("on_restart primary", GetCallback(Given.Primary(), reported));
         Assert.Equal("on_role_change replica", GetCallback(Given.Replica(), reported)); // the lease was lost meanwhile
 
-        // A failed restart is reported as a stop, and later a start.
+        // A failed restart is reported as a stop, and the next start as on_start.
         Assert.Equal(
             "on_stop primary",
             GetCallback(Given.Stopped().WithState(s => s.With(new() { StoppedByAgent = true })), reported)

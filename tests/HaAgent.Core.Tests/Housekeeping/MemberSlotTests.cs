@@ -9,7 +9,10 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Tests.Housekeeping;
 
-/// <summary>Member slots retain WAL for every member that may need it, and no more than that.</summary>
+/// <summary>
+/// Tests member slots, the physical replication slots that each node keeps for the other members. They must retain the
+/// WAL that a member may need, and no more.
+/// </summary>
 public class MemberSlotTests
 {
     private static readonly Lsn Old = new(0x3000000);
@@ -29,7 +32,8 @@ public class MemberSlotTests
         );
 
     /// <summary>
-    /// Under constant writes the leader is always ahead, so waiting for its position would never advance the slot.
+    /// Under constant writes, the leader's LSN is always ahead. If the replica waited to reach that LSN, the slot would
+    /// never advance.
     /// </summary>
     [Fact]
     public void AdvancesSlotsOnlyUpToReplayLsn() =>
@@ -116,7 +120,9 @@ public class MemberSlotTests
         Assert.Equal([new SlotChange.Drop("gone")], Changes(Given.Replica(), [.. present, Slot("gone")]));
     }
 
-    /// <summary>Only the leader maintains the list. A former leader's copy would never be updated.</summary>
+    /// <summary>
+    /// Only the leader maintains the list of retained slots. A former leader's list would never be updated.
+    /// </summary>
     [Fact]
     public void ForgetsRetainedSlots_OnFormerLeader()
     {
@@ -207,7 +213,7 @@ public class MemberSlotTests
             )
         );
 
-        // Only the leader is cut off. This node can read the DCS, but the positions there are stale.
+        // Only the leader is cut off from the DCS. This node can read /status, but the positions there are stale.
         var promise = new FailsafePromise(new("a"), Given.Now, Given.Now + TimeSpan.FromSeconds(20));
         var witness = Given
             .Replica()
@@ -249,7 +255,7 @@ public class MemberSlotTests
             }
         );
 
-    /// <summary>Member c streams from b.</summary>
+    /// <summary>Makes the member <c>c</c> stream from <c>b</c>.</summary>
     private static Given Cascading(Given given) =>
         given.WithCluster(c =>
             c with

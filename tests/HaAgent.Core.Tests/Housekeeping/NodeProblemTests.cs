@@ -7,6 +7,9 @@ using HaAgent.Core.Status;
 
 namespace HaAgent.Core.Tests.Housekeeping;
 
+/// <summary>
+/// Tests the problems that a node publishes in its member record, and the repair state and backoff behind them.
+/// </summary>
 public class NodeProblemTests
 {
     private static readonly JobSpec.BaseBackup Copy = new(new(new("a"), "postgres://a"), IsSourceLeader: true);
@@ -174,7 +177,9 @@ public class NodeProblemTests
     private static NodeView Failing(int count, int afterSeconds = 3600) =>
         FailingAfter(Enumerable.Repeat(afterSeconds, count));
 
-    /// <summary>Returns the view after failed attempts with the given durations.</summary>
+    /// <summary>
+    /// Returns the view after failed attempts to create the replica. Each number is the duration of one attempt.
+    /// </summary>
     private static NodeView FailingAfter(IEnumerable<int> seconds)
     {
         var loopWait = Given.EmptyDirectory().Build().Settings.LoopWait;

@@ -7,7 +7,7 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Tests.Housekeeping;
 
-/// <summary>The slots in the <c>slots</c> setting must exist whichever member is the leader.</summary>
+/// <summary>Tests the slots of the <c>slots</c> setting, which must exist whichever member is the leader.</summary>
 public class PermanentSlotTests
 {
     private static readonly Lsn Old = new(0x3000000);
@@ -132,7 +132,7 @@ public class PermanentSlotTests
             Changes(noFailover, Physical("backup"), Logical("cdc"))
         );
 
-        // A primary whose tags were changed still has its subscribers.
+        // A primary keeps its slots even with the tag, because it still has subscribers.
         var primary = WithPermanentSlots(Given.Primary()).WithTags(t => t with { NoFailover = true });
         Assert.DoesNotContain(Changes(primary, Physical("backup"), Logical("cdc")), change =>
             change is SlotChange.Drop { Name: "backup" or "cdc" }
@@ -189,7 +189,7 @@ public class PermanentSlotTests
         );
         Assert.Empty(Logical(WithPermanentSlots(Given.Primary()), synced));
 
-        // A slot left from the server's time as primary blocks PostgreSQL's slot synchronization.
+        // A slot that was created while this server was the primary blocks PostgreSQL's slot synchronization.
         Assert.Contains(
             new SlotChange.Drop("cdc"),
             Changes(Given.Replica(), synced with { BlocksSynchronization = true })
@@ -247,6 +247,7 @@ public class PermanentSlotTests
         return SlotsTask.GetChanges(view, (SqlReading.Answered)view.Postgres.Sql, view.Cluster!);
     }
 
+    /// <summary>Returns the changes that are planned for the logical slots.</summary>
     private static IEnumerable<SlotChange> Logical(Given given, params SlotReading[] present)
     {
         NodeView view = given.Copy().WithSlots(present);

@@ -41,7 +41,8 @@ public class RunningServerConfigurationTests
     }
 
     /// <summary>
-    /// In the second of two consecutive switchovers, the candidate has only just started and must still catch up.
+    /// In the second of two consecutive switchovers, the candidate has only just started. It needs an upstream server
+    /// to catch up.
     /// </summary>
     [Fact]
     public void SetsUpstream_ForCandidateThatHasJustStarted()
@@ -73,7 +74,10 @@ public class RunningServerConfigurationTests
         );
     }
 
-    /// <summary>The member's session is renewed in the same housekeeping round as the configuration.</summary>
+    /// <summary>
+    /// The member's DCS session is renewed in the same round of housekeeping tasks that applies the configuration. A
+    /// task that hangs must not let the session expire.
+    /// </summary>
     [Fact]
     public void RenewsSession_WhenApplyingConfigurationHangs()
     {

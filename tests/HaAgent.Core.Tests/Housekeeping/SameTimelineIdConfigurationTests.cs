@@ -5,8 +5,9 @@ using HaAgent.Core.Server;
 namespace HaAgent.Core.Tests.Housekeeping;
 
 /// <summary>
-/// A replica and its leader have the same timeline ID, but may have different timelines. Streaming would overwrite the
-/// WAL that is needed to detect that.
+/// Tests the configuration of a replica whose timeline has the same ID as the leader's, but may have a different
+/// history (a timeline collision). Streaming would overwrite the WAL that the divergence check needs to detect a
+/// collision.
 /// </summary>
 public class SameTimelineIdConfigurationTests
 {
@@ -17,7 +18,10 @@ public class SameTimelineIdConfigurationTests
         Assert.Equal("a", GetUpstreamName(Replica().WithState(s => s.With(new() { Rewind = RewindState.Idle }))));
     }
 
-    /// <summary>The leader may reject the login permanently, and most replicas have not diverged.</summary>
+    /// <summary>
+    /// The check may never succeed, for example if the leader rejects the login. Most replicas have not diverged, so
+    /// the replica streams anyway.
+    /// </summary>
     [Fact]
     public void FollowsLeader_WhenDivergenceCheckFailed() =>
         Assert.Equal("a", GetUpstreamName(Replica().WithState(s => s.With(new() { RepairFailedAt = Given.Now }))));

@@ -9,7 +9,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace HaAgent.Core.Tests.Housekeeping;
 
 /// <summary>
-/// The session keeps a replica's member key alive, which the replica needs to take part in elections.
+/// Tests the renewal of a replica's DCS session (its lease in etcd). The session keeps the member key alive, and a
+/// replica without a member key cannot take part in elections.
 /// </summary>
 public class SessionRenewalTests
 {

@@ -7,7 +7,9 @@ using static HaAgent.Core.Tests.Decisions.Examples.LogicalSlotExamples;
 
 namespace HaAgent.Core.Tests.Housekeeping;
 
-/// <summary>Tests which copies of logical slots count as usable, and which slots count as lost.</summary>
+/// <summary>
+/// Tests which of a replica's copies of logical slots count as usable after a promotion, and which slots count as lost.
+/// </summary>
 public class SlotCopiesTests
 {
     private const int Pid = 4711;

@@ -4,7 +4,9 @@ using HaAgent.Core.Server;
 namespace HaAgent.Core.Tests.Housekeeping;
 
 /// <summary>
-/// A copy of a logical slot is safe if the replica has all catalog rows needed to decode from its position.
+/// Tests the verification of a replica's copies of logical slots. A copy is safe if the replica has all catalog rows
+/// needed to decode from the copy's position. "Feedback" is the <c>catalog_xmin</c> that <c>hot_standby_feedback</c>
+/// reports to the primary.
 /// </summary>
 public class SlotCopyVerifierTests
 {
@@ -30,7 +32,9 @@ public class SlotCopyVerifierTests
         Assert.Equal("", _verifier.ResetAfterPromotion());
     }
 
-    /// <summary>The reference is the <c>catalog_xmin</c> of the primary's slot at the first comparison.</summary>
+    /// <summary>
+    /// The feedback is compared with the <c>catalog_xmin</c> that the primary's slot had at the first comparison.
+    /// </summary>
     [Fact]
     public void DoesNotVerify_WhileFeedbackIsOlderThanPrimarySlot()
     {

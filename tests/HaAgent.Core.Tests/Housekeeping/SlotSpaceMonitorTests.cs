@@ -4,7 +4,8 @@ using HaAgent.Core.Server;
 namespace HaAgent.Core.Tests.Housekeeping;
 
 /// <summary>
-/// PostgreSQL stops when the WAL disk is full, so the operator must be warned about a growing slot in time.
+/// Tests the warning about a slot that retains too much WAL. The warning must come in time, because PostgreSQL stops
+/// when the WAL disk is full.
 /// </summary>
 public class SlotSpaceMonitorTests
 {

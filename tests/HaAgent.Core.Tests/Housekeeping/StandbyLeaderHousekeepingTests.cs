@@ -8,7 +8,10 @@ using HaAgent.Core.Status;
 
 namespace HaAgent.Core.Tests.Housekeeping;
 
-/// <summary>A standby leader runs in recovery, and is the source of WAL for the other members.</summary>
+/// <summary>
+/// Tests the housekeeping tasks of a standby leader, which runs in recovery and is the source of WAL for the other
+/// members.
+/// </summary>
 public class StandbyLeaderHousekeepingTests
 {
     [Fact]
@@ -41,8 +44,8 @@ public class StandbyLeaderHousekeepingTests
     }
 
     /// <summary>
-    /// After a later promotion, a stale <c>/sync</c> would restrict elections to members that have no more WAL than the
-    /// others.
+    /// After the standby cluster is promoted, a stale <c>/sync</c> would restrict elections to the members that it
+    /// lists, although they have no more WAL than the others.
     /// </summary>
     [Fact]
     public void DeletesSyncKey()

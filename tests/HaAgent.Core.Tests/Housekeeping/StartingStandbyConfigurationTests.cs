@@ -5,8 +5,8 @@ using HaAgent.Core.Server;
 namespace HaAgent.Core.Tests.Housekeeping;
 
 /// <summary>
-/// A standby may have been started without an upstream server, and may need the leader's WAL before it accepts
-/// connections.
+/// Tests the configuration of a standby that is still starting up. The standby may have been started without an
+/// upstream server, and may need the leader's WAL before it can accept connections.
 /// </summary>
 public class StartingStandbyConfigurationTests
 {
@@ -140,7 +140,10 @@ public class StartingStandbyConfigurationTests
         );
     }
 
-    /// <summary>The upstream server that the start job was given may have failed since.</summary>
+    /// <summary>
+    /// The upstream server may have failed after the start job began, so the configuration cannot wait for the job to
+    /// end.
+    /// </summary>
     [Fact]
     public void Applies_WhileStartJobIsWaiting() =>
         Assert.NotNull(Due(Starting().WithJob(new JobSpec.StartReplica(null, default, ""))));

@@ -26,7 +26,7 @@ public sealed class SyncWarningsTests : IDisposable
         Assert.Empty(_log.WithEventId(TooFew));
         UpdateForOneTtl(Leader(wanted: 3));
 
-        // The member keys expire during a DCS outage.
+        // The member keys expire during a DCS outage, which must not cause another warning.
         Update(Leader(wanted: 3).WithDcsUnavailable(), Without(Leader(wanted: 3), "b", "c"));
         Assert.StartsWith("synchronous_node_count is 3, but only 2", _warnings.Shortfall, StringComparison.Ordinal);
         UpdateForOneTtl(Leader(wanted: 3));

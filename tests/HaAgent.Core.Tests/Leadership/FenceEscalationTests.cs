@@ -6,7 +6,10 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Core.Tests.Leadership;
 
-/// <summary>Tests the escalation logic. The end-to-end tests cover its effect on real servers.</summary>
+/// <summary>
+/// Tests fence escalation, which stops a primary with a fast shutdown, then an immediate shutdown, then SIGKILL. The
+/// end-to-end tests cover the effect on real servers.
+/// </summary>
 public class FenceEscalationTests
 {
     [Fact]

@@ -5,6 +5,10 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Tests.Leadership;
 
+/// <summary>
+/// Tests the commands that the agent sends to the lease guard, a separate process that stops the primary if the lease
+/// is not renewed in time.
+/// </summary>
 public class GuardOrderTests
 {
     [Fact]

@@ -3,7 +3,10 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Tests.Leadership;
 
-/// <summary>Tests the conditions of docs/safety.md with sample constants. HaAgent.Tests checks the real ones.</summary>
+/// <summary>
+/// Tests the check of the timing conditions in docs/safety.md, using sample constants. The project HaAgent.Tests runs
+/// the check with the real constants.
+/// </summary>
 public class SafetyProofTests
 {
     private static readonly SafetyConstants Constants = new()
@@ -16,7 +19,10 @@ public class SafetyProofTests
 
     private static readonly Timing Shortest = TimingLimits.Minimums;
 
-    /// <summary>Changes that break the proof for the shortest timing, by the name that the error must report.</summary>
+    /// <summary>
+    /// Changes to the constants that break the proof for the shortest timing settings. The key is the name that the
+    /// error must report.
+    /// </summary>
     private static readonly Dictionary<string, Func<SafetyConstants, SafetyConstants>[]> Edits = new()
     {
         [nameof(LeaseTimes)] =
@@ -39,7 +45,7 @@ public class SafetyProofTests
                             GuardAt = sent + length,
                         },
                 },
-            // The lease is counted from after the request was sent.
+            // The lease is counted from 1 ms after the request was sent.
             c => c with { ComputeLeaseTimes = (sent, length) => LeaseTimes.From(sent + Ms(1), length) },
         ],
         [nameof(LeaseTimes.ClockRateError)] =

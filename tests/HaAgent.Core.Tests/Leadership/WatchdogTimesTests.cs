@@ -34,12 +34,13 @@ public class WatchdogTimesTests
 
             reset = at + TimeSpan.FromSeconds(seconds);
 
-            // In the worst case, the kernel sends a last keepalive just before the agent's next one.
+            // In the worst case, the agent is killed just before its next keepalive, and the kernel then sends one
+            // more.
             var resetAfterKill = reset + HalfASecond;
             Assert.True(resetAfterKill <= leaseEnd, $"keepalive at {at} with a timeout of {seconds} s");
         }
 
-        // A running agent needs this time to shut PostgreSQL down.
+        // The reset must not come too early, because a running agent needs time to shut PostgreSQL down.
         Assert.True(reset >= leaseEnd - TimeSpan.FromSeconds(2), $"the host is reset too early, at {reset}");
     }
 

@@ -4,7 +4,10 @@ using HaAgent.Core.Tests.Fakes;
 
 namespace HaAgent.Core.Tests.Loop;
 
-/// <summary>Runs the HA loop as a primary in <c>failsafe_mode</c> during a DCS outage.</summary>
+/// <summary>
+/// Runs the HA loop as a primary in <c>failsafe_mode</c> during a DCS outage. The primary keeps running as long as
+/// every member acknowledges its requests, and thereby promises not to become the leader.
+/// </summary>
 public class FailsafeLeaderTests
 {
     private static readonly TimeSpan Ttl = TimeSpan.FromSeconds(30);
@@ -37,7 +40,7 @@ public class FailsafeLeaderTests
     {
         using var node = Leader();
         node.Members.Promises["b"] = Ttl;
-        // as without failsafe mode
+        // The primary is fenced at the same time as without failsafe mode.
         Assert.InRange(MeasureTimeToFence(node), TimeSpan.FromSeconds(20), TimeSpan.FromSeconds(24));
         Assert.True(node.Members.Requests.Count > 1, "the failsafe request was not retried");
     }
@@ -137,8 +140,8 @@ public class FailsafeLeaderTests
     }
 
     /// <summary>
-    /// All member keys expired during the outage. If this leader failed now, a successor would still have to be on the
-    /// list.
+    /// Member keys expire during an outage, so a missing key does not mean that the member has left. If the leader
+    /// failed now, only a member listed in <c>/failsafe</c> could succeed it.
     /// </summary>
     [Fact]
     public void KeepsMembersListed_RightAfterOutage()
@@ -162,7 +165,9 @@ public class FailsafeLeaderTests
         return node;
     }
 
-    /// <summary>Returns a leader that has just lost the DCS and whose members acknowledge its requests.</summary>
+    /// <summary>
+    /// Returns a leader that has just been cut off from the DCS. The other members acknowledge its failsafe requests.
+    /// </summary>
     private static VirtualNode LeaderWithoutDcs()
     {
         var node = Leader();

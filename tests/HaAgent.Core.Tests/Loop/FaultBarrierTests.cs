@@ -14,6 +14,10 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Core.Tests.Loop;
 
+/// <summary>
+/// Tests the fault barrier, which keeps an unexpected exception from stopping a healthy primary unless the lease or
+/// fencing depends on the failed code.
+/// </summary>
 public class FaultBarrierTests
 {
     private const int InternalError = 1030;

@@ -10,6 +10,7 @@ using HaAgent.Core.Status;
 
 namespace HaAgent.Core.Tests.Loop;
 
+/// <summary>Tests the measurement of the phases of a leader change, on the old and on the new leader.</summary>
 public class HandoverMeterTests
 {
     private static readonly Decision Wait = new Decision.Wait(new(ReasonId.Leading));

@@ -4,7 +4,10 @@ namespace HaAgent.Core.Tests.Loop;
 
 public class LeaseRenewalGuardTests
 {
-    /// <summary>The next decision may be delayed, and the guard must not fire on a lease that was renewed.</summary>
+    /// <summary>
+    /// A renewal must extend the lease guard's deadline at once. The loop's next decision may be delayed, and the guard
+    /// must not fire on a lease that was renewed.
+    /// </summary>
     [Fact]
     public void ExtendsGuardDeadlineBeforeNextDecision()
     {

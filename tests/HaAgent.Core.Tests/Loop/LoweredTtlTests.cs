@@ -3,8 +3,8 @@ using HaAgent.Core.Tests.Fakes;
 namespace HaAgent.Core.Tests.Loop;
 
 /// <summary>
-/// Lowering <c>ttl</c> moves the leader key to a shorter lease. The agent must fence in time even if it never gets the
-/// response.
+/// Tests lowering <c>ttl</c>, which moves the leader key to a shorter lease. The agent must fence the primary before
+/// that lease ends, even if the DCS's response is lost.
 /// </summary>
 public class LoweredTtlTests
 {
@@ -39,8 +39,9 @@ public class LoweredTtlTests
         );
     }
 
+    /// <summary>The agent may freeze at any point, including right after it has sent the request.</summary>
     [Fact]
-    public void ArmsGuardBeforeKeyCanMove() // the agent may freeze at any point
+    public void ArmsGuardBeforeKeyCanMove()
     {
         using var node = new VirtualNode(Long).Started();
 

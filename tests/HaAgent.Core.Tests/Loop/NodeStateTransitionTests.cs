@@ -38,7 +38,8 @@ public class NodeStateTransitionTests
     }
 
     /// <summary>
-    /// If this node deleted another node's key as its own, a third node could bootstrap a second cluster.
+    /// If this node mistook another node's initialize key for its own and deleted it, a third node could bootstrap a
+    /// second cluster.
     /// </summary>
     [Theory]
     [InlineData("", 7, true)]

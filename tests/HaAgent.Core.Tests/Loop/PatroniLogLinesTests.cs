@@ -8,6 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Tests.Loop;
 
+/// <summary>Tests the log lines that have the same text as Patroni's, because monitoring tools match them.</summary>
 public class PatroniLogLinesTests
 {
     private static readonly Decision Wait = new Decision.Wait(new(ReasonId.Leading));
@@ -20,7 +21,8 @@ public class PatroniLogLinesTests
     [Fact]
     public void LogsEachDcsOutageOnce()
     {
-        _patroniLog.Write(Given.Primary().WithDcsUnavailable(), Wait); // not logged before the first contact
+        // not logged before the first contact with the DCS
+        _patroniLog.Write(Given.Primary().WithDcsUnavailable(), Wait);
         Assert.Empty(_lines.All);
         var joined = Given.Primary().WithState(s => s.With(new() { HasJoined = true }));
         foreach (

@@ -15,7 +15,7 @@ public class RestartedAgentTests
     private static readonly TimeProvider Clock = TimeProvider.System;
     private static readonly TimeSpan Short = TimeSpan.FromSeconds(1);
 
-    /// <summary>A timeout so long that a fence which waited for it would not happen during the test.</summary>
+    /// <summary>A timeout that is much longer than any test, so it cannot be the cause of a fence.</summary>
     private static readonly TimeSpan Long = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan DefaultTimeLimit = TimeSpan.FromMinutes(1);
 

@@ -4,7 +4,10 @@ using HaAgent.Core.Tests.Fakes;
 
 namespace HaAgent.Core.Tests.Loop;
 
-/// <summary>Runs the HA loop in virtual time as the leader of a cluster configured with short timing.</summary>
+/// <summary>
+/// Runs the HA loop in virtual time as the leader of a cluster that is configured with short timing: a <c>ttl</c>,
+/// <c>loop_wait</c> or <c>retry_timeout</c> below Patroni's minimums.
+/// </summary>
 public class ShortTimingLoopTests
 {
     private const string Config = """{"ttl":5,"loop_wait":1,"retry_timeout":1}""";

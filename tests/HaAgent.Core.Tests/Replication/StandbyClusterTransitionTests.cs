@@ -5,11 +5,15 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Tests.Replication;
 
+/// <summary>
+/// Tests turning a cluster into a standby cluster and back. The source is the remote primary that a standby cluster
+/// streams from.
+/// </summary>
 public class StandbyClusterTransitionTests
 {
     /// <summary>
-    /// Otherwise a member without some acknowledged commits could become leader, and be promoted if the operator
-    /// cancels the transition.
+    /// The cluster has just been turned into a standby cluster. If elections ignored <c>/sync</c>, a member that lacks
+    /// acknowledged commits could become the leader, and would be promoted if the operator reverted the change.
     /// </summary>
     [Fact]
     public void ElectsOnlySyncStandby_UntilSyncKeyIsDeleted()
@@ -24,7 +28,10 @@ public class StandbyClusterTransitionTests
         Assert.False(SyncElection.MayLackCommits(view.WithCluster(c => c with { Sync = Core.Cluster.SyncState.Off })));
     }
 
-    /// <summary>The last leader was rewound, but its position is still in <c>/status</c>.</summary>
+    /// <summary>
+    /// The last leader was rewound, but its old LSN is still in <c>/status</c>. That LSN must not make the replicas
+    /// ineligible.
+    /// </summary>
     [Fact]
     public void IgnoresLagBehindLastLeader()
     {
@@ -77,7 +84,7 @@ public class StandbyClusterTransitionTests
                 )
                 .FormerRemote
         );
-        // another member is the primary
+        // Another member is already the primary, so this node need not receive the remaining WAL.
         Assert.Null(StateAfter.Readings(Given.Replica().WithState(_ => promoting)).FormerRemote);
     }
 
@@ -93,11 +100,14 @@ public class StandbyClusterTransitionTests
                 .FormerRemote
         );
 
-        // Member c may fail before its promotion.
+        // The new leader c may fail before its promotion, so this node must still remember the source.
         Assert.NotNull(StateAfter.Readings(Given.Replica().WithLeader("c").WithState(_ => promoting)).FormerRemote);
     }
 
-    /// <summary>The source's address may have pointed to an old primary for a while.</summary>
+    /// <summary>
+    /// The source's address may have pointed to an old primary for a while, so an earlier check may have found a
+    /// divergence that no longer exists.
+    /// </summary>
     [Fact]
     public void RechecksDivergedMember_WhenWalArrives()
     {

@@ -6,6 +6,10 @@ using HaAgent.Core.Tests.Fakes;
 
 namespace HaAgent.Core.Tests.Replication;
 
+/// <summary>
+/// Tests when the primary stops trusting a synchronous standby. PostgreSQL identifies such a standby only by its
+/// <c>application_name</c>, which any replication client can choose.
+/// </summary>
 public class StandbyTrustTests
 {
     private static readonly WalSender Member = new(

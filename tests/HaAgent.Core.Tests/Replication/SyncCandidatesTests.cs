@@ -6,7 +6,7 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Tests.Replication;
 
-/// <summary>In these tests, primary <c>a</c> chooses between standbys <c>b</c> and <c>c</c>.</summary>
+/// <summary>Tests how the primary <c>a</c> chooses its synchronous standbys from <c>b</c> and <c>c</c>.</summary>
 public class SyncCandidatesTests
 {
     private static readonly SyncSettings One = new(SyncMode.On, IsStrict: false, NodeCount: 1, MaximumLag: null);

@@ -5,7 +5,8 @@ using HaAgent.Core.Replication;
 namespace HaAgent.Core.Tests.Replication;
 
 /// <summary>
-/// Explores every state of a primary with up to four standbys: commits, standbys that come and go, changes of settings,
+/// Model-checks the plan that updates <c>/sync</c> and <c>synchronous_standby_names</c>. The tests explore every state
+/// that a primary with up to four standbys can reach through commits, standbys that come and go, changes of settings,
 /// and failovers. In each state, every electable member must have every acknowledged commit.
 /// </summary>
 /// <remarks>
@@ -16,6 +17,8 @@ public class SyncPlanModelTests(ITestOutputHelper output)
     private const int MaxSteps = 8;
 
     /// <summary>One state of the model.</summary>
+    /// <param name="Election">The content of <c>/sync</c>.</param>
+    /// <param name="Commit">The content of <c>synchronous_standby_names</c>, called the commit quorum.</param>
     /// <param name="Holders">The standbys that have the tracked commit.</param>
     /// <param name="IsOlder">Whether the tracked commit predates the current commit quorum.</param>
     private readonly record struct SyncModelState(
@@ -199,7 +202,8 @@ public class SyncPlanModelTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// Returns the states in which a commit is acknowledged while only some processes have reloaded the parameter.
+    /// Returns the states in which a commit is acknowledged while only some PostgreSQL processes have reloaded
+    /// <c>synchronous_standby_names</c>.
     /// </summary>
     private static IEnumerable<SyncModelState> CommitsDuring(SyncModelState before, SyncModelState after, int others)
     {

@@ -8,14 +8,20 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Tests.Replication;
 
-/// <summary>Feeds readings to node <c>a</c> of a synchronous cluster and reports the next step that it plans.</summary>
+/// <summary>
+/// Feeds readings to node <c>a</c> of a synchronous cluster, and returns the next change that the node plans to
+/// <c>/sync</c> or <c>synchronous_standby_names</c>.
+/// </summary>
 internal sealed class SynchronousNode
 {
     private static readonly TimeSpan ProbeInterval = TimeSpan.FromMilliseconds(150);
 
     private NodeView _view;
 
-    /// <summary>Creates the node. Each later probe advances the time by more than a reload needs.</summary>
+    /// <summary>
+    /// Creates the node. Each later probe advances the clock by more than the time that the agent allows for a
+    /// configuration reload.
+    /// </summary>
     public SynchronousNode(SyncSettings settings, bool isPrimary = true)
     {
         _view = (isPrimary ? Given.Primary() : Given.Replica("a").WithLeader("b")).WithLease(TimeSpan.Zero).Build();
@@ -45,7 +51,7 @@ internal sealed class SynchronousNode
     public string Probe(string names, params (string Name, ulong Behind)[] standbys) =>
         Probe(names, isCheckpointerIdle: true, standbys);
 
-    /// <inheritdoc cref="Sees(string, (string, ulong)[])"/>
+    /// <summary>Applies a new probe with the given checkpointer state, and describes the next planned step.</summary>
     public string Probe(string names, bool isCheckpointerIdle, params (string Name, ulong Behind)[] standbys)
     {
         if (_view.State.Replication.NamesWritten is null || names != _view.Sql()!.SynchronousStandbyNames)
@@ -92,7 +98,9 @@ internal sealed class SynchronousNode
         _view = Given.From(_view).WithLease(TimeSpan.Zero).Build();
     }
 
-    /// <summary>Records that the agent has written the parameter. The server may not have reloaded it yet.</summary>
+    /// <summary>
+    /// Records that the agent has written <c>synchronous_standby_names</c>. The server may not have reloaded it yet.
+    /// </summary>
     public void WriteNames(string names) =>
         Apply(new SyncStepStarted(Overwrites: null, names)).Apply(new SyncStepEnded(IsWritten: false, _view.At));
 

@@ -6,7 +6,8 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Core.Tests.Replication;
 
 /// <summary>
-/// Each call to <c>Probe</c> gives the primary a new reading and returns the next step that it plans.
+/// Tests the order in which a primary changes <c>synchronous_standby_names</c> and <c>/sync</c>. Each call to
+/// <c>Probe</c> gives the primary a new reading and returns the next planned change.
 /// </summary>
 public class SynchronousPrimaryTests
 {
@@ -33,7 +34,9 @@ public class SynchronousPrimaryTests
         Assert.Equal("/sync 0 of [b]", node.Probe("b", ("b", 0)));
     }
 
-    /// <summary>Commits do not wait for standbys until the checkpointer has reloaded the parameter.</summary>
+    /// <summary>
+    /// Commits do not wait for standbys until the checkpointer has reloaded <c>synchronous_standby_names</c>.
+    /// </summary>
     [Fact]
     public void WaitsUntilCheckpointerHasReloaded()
     {
@@ -55,7 +58,7 @@ public class SynchronousPrimaryTests
         Assert.Equal("/sync 0 of [b]", node.Probe("b", ("b", 0)));
         node.WithSyncKey(2, "a", 0, "b");
 
-        // Commits already wait, so later changes do not depend on the checkpointer.
+        // Commits already wait for a standby, so later changes do not depend on the checkpointer.
         Assert.Equal("/sync 0 of []", node.Probe("b", isCheckpointerIdle: false, ("c", 0)));
         node.WithSyncKey(3, "a");
         Assert.Equal("names 'c'", node.Probe("b", isCheckpointerIdle: false, ("c", 0)));
@@ -114,7 +117,8 @@ public class SynchronousPrimaryTests
     }
 
     /// <summary>
-    /// After an external edit, the first step is the one that is always safe: only this node may be leader.
+    /// After an external edit, the first step is to remove all standbys from <c>/sync</c>. That is always safe, because
+    /// only this node can then be elected.
     /// </summary>
     [Theory]
     [InlineData("a", 0, "b", "c")]
@@ -140,7 +144,10 @@ public class SynchronousPrimaryTests
         Assert.Equal("nothing", node.WithSyncKey(2, "a", 0, "b").Probe("b", ("b", 0)));
     }
 
-    /// <summary>A postmaster that hangs applies the written value when it resumes.</summary>
+    /// <summary>
+    /// A hung postmaster applies the written value when it resumes, so the agent cannot rely on the old value in the
+    /// meantime.
+    /// </summary>
     [Fact]
     public void WaitsUntilWrittenNamesAreInEffect()
     {

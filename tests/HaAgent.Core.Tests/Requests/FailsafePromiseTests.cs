@@ -14,7 +14,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace HaAgent.Core.Tests.Requests;
 
 /// <summary>
-/// Tests when a node makes a failsafe promise, and what the promise forbids. See docs/adr/0022-failsafe-mode.md.
+/// Tests when a node makes a failsafe promise, and what the promise forbids. With this promise, a node assures a leader
+/// that has lost the DCS that it will not become the leader for a while. See docs/adr/0022-failsafe-mode.md.
 /// </summary>
 public class FailsafePromiseTests
 {
@@ -176,7 +177,8 @@ public class FailsafePromiseTests
         var view = withLeader.Copy().WithState(_ => state).WithLeaderLost();
         Assert.True(StateAfter.Readings(view).Failsafe.IsUnlisted);
 
-        // The leader may not know that the mode was turned off, and the DCS may have lost the list.
+        // The member stays ineligible if the mode is turned off, because the leader may not know about that change. The
+        // same applies if the DCS loses /failsafe.
         Assert.True(
             StateAfter.Readings(view.Copy().WithSettings(s => s with { Failsafe = false })).Failsafe.IsUnlisted
         );

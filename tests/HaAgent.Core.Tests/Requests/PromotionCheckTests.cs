@@ -5,6 +5,10 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Tests.Requests;
 
+/// <summary>
+/// Tests the admission of <c>POST /check-promotion</c>, which checks whether a standby leader has received every commit
+/// of its source cluster.
+/// </summary>
 public class PromotionCheckTests
 {
     [Fact]

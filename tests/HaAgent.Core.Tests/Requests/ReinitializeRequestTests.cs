@@ -84,8 +84,8 @@ public class ReinitializeRequestTests
             .AssertDecision<Decision.Wait>(ReasonId.Following);
 
     /// <summary>
-    /// During a pause, a server of another cluster may keep running. Its data would never be removed, so it must not be
-    /// stopped either.
+    /// During a pause, a server with another cluster's data may keep running. The agent never removes such data, so it
+    /// must not stop the server for a reinitialization either.
     /// </summary>
     [Fact]
     public void IsRejected_WhenDataBelongsToAnotherCluster() =>

@@ -140,7 +140,8 @@ public class SwitchoverRequestTests
         AssertRejected("manual failover already in progress", RequestSwitchover("a", "b").WithFailoverRequest("", "c"));
 
     /// <summary>
-    /// During a pause, the request stays in the DCS until its candidate is primary, and the script may hang.
+    /// During a pause, a failover request stays in the DCS until its candidate is the primary. The candidate's
+    /// <c>pre_promote</c> script may hang, so the operator must be able to replace the request.
     /// </summary>
     [Fact]
     public void ReplacesRequest_WhilePrePromoteScriptRuns() =>

@@ -10,6 +10,11 @@ using static HaAgent.Core.Tests.Fakes.ObservedNode;
 
 namespace HaAgent.Core.Tests.Server;
 
+/// <summary>
+/// Tests how a node detects that its data directory was replaced or restored. The data is "behind" if it has less WAL
+/// than the node is known to have had, and "unverified" if the node's entry in <c>/sync</c> may refer to an earlier
+/// directory.
+/// </summary>
 public class DataEvidenceTests
 {
     [Fact]

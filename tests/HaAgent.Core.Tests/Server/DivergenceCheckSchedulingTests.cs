@@ -6,7 +6,8 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Core.Tests.Server;
 
 /// <summary>
-/// A replica on a different timeline than its leader runs one divergence check per leader and timeline.
+/// Tests when a replica schedules a divergence check, which compares its WAL history with the leader's. A replica on a
+/// different timeline than the leader runs one check per leader and timeline.
 /// </summary>
 public class DivergenceCheckSchedulingTests
 {
@@ -131,8 +132,8 @@ public class DivergenceCheckSchedulingTests
         );
 
     /// <summary>
-    /// The rewind may have failed for a reason other than divergence. After a timeline collision, however, streaming
-    /// proves nothing.
+    /// The rewind may have failed for a reason other than divergence, so a replica that streams is checked again. The
+    /// exception is a timeline collision (two different timelines with the same ID), where streaming proves nothing.
     /// </summary>
     [Theory]
     [InlineData(false, RewindState.CheckDue)]

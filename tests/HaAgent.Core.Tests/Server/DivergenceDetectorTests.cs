@@ -31,7 +31,7 @@ public class DivergenceDetectorTests
         Assert.Equal(diverged, DivergenceDetector.HasDiverged(Facts(1, lsn)));
 
     [Theory]
-    [InlineData(0x80, 0x100, false)] // the leader switched right after the shutdown checkpoint
+    [InlineData(0x80, 0x100, false)] // the leader's timeline forked right after the shutdown checkpoint
     [InlineData(0x80, 0x90, false)] // an older copy of the data directory
     [InlineData(0x100, 0x120, true)]
     public void UsesEndOfShutdownCheckpoint_ForFormerPrimary(ulong checkpoint, ulong end, bool diverged) =>

@@ -8,6 +8,10 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Tests.Server;
 
+/// <summary>
+/// Tests when the leader may start its primary again during a requested restart without first polling the other
+/// members.
+/// </summary>
 public class PlannedRestartTests
 {
     [Fact]

@@ -32,7 +32,8 @@ public class WalMovementTests
     }
 
     /// <summary>
-    /// Otherwise a replica that stalls briefly could take the lock while the primary still accepts writes.
+    /// If a failed probe discarded the sample, a briefly unresponsive replica could acquire the lock while the primary
+    /// still accepts writes.
     /// </summary>
     [Fact]
     public void KeepsSample_WhenOneProbeFails()

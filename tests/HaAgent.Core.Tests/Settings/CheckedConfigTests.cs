@@ -7,6 +7,9 @@ using HaAgent.Core.Tests.Fakes;
 
 namespace HaAgent.Core.Tests.Settings;
 
+/// <summary>
+/// Tests the validation of the dynamic configuration. An invalid setting falls back to its last good value.
+/// </summary>
 public class CheckedConfigTests
 {
     [Theory]

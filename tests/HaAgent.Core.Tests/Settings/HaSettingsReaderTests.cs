@@ -255,9 +255,10 @@ public class HaSettingsReaderTests
     [InlineData("""{"ignore_slots":[{"name":"y"},{"type":"physical"}]}""", true)]
     [InlineData("""{"ignore_slots":[{"name":"x","type":"logical"}]}""", false)]
     [InlineData("""{"ignore_slots":[{"name":"x","database":"app"}]}""", false)]
-    [InlineData("""{"ignore_slots":"x, y"}""", true)] // unreadable, so it may mean any slot
-    [InlineData("""{"slots":["x","y"]}""", true)] // unreadable
-    [InlineData("""{"slots":{"x":{"type":"logical","database":"app"}}}""", true)] // invalid, but it may exist
+    [InlineData("""{"ignore_slots":"x, y"}""", true)] // malformed, so it may mean any slot
+    [InlineData("""{"slots":["x","y"]}""", true)] // malformed
+    // invalid, but the slot may exist
+    [InlineData("""{"slots":{"x":{"type":"logical","database":"app"}}}""", true)]
     [InlineData("""{"slots":{"x":{"type":"physical","cluster_type":"standby"}}}""", true)] // Patroni may create it
     [InlineData(
         """{"slots":{"x":{"type":"physical","cluster_type":"primary"}},"standby_cluster":{"host":"h"}}""",

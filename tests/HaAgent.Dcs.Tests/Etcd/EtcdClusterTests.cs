@@ -202,7 +202,7 @@ public sealed class EtcdClusterTests : IAsyncLifetime
         await agent.AcquireAsync();
         var stale = agent.Connection.Endpoints.Current;
 
-        // A lagging member cannot answer a linearizable read.
+        // Simulate a lagging member. Reads keep their term, because a lagging member cannot serve a linearizable read.
         shifter.Shift = (address, response) => address == stale.Address && response is not RangeResponse ? -1 : 0;
         var renewed = await agent.RenewAsync();
         Assert.Equal(LeaseOutcome.Held, renewed.Outcome);

@@ -87,13 +87,13 @@ public sealed class EtcdLoginTests : IAsyncLifetime
         await InvalidateTokensAsync();
         Assert.Equal(LeaseOutcome.Held, (await _agent.RenewAsync()).Outcome);
 
-        // Change the password in the file first.
+        // Change the password in the agent's configuration first, and then in etcd.
         await ReloadAsync("new secret");
         Assert.Equal(LeaseOutcome.Held, (await _agent.RenewAsync()).Outcome);
         await _etcd.ChangePasswordAsync(User, "new secret");
         Assert.Equal(LeaseOutcome.Held, (await _agent.RenewAsync()).Outcome);
 
-        // Change the password in etcd first.
+        // Change the password in etcd first, and then in the agent's configuration.
         await _etcd.ChangePasswordAsync(User, "newer secret");
         Assert.Equal(LeaseOutcome.Unknown, (await _agent.RenewAsync()).Outcome);
         Assert.NotNull(_agent.Dcs.LoginError);

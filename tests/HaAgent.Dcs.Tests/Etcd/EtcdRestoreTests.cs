@@ -9,7 +9,10 @@ using HaAgent.Testing.Etcd;
 
 namespace HaAgent.Dcs.Tests.Etcd;
 
-/// <summary>Tests a restore or a wipe of etcd while an agent holds the leader lock.</summary>
+/// <summary>
+/// Tests a restore or a wipe of etcd while an agent holds the leader lock. The agent must start a new epoch, which
+/// signals data loss in the DCS, and be able to reclaim the leader key.
+/// </summary>
 public sealed class EtcdRestoreTests : IAsyncLifetime
 {
     private const string Status = "/service/batman/status";
@@ -152,7 +155,7 @@ public sealed class EtcdRestoreTests : IAsyncLifetime
             EtcdTestAgent.Cancellation
         );
 
-        // Each watch follows one read. A third read would be the periodic one, which comes much later.
+        // Each watch follows one read. A third read would mean that only the periodic refresh had detected the restore.
         Assert.Equal((2, 1L), (hook.AnsweredReads, agent.State.Epoch));
         await _etcd.WriteAsync(Leader, "b");
 
@@ -231,7 +234,9 @@ public sealed class EtcdRestoreTests : IAsyncLifetime
         return agent.State;
     }
 
-    /// <summary>Reclaims the key, and checks that the agent can renew it and write as the leader.</summary>
+    /// <summary>
+    /// Reclaims the leader key, and checks that the agent can renew its lease and write as the leader.
+    /// </summary>
     private static async Task<LeaseResult> ReclaimAsync(EtcdTestAgent agent)
     {
         var answer = await agent.ReclaimAsync(agent.State.Leader?.Version ?? DcsVersion.Absent);
@@ -266,7 +271,10 @@ public sealed class EtcdRestoreTests : IAsyncLifetime
         return _etcd.RestoreSnapshotAsync(Snapshot);
     }
 
-    /// <summary>A restart causes an election. A restored or wiped etcd begins with a lower term again.</summary>
+    /// <summary>
+    /// Raises the Raft term by restarting etcd, which causes an election. A later restore or wipe then shows as a lower
+    /// term.
+    /// </summary>
     private async Task RaiseTermAsync()
     {
         await _etcd.KillAllAsync();

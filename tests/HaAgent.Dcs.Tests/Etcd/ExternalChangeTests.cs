@@ -60,7 +60,8 @@ public sealed class ExternalChangeTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// On a cloned machine, the second agent starts before it knows whether the leader key with its name is its own.
+    /// On a cloned machine, a second agent starts with the leader's name. Until the check for duplicate names has
+    /// finished, that agent cannot know whether the leader key is its own.
     /// </summary>
     [Fact]
     public async Task LeavesLockAlone_WhileNameIsUnverified()

@@ -12,7 +12,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Dcs.Tests.Etcd;
 
-/// <summary>Tests requests that etcd applies but whose replies are lost.</summary>
+/// <summary>Tests requests that etcd applies but whose responses are lost.</summary>
 public sealed class LostReplyTests : IAsyncLifetime
 {
     private static readonly EtcdTiming Timing = new(
@@ -125,8 +125,8 @@ public sealed class LostReplyTests : IAsyncLifetime
     }
 
     /// <summary>
-    /// The delayed write must fail even if the same agent leads again on the same lease and the key is unchanged,
-    /// because the leader in between has relied on the old value.
+    /// A delayed write must fail if another node has led in the meantime, because that node relied on the old value.
+    /// This holds even if the sender leads again on the same lease and the written key is unchanged.
     /// </summary>
     [Fact]
     public async Task RefusesDelayedLeaderWrite_AfterAnotherNodeHasLed()
@@ -284,9 +284,7 @@ public sealed class LostReplyTests : IAsyncLifetime
         );
     }
 
-    /// <summary>
-    /// Creates a client that sends the requests that are supposed to have been delayed in the network.
-    /// </summary>
+    /// <summary>Creates a client that simulates requests that were delayed in the network.</summary>
     private EtcdClient CreateDelayedClient() =>
         new(
             EtcdOptions.Read(new JsonObject { ["hosts"] = _etcd.Hosts }, "batman", "service", "late"),

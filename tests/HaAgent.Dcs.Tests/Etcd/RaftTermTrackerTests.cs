@@ -3,6 +3,9 @@ using HaAgent.Dcs.Etcd.Protocol;
 
 namespace HaAgent.Dcs.Tests.Etcd;
 
+/// <summary>
+/// Tests the tracking of etcd's Raft term. A new epoch starts when a response proves that etcd was restored or wiped.
+/// </summary>
 public sealed class RaftTermTrackerTests
 {
     private readonly RaftTermTracker _tracker = new();

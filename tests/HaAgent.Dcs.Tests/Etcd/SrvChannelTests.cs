@@ -12,7 +12,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace HaAgent.Dcs.Tests.Etcd;
 
 /// <summary>
-/// Tests the placeholder endpoint for SRV discovery, which must never delay a lease renewal for long.
+/// Tests the placeholder endpoint that starts a DNS SRV lookup when no other etcd endpoint works. A call to the
+/// placeholder may be a lease renewal, so it must not block for long.
 /// </summary>
 public sealed class SrvChannelTests
 {

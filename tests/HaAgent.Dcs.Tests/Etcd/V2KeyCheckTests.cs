@@ -10,7 +10,7 @@ using HaAgent.Testing.Etcd;
 
 namespace HaAgent.Dcs.Tests.Etcd;
 
-/// <summary>Tests the check for keys in etcd's v2 key space.</summary>
+/// <summary>Tests the check for a cluster's keys in etcd's v2 key space, which the v3 API cannot see.</summary>
 public sealed class V2KeyCheckTests
 {
     private const string Path = "/v2/keys/service/batman";

@@ -6,7 +6,9 @@ using HaAgent.Dcs.Records;
 namespace HaAgent.Dcs.Tests.Records;
 
 /// <summary>
-/// Tests the fields and revisions from which the HA loop detects that a data directory or the DCS was restored.
+/// Tests the fields and revisions from which the HA loop detects that a data directory or the DCS was restored. The
+/// mark is the highest revision of the cluster's permanent keys. The epoch increases whenever etcd is found to have
+/// lost data.
 /// </summary>
 public sealed class RollbackEvidenceTests
 {

@@ -10,9 +10,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Dcs.Tests.Support;
 
-/// <summary>
-/// The <see cref="EtcdDcs"/> of one member in a test, with the change notifications that it has raised.
-/// </summary>
+/// <summary>Wraps the <see cref="EtcdDcs"/> of one member for a test, and records its change notifications.</summary>
 internal sealed class EtcdTestAgent : IAsyncDisposable
 {
     /// <summary>How long a test waits for an asynchronous event.</summary>
@@ -89,6 +87,7 @@ internal sealed class EtcdTestAgent : IAsyncDisposable
         );
     }
 
+    /// <summary>Starts an agent and waits for its first successful read.</summary>
     public static async Task<EtcdTestAgent> StartReadyAsync(
         string name,
         string hosts,

@@ -4,6 +4,10 @@ using HaAgent.Testing;
 
 namespace HaAgent.Guard.Tests.Deadlines;
 
+/// <summary>
+/// Tests the deadline record, the file that the agent shares with the lease guard. The agent arms the record with a
+/// deadline, and the guard fires (stops PostgreSQL) if that deadline passes.
+/// </summary>
 public class DeadlineRecordTests
 {
     private const long Deadline = 12_345_678_901_200;

@@ -5,6 +5,10 @@ using HaAgent.Guard.Tests.Support;
 
 namespace HaAgent.Guard.Tests.Enforcement;
 
+/// <summary>
+/// Tests the lease guard after it has fired. It keeps stopping PostgreSQL until the deadline record, which it shares
+/// with the agent, is reset.
+/// </summary>
 public sealed class FiredGuardTests : GuardLoopTestBase
 {
     [Fact]
@@ -113,7 +117,7 @@ public sealed class FiredGuardTests : GuardLoopTestBase
         var newServer = _postgres.Start();
         _record.TryArm(1, margin: 4, leaseId: 1);
         Assert.True(_record.TryFire(1));
-        _record.Reset(); // the agent resets the record just before the guard kills
+        _record.Reset(); // the agent resets the record just before the guard sends SIGKILL
         _server.Kill();
         Assert.False(newServer.HasExited);
     }

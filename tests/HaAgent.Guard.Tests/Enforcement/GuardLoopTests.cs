@@ -4,6 +4,9 @@ using HaAgent.Guard.Tests.Support;
 
 namespace HaAgent.Guard.Tests.Enforcement;
 
+/// <summary>
+/// Tests the loop of the lease guard, which fires (stops PostgreSQL) when the deadline that the agent has set passes.
+/// </summary>
 public sealed class GuardLoopTests : GuardLoopTestBase
 {
     [Fact]

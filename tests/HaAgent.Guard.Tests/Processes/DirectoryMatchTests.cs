@@ -6,6 +6,9 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Guard.Tests.Processes;
 
+/// <summary>
+/// Tests how a PostgreSQL process is matched to a data directory, despite symbolic links, renames and mount namespaces.
+/// </summary>
 public sealed class DirectoryMatchTests : IDisposable
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(20);
@@ -83,7 +86,10 @@ public sealed class DirectoryMatchTests : IDisposable
     private bool IsOurs(int pid, (long, long) knownIdentity = default) =>
         DirectoryMatch.IsServerIn(pid, [Encoding.UTF8.GetBytes(_ours.DataDirectory)], knownIdentity);
 
-    /// <summary>Starts a server in a new mount namespace with a bind mount, by default inside that mount.</summary>
+    /// <summary>
+    /// Starts a server in a new mount namespace in which <paramref name="source"/> is bind-mounted on
+    /// <paramref name="target"/>, and returns its PID. The working directory defaults to <paramref name="target"/>.
+    /// </summary>
     private async Task<int> StartInNamespaceAsync(string source, string target, string? workingDirectory = null)
     {
         var probe = await CommandRunner.RunAsync("unshare", ["-m", "true"], WaitTimeout);

@@ -10,7 +10,9 @@ using Microsoft.Win32.SafeHandles;
 
 namespace HaAgent.Guard.Tests.Support;
 
-/// <summary>A base class for tests that run the guard loop on a thread against fake PostgreSQL processes.</summary>
+/// <summary>
+/// A base class for tests that run the lease guard's loop on a separate thread, against fake PostgreSQL processes.
+/// </summary>
 public abstract class GuardLoopTestBase : IDisposable
 {
     private protected const long Second = 1_000_000_000;
@@ -65,7 +67,10 @@ public abstract class GuardLoopTestBase : IDisposable
     private protected int CountLogLines(string text) =>
         File.ReadLines(LogPath).Count(line => line.Contains(text, StringComparison.Ordinal));
 
-    /// <summary>Simulates a hung disk by suppressing all signals while the flag is set.</summary>
+    /// <summary>
+    /// Returns whether the guard may send a signal. While <see cref="_isDiskHung"/> is set, it records the attempt and
+    /// returns false, which simulates a process that is blocked on disk I/O.
+    /// </summary>
     private bool MayKill()
     {
         if (_isDiskHung)

@@ -9,7 +9,10 @@ using static HaAgent.Core.Tests.Decisions.Examples.RuleExample;
 
 namespace HaAgent.Core.Tests.Decisions.Examples;
 
-/// <summary>Rule examples for the bootstrap, the preconditions, and an empty or unusable data directory.</summary>
+/// <summary>
+/// Rule examples for the bootstrap, for the checks that precede the role-specific rules (such as the lease guard and
+/// the system identifier), and for an empty or unusable data directory.
+/// </summary>
 internal static class DataDirectoryExamples
 {
     private static readonly DataDirectory.Initialized Valid = new(
@@ -345,7 +348,8 @@ internal static class DataDirectoryExamples
         ),
     ];
 
-    /// <summary>Adds a bootstrap in progress. The DCS has the initialize key and no leader.</summary>
+    /// <summary>Adds a bootstrap in progress to the view, and removes the leader key and <c>/config</c>.</summary>
+    /// <param name="initialize">The value of the initialize key; null if the key is absent.</param>
     private static Given Bootstrapping(Given given, BootstrapStep step, string? initialize = "") =>
         given
             .WithAuthority(new WriteAuthority.Bootstrap())

@@ -9,7 +9,10 @@ namespace HaAgent.Core.Tests.Decisions.Examples;
 /// <summary>Rule examples for fencing and for the renewal of the lease.</summary>
 internal static class FencingAndRenewalExamples
 {
-    /// <summary>A primary that a restarted agent has found running, and whose lock is not confirmed yet.</summary>
+    /// <summary>
+    /// Builds the view of a restarted agent that has found its primary running and has not confirmed the leader lock
+    /// yet.
+    /// </summary>
     private static Given AdoptedPrimary() =>
         Given
             .Primary()

@@ -46,14 +46,20 @@ internal static class LogicalSlotExamples
         ),
     ];
 
-    /// <summary>Builds the view of the leader a, which has polled both replicas.</summary>
+    /// <summary>
+    /// Builds the view of the leader <c>a</c> after it has polled both replicas. The arguments are those of
+    /// <see cref="WithCopies"/>.
+    /// </summary>
     public static Given Primary(bool? b, bool? c) =>
         WithCopies(Given.Primary(), b, c)
             .WithSlots(Slot)
             .WithPeer("b", Given.DefaultLsn.Value)
             .WithPeer("c", Given.DefaultLsn.Value);
 
-    /// <summary>Sets whether b and c publish a usable copy. Null stands for a Patroni member.</summary>
+    /// <summary>
+    /// Sets whether the members <c>b</c> and <c>c</c> publish a usable copy of the slot. Null stands for a Patroni
+    /// member, which does not publish this information.
+    /// </summary>
     public static Given WithCopies(Given given, bool? b, bool? c) =>
         given
             .WithSettings(settings => settings with { PermanentSlots = [Cdc] })

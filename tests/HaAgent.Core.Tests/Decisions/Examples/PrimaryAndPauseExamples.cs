@@ -13,9 +13,17 @@ internal static class PrimaryAndPauseExamples
 {
     private static readonly TimeSpan ShortTime = TimeSpan.FromSeconds(5);
 
+    /// <summary>
+    /// Builds the view of a restarted agent that has found its primary running and has not confirmed the leader lock
+    /// yet.
+    /// </summary>
     private static Given AdoptedPrimary() =>
         Given.Primary().WithAuthority(new WriteAuthority.Provisional(Given.Now + ShortTime));
 
+    /// <summary>
+    /// Builds a replica in a paused cluster that has acquired the lock for a manual failover and has a
+    /// <c>pre_promote</c> script.
+    /// </summary>
     private static Given Candidate() =>
         Given
             .Replica()
@@ -262,7 +270,9 @@ internal static class PrimaryAndPauseExamples
         ),
     ];
 
-    /// <summary>Examples of switchover requests, which the leader handles in the same way during a pause.</summary>
+    /// <summary>
+    /// Returns examples of switchover requests. The leader handles them in the same way with and without a pause.
+    /// </summary>
     private static RuleExample[] SwitchoverExamples(Func<Given> leader, string suffix)
     {
         return

@@ -11,8 +11,8 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Core.Tests.Decisions.Examples;
 
 /// <summary>
-/// Generates random views for the invariant tests. Each starts from a rule example or a prepared situation, and then
-/// has individual values changed, so that unusual combinations also occur.
+/// Generates random views, the input of the decision rules, for the invariant tests. Each view starts as a rule example
+/// or a prepared situation. Individual values are then changed at random, so that unusual combinations also occur.
 /// </summary>
 internal static class RandomViews
 {
@@ -23,7 +23,10 @@ internal static class RandomViews
     /// <summary>The views that all tests share. The index of each view is its seed.</summary>
     public static IReadOnlyList<NodeView> All => Cache.Value;
 
-    /// <summary>Situations that need several values at once, and would rarely arise from independent changes.</summary>
+    /// <summary>
+    /// Prepared situations. Each needs a specific combination of values, which independent random changes would rarely
+    /// produce.
+    /// </summary>
     private static readonly Func<string, Random, Given>[] Situations =
     [
         (self, _) => Given.Primary(self),
@@ -80,7 +83,7 @@ internal static class RandomViews
                 ? Given.From(Pick(random, RuleTests.Examples).View)
                 : Pick(random, Situations)(self, random);
 
-        // The changes below need a DCS snapshot.
+        // Leave one view in six unchanged, as well as those without the DCS snapshot that the changes below need.
         if (random.Next(6) == 0 || given.Build().Cluster is null)
         {
             return given;
@@ -88,7 +91,7 @@ internal static class RandomViews
 
         ChangeLeadership(given, random);
 
-        // With all of the remaining changes, hardly any view would lead to a promotion.
+        // Stop here for a third of the views. After the remaining changes, hardly any view would lead to a promotion.
         if (random.Next(3) == 0)
         {
             return given;
@@ -224,7 +227,7 @@ internal static class RandomViews
             .WithoutLeader()
             .WithCluster(c => c with { Initialize = null, Members = [.. c.Members.Where(_ => random.Next(3) == 0)] });
 
-    /// <summary>A leader whose primary has crashed, with or without the conditions for a failover.</summary>
+    /// <summary>Builds a leader whose primary has crashed, with or without the conditions for a failover.</summary>
     private static Given CrashedLeader(string self, Random random)
     {
         var given = Given
@@ -245,7 +248,7 @@ internal static class RandomViews
         return given;
     }
 
-    /// <summary>A replica that holds the lock and has not been promoted yet.</summary>
+    /// <summary>Builds a replica that holds the lock and has not been promoted yet.</summary>
     private static Given AboutToPromote(string self, Random random)
     {
         var given = Given
@@ -268,7 +271,7 @@ internal static class RandomViews
         return given;
     }
 
-    /// <summary>A stopped former primary whose successor is on a newer timeline.</summary>
+    /// <summary>Builds a stopped former primary whose successor is on a newer timeline.</summary>
     private static Given FormerPrimary(Random random)
     {
         var given = Given
@@ -306,7 +309,8 @@ internal static class RandomViews
             .WithState(s => s.With(new() { Rewind = Pick(random, Enum.GetValues<RewindState>()) }));
 
     /// <summary>
-    /// A primary that has shut down for a handover. Its postmaster may still exist, and its agent may be exiting.
+    /// Builds a primary that has shut down for a handover. The postmaster may still exist, and the agent may be
+    /// exiting.
     /// </summary>
     private static Given HandingOver(Random random)
     {
@@ -340,7 +344,10 @@ internal static class RandomViews
         return given;
     }
 
-    /// <summary>An exiting agent that waits for the archiver while a candidate may confirm the handover.</summary>
+    /// <summary>
+    /// Builds an exiting agent that is waiting for the archiver. In half of the views, the handover candidate has
+    /// already reported its LSN.
+    /// </summary>
     private static Given WaitingForArchiver(Random random)
     {
         var given = Given

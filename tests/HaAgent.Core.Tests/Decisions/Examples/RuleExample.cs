@@ -10,7 +10,10 @@ namespace HaAgent.Core.Tests.Decisions.Examples;
 /// <param name="View">The input of the rules.</param>
 internal sealed record RuleExample(ReasonId Reason, Type ExpectedType, string Situation, NodeView View)
 {
-    /// <summary>The rule set and the rule that decide this example, such as <c>Fencing F10</c>.</summary>
+    /// <summary>
+    /// The name of the rule that makes the decision for this example, in the form <c>Fencing F10</c> (rule set and rule
+    /// ID).
+    /// </summary>
     public string Rule => RuleNames.GetDecidingRule(View);
 
     /// <summary>Creates an example.</summary>

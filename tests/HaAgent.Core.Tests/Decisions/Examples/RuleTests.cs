@@ -6,7 +6,7 @@ using HaAgent.Core.Reasons;
 namespace HaAgent.Core.Tests.Decisions.Examples;
 
 /// <summary>
-/// Checks all rules against the examples, and checks the conventions for rule ids, descriptions and methods.
+/// Checks all decision rules against the examples, and checks the conventions for rule IDs, descriptions and methods.
 /// </summary>
 public class RuleTests
 {
@@ -70,7 +70,7 @@ public class RuleTests
     [Fact]
     public void EveryReasonHasAnExample()
     {
-        // No rule returns the reason for a failed rule. FaultBarrierTests covers it.
+        // RuleFailed is reported only when a rule throws, so it has no example. FaultBarrierTests covers that case.
         var reasons = Enum.GetValues<ReasonId>().Except([ReasonId.RuleFailed]);
         Assert.Equal(reasons, Examples.Select(example => example.Reason).Distinct().Order());
     }
@@ -92,7 +92,7 @@ public class RuleTests
     [Fact]
     public void IdsAreUnique()
     {
-        // Rule sets may share a rule, but then it must be the same one.
+        // One rule may be in several rule sets, but two different rules must not have the same ID.
         Assert.All(Rules.GroupBy(rule => rule.Id), rules => Assert.Single(rules.Distinct()));
     }
 

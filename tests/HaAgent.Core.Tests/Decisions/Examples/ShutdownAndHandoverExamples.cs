@@ -9,7 +9,10 @@ using static HaAgent.Core.Tests.Decisions.Examples.RuleExample;
 
 namespace HaAgent.Core.Tests.Decisions.Examples;
 
-/// <summary>Rule examples for the shutdown of the agent and for the handover after the primary has stopped.</summary>
+/// <summary>
+/// Rule examples for the shutdown of the agent and for the handover. In a handover, the old primary has shut down, and
+/// its agent releases the lock once a candidate confirms that it has all WAL.
+/// </summary>
 internal static class ShutdownAndHandoverExamples
 {
     private static readonly Lsn FinalLsn = new(0x5000100);
@@ -81,7 +84,10 @@ internal static class ShutdownAndHandoverExamples
         ),
     ];
 
-    /// <summary>The old primary starts again. That does not happen while the agent is exiting.</summary>
+    /// <summary>
+    /// Examples in which the handover is abandoned and the old primary is to be started again. They have no variant
+    /// with an exiting agent.
+    /// </summary>
     private static readonly RuleExample[] ResumeExamples =
     [
         Expect<Decision.Wait>(
@@ -127,7 +133,10 @@ internal static class ShutdownAndHandoverExamples
         ),
     ];
 
-    /// <summary>Only a valid response of the candidate b counts as a confirmation.</summary>
+    /// <summary>
+    /// Examples without a confirmation. Only a response from the candidate <c>b</c>, on the old primary's timeline,
+    /// counts as one.
+    /// </summary>
     private static readonly RuleExample[] ConfirmationExamples =
     [
         Expect<Decision.PollPeers>(
@@ -216,7 +225,7 @@ internal static class ShutdownAndHandoverExamples
         ),
     ];
 
-    /// <summary>A handover in progress is completed before the agent exits.</summary>
+    /// <summary>Examples in which the agent is asked to exit and must first complete the handover.</summary>
     private static readonly RuleExample[] HandoverAtShutdownExamples =
     [
         .. HandoverExamples
@@ -304,7 +313,10 @@ internal static class ShutdownAndHandoverExamples
 
     private static Given Exiting(Given given) => given.WithState(s => s.With(new() { IsShutdownRequested = true }));
 
-    /// <summary>Adds a switchover to b whose primary has shut down, and a lease that has just been renewed.</summary>
+    /// <summary>
+    /// Adds a switchover to <c>b</c> in which the old primary has already shut down. Also adds a lease that has just
+    /// been renewed.
+    /// </summary>
     private static Given WithHandover(
         Given given,
         TimeSpan downFor = default,

@@ -32,7 +32,7 @@ internal static class StoppedServerExamples
             .WithSettings(s => s with { UsePgRewind = true })
             .WithState(s => s.With(new() { Rewind = state }));
 
-    /// <summary>A leader whose crash recovery has reached <c>primary_start_timeout</c>.</summary>
+    /// <summary>Builds a leader whose crash recovery has reached <c>primary_start_timeout</c>.</summary>
     private static Given StartingTooLong() =>
         Given
             .Primary()

@@ -12,7 +12,8 @@ using static HaAgent.Core.Tests.Decisions.Examples.RuleExample;
 namespace HaAgent.Core.Tests.Decisions.Examples;
 
 /// <summary>
-/// Rule examples for the write gate, and for a DCS or a data directory that was restored to an older state.
+/// Rule examples for the write gate, the checks that a lock holder must pass before its server becomes writable. Also
+/// covers a DCS or a data directory that was restored to an older state.
 /// </summary>
 internal static class WriteGateExamples
 {
