@@ -4,7 +4,9 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Bench;
 
-/// <summary>An idle three-node cluster, with its own etcd, that runs one of the agents being compared.</summary>
+/// <summary>
+/// An idle three-node cluster with its own etcd. It runs one of the agents being compared, HaAgent or Patroni.
+/// </summary>
 internal sealed class BenchmarkCluster : IAsyncDisposable
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(90);
@@ -56,7 +58,9 @@ internal sealed class BenchmarkCluster : IAsyncDisposable
         );
     }
 
-    /// <summary>Waits for a few HA cycles. It polls only etcd, so that the agents receive no requests.</summary>
+    /// <summary>
+    /// Waits for a few HA cycles. This method polls only etcd, so that the agents receive no requests.
+    /// </summary>
     public async Task WaitUntilIdleAsync()
     {
         const int Renewals = 3;

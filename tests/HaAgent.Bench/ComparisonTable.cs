@@ -3,8 +3,8 @@ using System.Globalization;
 namespace HaAgent.Bench;
 
 /// <summary>
-/// The result table. It has one row for each measurement of HaAgent, with the value of the other agent and the ratio if
-/// another agent was measured.
+/// The result table, with one row for each measurement of HaAgent. If another agent was measured too, each row also
+/// shows that agent's value and the ratio of the two.
 /// </summary>
 internal sealed class ComparisonTable
 {

@@ -5,7 +5,7 @@ using HaAgent.Testing.Postgres;
 namespace HaAgent.Bench;
 
 /// <summary>
-/// Measures the resource usage of idle agents and their response times, and adds the results to each cluster.
+/// Measures the resource usage and the response times of idle agents, and adds the values to each cluster's results.
 /// </summary>
 /// <param name="clusters">The clusters to measure. The first one runs HaAgent.</param>
 internal sealed class FootprintBenchmark(IReadOnlyList<BenchmarkCluster> clusters, CancellationToken cancellationToken)

@@ -2,7 +2,9 @@ using System.Globalization;
 
 namespace HaAgent.Bench;
 
-/// <summary>The time of all CPUs since the machine booted, in the ticks of <c>/proc/stat</c>.</summary>
+/// <summary>
+/// The busy time and the total time of all CPUs since the machine booted, in the ticks of <c>/proc/stat</c>.
+/// </summary>
 internal sealed record MachineLoad(double BusyTicks, double TotalTicks)
 {
     public static MachineLoad Read()

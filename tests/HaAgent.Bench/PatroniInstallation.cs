@@ -3,8 +3,10 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Bench;
 
-/// <summary>Patroni from the Debian package, as <c>patroni.sh</c> unpacks it.</summary>
+/// <summary>A Patroni installation that <c>patroni.sh</c> has unpacked from the Debian package.</summary>
 /// <param name="Name">The product name and version.</param>
+/// <param name="Agent">The path of <c>patroni</c>.</param>
+/// <param name="Ctl">The path of <c>patronictl</c>.</param>
 internal sealed record PatroniInstallation(string Name, string Agent, string Ctl)
 {
     /// <summary>Downloads the package if necessary and unpacks it.</summary>

@@ -5,7 +5,9 @@ using System.Runtime.InteropServices;
 namespace HaAgent.Bench;
 
 /// <summary>The CPU time and the wake-ups of a process since it started.</summary>
-/// <param name="CpuTime">The user and system time of all its threads and of its children that have exited.</param>
+/// <param name="CpuTime">
+/// The user and system time of the process, including its child processes that have exited.
+/// </param>
 /// <param name="WakeUpsByThread">The number of voluntary context switches, by thread id.</param>
 internal sealed partial record ProcessUsage(TimeSpan CpuTime, IReadOnlyDictionary<int, long> WakeUpsByThread)
 {

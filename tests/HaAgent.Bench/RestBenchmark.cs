@@ -12,7 +12,9 @@ internal static class RestBenchmark
 
     private static readonly string[] Paths = ["/patroni", "/cluster", "/metrics", "/primary"];
 
-    /// <summary>Adds the median of three rounds to the results of each cluster.</summary>
+    /// <summary>
+    /// Measures each endpoint three times with <c>wrk</c>, and adds the medians to each cluster's results.
+    /// </summary>
     /// <returns>A note for each endpoint on which <c>wrk</c> reported errors.</returns>
     public static async Task<IReadOnlyList<string>> MeasureAsync(
         IReadOnlyList<BenchmarkCluster> clusters,

@@ -51,7 +51,7 @@ public sealed class AssemblyLoadingTests : IAsyncLifetime
         );
 
     /// <summary>
-    /// Starts the command, waits for the given output and returns the contents of <c>/proc/PID/maps</c>.
+    /// Starts <c>haagentctl</c>, waits for the given output and returns the contents of <c>/proc/PID/maps</c>.
     /// </summary>
     private async Task<string> GetMappedFilesAsync(string expectedOutput, params string[] arguments)
     {

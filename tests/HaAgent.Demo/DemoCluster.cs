@@ -7,7 +7,7 @@ internal static class DemoCluster
 {
     private const string Password = "demo";
 
-    /// <summary>Patroni's default timing settings, and the well-known ports if they are free.</summary>
+    /// <summary>Uses Patroni's default timing settings, and the well-known ports if they are free.</summary>
     public static ClusterOptions Options { get; } =
         new()
         {

@@ -5,8 +5,8 @@ using HaAgent.Testing.Cluster;
 namespace HaAgent.Demo;
 
 /// <summary>
-/// Kills the primary's host while a client is writing, prints the steps of the failover with their times, and checks
-/// that no acknowledged row was lost.
+/// Kills the primary's host while a client is writing, prints when each step of the failover happened, and checks that
+/// no acknowledged row was lost.
 /// </summary>
 internal sealed class FailoverDemo(TestCluster cluster)
 {

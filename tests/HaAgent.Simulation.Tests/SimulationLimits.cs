@@ -5,9 +5,13 @@ namespace HaAgent.Simulation.Tests;
 /// <summary>How many simulations the tests run. The defaults are those of the quick test tier.</summary>
 internal static class SimulationLimits
 {
+    /// <summary>The number of histories, that is, simulated cluster runs with random faults.</summary>
     public static int HistoryCount { get; } = ReadVariable("HAAGENT_SIM_HISTORIES", 100);
 
-    /// <summary>The maximum number of seeds for each scenario, and of histories that are run twice.</summary>
+    /// <summary>
+    /// The maximum number of seeds for each scenario. It also limits how many histories are run twice to check that
+    /// they are deterministic.
+    /// </summary>
     public static int MaxSeeds { get; } = ReadVariable("HAAGENT_SIM_SEEDS", 1);
 
     private static int ReadVariable(string variable, int defaultValue) =>

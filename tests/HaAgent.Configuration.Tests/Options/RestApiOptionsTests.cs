@@ -79,7 +79,9 @@ public class RestApiOptionsTests
         Assert.DoesNotContain("secret", options.ToString(), StringComparison.Ordinal);
     }
 
-    /// <summary>The setting must not be dropped: plain HTTP would never request a client certificate.</summary>
+    /// <summary>
+    /// Dropping <c>verify_client</c> here would leave the API on plain HTTP, without any client certificate check.
+    /// </summary>
     [Fact]
     public void KeepsVerifyClient_WhenServerCertificateIsMissing()
     {

@@ -77,8 +77,8 @@ public class RestSecurityFuzzTests
         });
 
     /// <summary>
-    /// Replaces one character with up to two others. Short keys get at most one, because two edits would make them
-    /// unrecognizable.
+    /// Replaces one character of the key with up to two others. In a short key, the replacement has at most one
+    /// character, because two edits would make the key unrecognizable.
     /// </summary>
     private static string Misspell(string key, int at, string typo)
     {

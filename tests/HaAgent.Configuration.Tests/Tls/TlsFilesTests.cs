@@ -7,7 +7,9 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Tests.Tls;
 
-/// <summary>Tests that each error in a certificate or key file names the setting and the remedy.</summary>
+/// <summary>
+/// Tests that the error message for an invalid certificate or key file names the setting and the remedy.
+/// </summary>
 public sealed class TlsFilesTests : IDisposable
 {
     private static readonly PbeParameters Encryption = new(

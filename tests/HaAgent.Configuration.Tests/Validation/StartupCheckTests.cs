@@ -10,7 +10,10 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Tests.Validation;
 
-/// <summary>Each configuration has one error. The tests assert the exact message that the operator sees.</summary>
+/// <summary>
+/// Tests the configuration check at startup. Each invalid configuration has one error, and the tests assert the exact
+/// message that the operator sees.
+/// </summary>
 public sealed class StartupCheckTests : IDisposable
 {
     /// <summary>Longer than a DNS label can be, so the resolver rejects it without using the network.</summary>
@@ -162,7 +165,8 @@ public sealed class StartupCheckTests : IDisposable
     }
 
     /// <summary>
-    /// Without an agent, the lease guard would stop a running primary. A certificate error does not justify that.
+    /// If the agent refused to start beside a running primary, the lease guard would stop that primary. A certificate
+    /// error does not justify an outage, so in that case the error is only a warning.
     /// </summary>
     [Theory]
     [InlineData("verify_client: required", "restapi.verify_client = 'required': client certificates need TLS. ")]
@@ -225,7 +229,8 @@ public sealed class StartupCheckTests : IDisposable
 }
 
 /// <summary>
-/// Finds free ports below the ephemeral range, so that the kernel cannot assign one to another socket during a test.
+/// Finds free ports. They are below the ephemeral range, so that the kernel cannot assign one of them to another socket
+/// during a test.
 /// </summary>
 internal static class FreePort
 {

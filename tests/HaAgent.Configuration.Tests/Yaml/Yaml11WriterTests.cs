@@ -6,8 +6,9 @@ using HaAgent.Core.Formats;
 namespace HaAgent.Configuration.Tests.Yaml;
 
 /// <summary>
-/// The expected output is that of PyYAML 6.0 (<c>safe_dump(v, allow_unicode=True)</c>), except for strings that begin
-/// with a quote or end with a newline, empty keys, tabs, and characters above U+FFFF.
+/// Tests the YAML writer against the output of PyYAML 6.0 (<c>safe_dump(v, allow_unicode=True)</c>). The expected
+/// output differs from PyYAML's only for empty keys, tabs, characters above U+FFFF, and strings that begin with a quote
+/// or end with a newline.
 /// </summary>
 public class Yaml11WriterTests
 {

@@ -4,7 +4,9 @@ using HaAgent.Ctl.Tests.Doubles;
 
 namespace HaAgent.Ctl.Tests.CommandLine;
 
-/// <summary>Generates the possible usage errors for every option and argument of every command.</summary>
+/// <summary>
+/// Generates the possible usage errors for every option and argument of every command, and checks the message for each.
+/// </summary>
 public class GeneratedUsageErrorTests
 {
     public static TheoryData<string, string> UsageErrors =>

@@ -2,6 +2,10 @@ using HaAgent.Ctl.Tests.Doubles;
 
 namespace HaAgent.Ctl.Tests.Commands;
 
+/// <summary>
+/// Tests the fallback of <c>demote-cluster</c>. If the leader refuses the change only because its REST API has no
+/// authentication, the command writes the change directly to the DCS.
+/// </summary>
 public class DemoteClusterFallbackTests
 {
     private const string UnprotectedApiError = "standby_cluster.host ... set haagent.allow_unauthenticated_commands";

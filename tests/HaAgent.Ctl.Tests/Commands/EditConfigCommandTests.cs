@@ -91,7 +91,7 @@ public class EditConfigCommandTests
     [Theory]
     [InlineData("x=on", """{"ttl":30,"loop_wait":10,"retry_timeout":10,"x":true}""")]
     [InlineData("x=yes", """{"ttl":30,"loop_wait":10,"retry_timeout":10,"x":true}""")]
-    // a different type counts as a change
+    // A different type counts as a change.
     [InlineData("ttl='30'", """{"ttl":"30","loop_wait":10,"retry_timeout":10}""")]
     [InlineData("ttl=010", """{"ttl":8,"loop_wait":10,"retry_timeout":10}""")]
     [InlineData("x=1e3", """{"ttl":30,"loop_wait":10,"retry_timeout":10,"x":"1e3"}""")]

@@ -152,7 +152,7 @@ public class QueryCommandTests
     [Theory]
     [InlineData("No connection to member n9 is available", "-m", "n9")]
     [InlineData("No connection to role 'standby-leader' is available", "-r", "standby-leader")]
-    // the server reports the wrong role
+    // In the next case, the server reports the wrong role.
     [InlineData("No connection to role 'replica' is available", "-r", "replica")]
     [InlineData("No connection to role 'leader' is available", "nowhere")]
     public async Task ReportsNoConnection_WhenNoServerMatches(string message, params string[] arguments)

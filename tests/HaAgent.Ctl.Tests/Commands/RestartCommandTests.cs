@@ -75,7 +75,7 @@ public class RestartCommandTests
     [InlineData("""{"postgres_version":"16.5"}""", "--pg-version", "16.5")]
     [InlineData("""{"postgres_version":"9.6.24"}""", "--pg-version=9.6.24")]
     [InlineData("{}", "--scheduled", "now")]
-    // local time zone
+    // A time without an offset is in the local time zone.
     [InlineData("""{"schedule":"2099-01-01T10:00:00-03:00"}""", "--scheduled", "2099-01-01T10:00")]
     [InlineData(
         """{"restart_pending":true,"postgres_version":"16.5","schedule":"2099-01-01T10:00:00+00:00","timeout":"30"}""",

@@ -57,7 +57,7 @@ public class CompletionScriptTests
         Assert.Matches(new Regex(registration, RegexOptions.Multiline), script);
         Assert.All(CommandRegistry.All, command => AssertScriptCovers(command.Spec, shell, script));
 
-        // Only the name of the shell function stays the same when the program has another name.
+        // If the executable is invoked under another name, only the shell function keeps "haagentctl" in its name.
         var patronictlScript = (
             await new InProcessCtl { ProgramName = "patronictl" }.RunAsync("completion", shell)
         ).Out;

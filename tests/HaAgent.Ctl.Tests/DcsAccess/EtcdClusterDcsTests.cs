@@ -4,7 +4,9 @@ using HaAgent.Testing.Etcd;
 
 namespace HaAgent.Ctl.Tests.DcsAccess;
 
-/// <summary>Runs commands against a real etcd that holds keys captured from a three-node cluster.</summary>
+/// <summary>
+/// Runs <c>haagentctl</c> commands against a real etcd. The keys were captured from a three-node cluster.
+/// </summary>
 [Collection(nameof(ConnectTimeoutSensitive))]
 public sealed class EtcdClusterDcsTests : IAsyncLifetime
 {

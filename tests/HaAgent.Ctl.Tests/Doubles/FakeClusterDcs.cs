@@ -40,7 +40,9 @@ internal sealed class FakeClusterDcs : IClusterDcs
     public int Reads { get; private set; }
     public int Writes { get; private set; }
 
-    /// <summary>Queues a change. Each read first applies the next change in the queue.</summary>
+    /// <summary>
+    /// Queues a change to the keys. Each read applies one queued change before it returns the cluster state.
+    /// </summary>
     public void BeforeRead(Action<FakeClusterDcs> change) => _changesBeforeRead.Enqueue(change);
 
     public Task<ClusterState> ReadAsync(CancellationToken cancellationToken)

@@ -135,7 +135,7 @@ internal sealed class FakeMemberApi : IAsyncDisposable
         var body = new char[int.Parse(headers.GetValueOrDefault("Content-Length", "0"), CultureInfo.InvariantCulture)];
         if (body.Length > 0)
         {
-            // Reading an empty body would block until more data arrives.
+            // The check above is needed because reading zero characters would block until more data arrives.
             await reader.ReadBlockAsync(body, _shutdown.Token);
         }
 

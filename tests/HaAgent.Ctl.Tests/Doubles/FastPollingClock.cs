@@ -1,8 +1,8 @@
 namespace HaAgent.Ctl.Tests.Doubles;
 
 /// <summary>
-/// A clock with a fixed time in the UTC-3 time zone. Timers of up to two seconds (poll intervals) fire immediately.
-/// Longer timers (timeouts) run in real time.
+/// A clock that always shows the same time, in the UTC-3 time zone. Timers of up to two seconds (poll intervals) fire
+/// immediately. Longer timers (timeouts) run in real time.
 /// </summary>
 internal sealed class FastPollingClock : TimeProvider
 {

@@ -31,7 +31,8 @@ internal sealed class InProcessCtl : ICtlSources
     public Dictionary<string, string> Environment { get; init; } = [];
 
     /// <summary>
-    /// Overrides the source of settings and clusters. By default, those given to this object are used.
+    /// Overrides where the settings and clusters come from. By default, a run uses <see cref="Configuration"/> and the
+    /// fake clusters that were passed to this object.
     /// </summary>
     public ICtlSources? Sources { get; init; }
 

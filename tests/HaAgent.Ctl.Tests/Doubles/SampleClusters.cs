@@ -22,8 +22,8 @@ internal static class SampleClusters
         };
 
     /// <summary>
-    /// Returns a cluster of three members on separate hosts, led by <c>n0</c>. The values were captured from a real
-    /// cluster.
+    /// Returns a cluster of three members on separate hosts, with <c>n0</c> as the leader. The values were captured
+    /// from a real cluster.
     /// </summary>
     /// <param name="apiUrl">The base URL of every member's REST API.</param>
     public static FakeClusterDcs ThreeMembers(string? apiUrl = null) =>
@@ -42,7 +42,7 @@ internal static class SampleClusters
     public static string PrimaryKey(string host, string? apiUrl = null, string extraFields = "") =>
         $$"""{{{FormatUrlFields(host, apiUrl)}},"state":"running","role":"primary","version":"4.1.4"{{extraFields}},"xlog_location":67108960,"timeline":1}""";
 
-    /// <summary>Returns the member key of a streaming replica.</summary>
+    /// <summary>Returns the JSON value of a streaming replica's member key.</summary>
     /// <param name="lsn">The receive and replay LSN.</param>
     /// <param name="extraFields">Additional JSON fields, each preceded by a comma.</param>
     public static string ReplicaKey(string host, string? apiUrl = null, long lsn = 67108960, string extraFields = "") =>

@@ -6,14 +6,14 @@ namespace HaAgent.Ctl.Tests.Manual;
 
 public class ManPageTests
 {
-    /// <summary><c>./build.sh man</c> sets this variable to make the test regenerate the file.</summary>
+    /// <summary><c>./build.sh man</c> sets this variable to make the test regenerate the committed man page.</summary>
     private const string RegenerateVariable = "HAAGENT_WRITE_MAN";
 
     [Fact]
     public async Task CommittedFileIsUpToDate()
     {
         var file = Path.Combine(FindRepository(), "packaging/man/haagentctl.1");
-        // The page always uses the name haagentctl, regardless of how the program was invoked.
+        // The page always uses the name haagentctl, even if the executable was invoked as patronictl.
         var result = await new InProcessCtl { ProgramName = "patronictl" }.RunAsync("man");
         Assert.Equal((0, ""), (result.ExitCode, result.Error));
         if (Environment.GetEnvironmentVariable(RegenerateVariable) == "1")

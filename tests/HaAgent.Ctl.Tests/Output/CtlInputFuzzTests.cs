@@ -11,7 +11,8 @@ namespace HaAgent.Ctl.Tests.Output;
 public class CtlInputFuzzTests
 {
     /// <summary>
-    /// Commands that read the DCS but contact no member. Those that prompt are aborted by the empty input.
+    /// Commands that read the DCS but contact no member. A command that prompts aborts, because standard input is
+    /// empty.
     /// </summary>
     private static readonly Gen<string> Command = HostileInput.OneOf(
         "list batman",

@@ -5,7 +5,7 @@ using HaAgent.Ctl.Tests.Doubles;
 
 namespace HaAgent.Ctl.Tests.Rest;
 
-/// <summary>Tests when <c>haagentctl</c> reads the REST API password and where it sends it.</summary>
+/// <summary>Tests when <c>haagentctl</c> reads the REST API password, and which servers receive the password.</summary>
 [Collection(nameof(ConnectTimeoutSensitive))]
 public sealed class CredentialsTests : IDisposable
 {

@@ -65,7 +65,7 @@ public sealed class CustomMethodTests : ClusterTestBase
             Assert.Equal("precious", await node.QueryAsync("SELECT what FROM goods"));
         }
 
-        // the restore started a new timeline
+        // The restore has started a new timeline.
         Assert.Equal(2, (int?)(await leader.Rest.GetStatusAsync())?["timeline"]);
         Assert.True(File.Exists(directory.GetFilePath("copy.done")));
         await AssertWritableAsync(leader.Name);
@@ -153,6 +153,11 @@ public sealed class CustomMethodTests : ClusterTestBase
             )
         ).EnsureSuccess();
 
+    /// <summary>
+    /// Writes an executable script and returns its shell-quoted path. In <paramref name="script"/>, <c>$to</c> is the
+    /// data directory and <c>$from</c> is the connection string of the source. On success, the script creates
+    /// <c>NAME.done</c>.
+    /// </summary>
     private static string CreateScript(TempDirectory directory, string name, string script)
     {
         var path = directory.GetFilePath(name);

@@ -8,7 +8,8 @@ using Npgsql;
 namespace HaAgent.EndToEnd.Tests.Bootstrap;
 
 /// <summary>
-/// An agent takes over a manually managed PostgreSQL server, using the file that <c>--generate-config</c> writes.
+/// Tests that an agent can take over a manually managed PostgreSQL server with the configuration file that
+/// <c>--generate-config</c> writes.
 /// </summary>
 public class ExistingServerAdoptionTests : ClusterTestBase
 {

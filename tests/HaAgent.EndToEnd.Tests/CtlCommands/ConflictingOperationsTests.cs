@@ -3,7 +3,8 @@ using System.Text.Json.Nodes;
 namespace HaAgent.EndToEnd.Tests.CtlCommands;
 
 /// <summary>
-/// Two operators send conflicting requests. One succeeds, and the other gets an error with the reason.
+/// Tests what happens when two operators send conflicting requests. To keep the first operation running, a test
+/// suspends a PostgreSQL process that the shutdown waits for.
 /// </summary>
 public class ConflictingOperationsTests(SharedClusterFixture fixture) : SharedClusterTestBase(fixture)
 {

@@ -97,7 +97,8 @@ public class LeaderChangeCommandsTests(SharedClusterFixture fixture) : SharedClu
         await Cluster.WaitForLeaderAsync(LongTimeout);
         await switching.WaitForExitAsync(LongTimeout);
 
-        // The new agent may find the request and be the leader briefly before it performs the switchover.
+        // The restarted agent may lead briefly before it acts on the pending switchover request, so wait until the
+        // request is gone.
         await Eventually.HoldsAsync("the switchover request is cleared", LongTimeout, async () =>
             await Cluster.ReadDcsKeyAsync("failover") is null or { Value: "" or "{}" }
         );

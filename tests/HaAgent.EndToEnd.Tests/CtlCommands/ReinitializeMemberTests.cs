@@ -54,7 +54,7 @@ public class ReinitializeMemberTests(SharedClusterFixture fixture) : SharedClust
         );
         await waiting.WaitForOutputAsync("Waiting for", ShortTimeout);
         await Replica.KillAgentAsync();
-        Replica.Start(); // it must first stop the leftover pg_basebackup
+        Replica.Start(); // the new agent must first stop the leftover pg_basebackup
         await Cluster.WaitUntilStreamingAsync(Replica, LongTimeout);
         AssertContains(
             $"Reinitialize is completed on: {Replica.Name}",

@@ -13,7 +13,7 @@ public class ScheduledOperationsTests(SharedClusterFixture fixture) : SharedClus
 {
     private const string FutureTime = "2099-01-01T03:00:00+00:00";
 
-    /// <summary>Long enough to kill an agent and restart it.</summary>
+    /// <summary>How far ahead to schedule an operation. This leaves enough time to kill and restart an agent.</summary>
     private static readonly TimeSpan ScheduleDelay = TimeSpan.FromSeconds(12);
 
     [Fact]
@@ -100,7 +100,8 @@ public class ScheduledOperationsTests(SharedClusterFixture fixture) : SharedClus
     }
 
     /// <summary>
-    /// Schedules a restart and waits until it is in the member key, where <c>haagentctl</c> reads it.
+    /// Schedules a restart and waits until the member key shows it, because <c>haagentctl</c> reads the schedule from
+    /// that key.
     /// </summary>
     private async Task ScheduleRestartAsync(TestNode node)
     {

@@ -3,10 +3,12 @@ using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests.CtlCommands;
 
-/// <summary>The cluster that all <c>haagentctl</c> tests share. Each test must leave it healthy.</summary>
+/// <summary>The cluster that all <c>haagentctl</c> tests share. Each test must leave the cluster healthy.</summary>
 public sealed class SharedClusterFixture : SharedServer<TestCluster>, IAsyncLifetime
 {
-    /// <summary>Also checks that two servers never accepted writes at the same time during any of the tests.</summary>
+    /// <summary>
+    /// Stops the cluster, and asserts that two servers never accepted writes at the same time during the tests.
+    /// </summary>
     public override async ValueTask DisposeAsync()
     {
         var violations = IsStarted ? await Value.StopWitnessAndGetViolationsAsync() : [];

@@ -87,14 +87,14 @@ public abstract class SharedClusterTestBase(SharedClusterFixture fixture) : IAsy
         Assert.Contains(expected, output, StringComparison.Ordinal);
 
     /// <summary>
-    /// Suspends a PostgreSQL process until <see cref="ResumeAll"/> is called, which blocks any operation that waits for
-    /// it.
+    /// Suspends a PostgreSQL process until <see cref="ResumeAll"/> is called. An operation that waits for the process,
+    /// such as a shutdown, is blocked until then.
     /// </summary>
     /// <param name="title">A part of the process title, as <c>ps</c> shows it.</param>
     protected void Suspend(TestNode node, string title) =>
         Suspend(node.GetPostgresProcesses().Single(p => p.Title.Contains(title, StringComparison.Ordinal)).Pid);
 
-    /// <summary>Starts a reinitialization and suspends its <c>pg_basebackup</c> as soon as it is running.</summary>
+    /// <summary>Starts a reinitialization and suspends <c>pg_basebackup</c> as soon as that process appears.</summary>
     /// <returns>The result of <paramref name="startReinitialize"/>.</returns>
     protected async Task<T> SuspendBaseBackupAsync<T>(TestNode node, Func<Task<T>> startReinitialize)
     {

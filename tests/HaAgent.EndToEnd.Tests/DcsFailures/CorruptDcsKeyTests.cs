@@ -5,7 +5,10 @@ using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests.DcsFailures;
 
-/// <summary>Hostile values are written straight to etcd, as <c>etcdctl put</c> does.</summary>
+/// <summary>
+/// Tests how the agents handle corrupt DCS records, which the test writes directly to etcd. The agent that owns a
+/// record must rewrite it. A record that no agent owns must be reported.
+/// </summary>
 public class CorruptDcsKeyTests : ClusterTestBase
 {
     private const string Surrogate = """{"state":"\ud800"}""";
@@ -45,7 +48,7 @@ public class CorruptDcsKeyTests : ClusterTestBase
         await WriteAsync("members/ghost", Surrogate);
         await WriteAsync("members/\u001b[2J\nforged", "{}");
 
-        // Write two names that are not valid UTF-8, and that a lenient decoder would treat as the same name.
+        // Write two member names that are not valid UTF-8. A lenient decoder would treat them as the same name.
         foreach (var lastByte in (string[])["376", "377"])
         {
             var put =

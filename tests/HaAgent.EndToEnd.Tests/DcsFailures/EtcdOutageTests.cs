@@ -76,7 +76,8 @@ public class EtcdOutageTests : ClusterTestBase
     }
 
     /// <summary>
-    /// The leader retries once per <c>retry_timeout</c>, and a few more times shortly before its deadline.
+    /// The most renewals that may fail during an outage. The leader retries once per <c>retry_timeout</c>, and a few
+    /// more times shortly before its lease expires.
     /// </summary>
     private const int MaxFailedRenewals = 20;
 
@@ -93,7 +94,7 @@ public class EtcdOutageTests : ClusterTestBase
         var key = await Cluster.ReadLeaderKeyAsync();
         foreach (var member in Cluster.Etcd.Members)
         {
-            // A member that hangs is harder for a client to handle than one that refuses connections.
+            // An etcd member that hangs is harder for the agent to handle than one that refuses connections.
             member.Freeze();
             await Cluster.Etcd.WaitForRenewalAsync(key, LongTimeout);
             member.Thaw();

@@ -8,8 +8,8 @@ using HaAgent.Testing.Etcd;
 namespace HaAgent.EndToEnd.Tests.DcsFailures;
 
 /// <summary>
-/// The configuration has an <c>etcd</c> section instead of <c>etcd3</c>, so a Patroni cluster may exist in the v2 key
-/// space of the same etcd.
+/// Tests a configuration that has an <c>etcd</c> section instead of <c>etcd3</c>. Patroni uses the v2 API for such a
+/// section, so a Patroni cluster may exist in the v2 key space, where a v3 client does not see it.
 /// </summary>
 public class EtcdV2MigrationTests : ClusterTestBase
 {
@@ -45,7 +45,7 @@ public class EtcdV2MigrationTests : ClusterTestBase
         await writer.WaitForCommitAsync(ShortTimeout);
         Assert.Equal(noticesBefore + 1, CountInLog(node, "accessed through etcd's v3 API"));
 
-        // v2 keys appear later. A restarted agent keeps managing its own primary.
+        // If v2 keys appear later, a restarted agent keeps managing the primary that HaAgent started.
         await SetV2KeyAsync(etcd, "leader", "x");
         await node.KillAgentAsync();
         node.Start();
@@ -58,7 +58,8 @@ public class EtcdV2MigrationTests : ClusterTestBase
         await node.StopAsync(LongTimeout);
         await EtcdCtl.RunAsync(etcd.Hosts, "del", "--prefix", "/service/");
         var postmaster = node.FindPostmasterPid();
-        File.Delete(node.DataDirectory + ".haagent-postmaster.log"); // shows that HaAgent started the server
+        // This file would show that HaAgent started the server.
+        File.Delete(node.DataDirectory + ".haagent-postmaster.log");
 
         // While etcd is unavailable, the agent cannot check for v2 keys, so it must not create a cluster either.
         const string UnknownProtocolMessage = "it is unclear whether this cluster uses the etcd v2 API";

@@ -64,7 +64,8 @@ public class FailsafeEtcdOutageTests : ClusterTestBase
         Assert.Equal("", writer.FirstFailure);
         Assert.Equal(postmaster, leader.FindPostmasterPid());
 
-        // The member's PostgreSQL keeps running, but without its agent the leader cannot rule out that it is promoted.
+        // Kill the agent of a replica. PostgreSQL keeps running there, but the leader can no longer rule out that this
+        // replica has been promoted.
         var unreachable = Cluster.Nodes.First(node => node != leader);
         await unreachable.KillAgentAsync();
         await Cluster.Etcd.KillAllAsync();

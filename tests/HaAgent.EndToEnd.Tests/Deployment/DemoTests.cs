@@ -16,7 +16,8 @@ public class DemoTests
     [Fact]
     public async Task FailsOver_WithPortsInUseASpaceInThePathAndNoRoot()
     {
-        // The demo is another process, in which a missing server would be a failure instead of a skip.
+        // These properties skip the test if etcd, HAProxy or PostgreSQL is not installed. The demo runs in a separate
+        // process and could only fail.
         _ = (InstalledPrograms.Etcd, InstalledPrograms.HaProxy, PostgresInstallation.BinDirectory);
         using var directory = TempDirectory.Create("demo", withSpace: true);
         Assert.Contains(' ', directory.Path);
@@ -61,7 +62,7 @@ public class DemoTests
     private static List<string> FindMatches(CommandResult result, string pattern) =>
         [.. Regex.Matches(result.Out, pattern, RegexOptions.Multiline).Select(match => match.Groups[1].Value)];
 
-    /// <summary>Listens on a port. Returns null if it is already in use.</summary>
+    /// <summary>Listens on a port. Returns null if the port is already in use.</summary>
     private static TcpListener? TryListen(int port)
     {
         if (!Ports.IsFree(port))
@@ -75,7 +76,8 @@ public class DemoTests
     }
 
     /// <summary>
-    /// Copies a program into its own world-readable subdirectory and returns the path of the executable.
+    /// Copies an executable and the files that it needs to a world-readable subdirectory. Returns the path of the
+    /// copied executable.
     /// </summary>
     private static string CopyProgram(TempDirectory directory, string program)
     {

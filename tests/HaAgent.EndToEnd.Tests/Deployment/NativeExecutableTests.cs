@@ -9,12 +9,14 @@ namespace HaAgent.EndToEnd.Tests.Deployment;
 [Collection(nameof(NonParallel))]
 public class NativeExecutableTests : ClusterTestBase
 {
-    /// <summary>An environment in which no SDK can be found.</summary>
+    /// <summary>Arguments for <c>env</c> that create an environment in which no .NET SDK can be found.</summary>
     private static readonly string[] NoSdk = ["-i", "PATH=/usr/bin:/bin", "HOME=/nonexistent"];
 
     private const int MaxResidentMebibytes = 80;
 
-    /// <summary>Three times the goal, because cold caches on a busy machine increase even the CPU time.</summary>
+    /// <summary>
+    /// Three times the goal of 17 ms, because cold caches on a busy machine increase even the CPU time.
+    /// </summary>
     private static readonly TimeSpan MaxCpuTimePerCycle = TimeSpan.FromMilliseconds(50);
 
     public NativeExecutableTests() =>

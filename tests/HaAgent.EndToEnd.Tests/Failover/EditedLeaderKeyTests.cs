@@ -5,7 +5,9 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Failover;
 
-/// <summary>An operator writes the name of a replica into the leader key, as <c>etcdctl put</c> does.</summary>
+/// <summary>
+/// Tests what happens when an operator writes the name of a replica into the leader key with <c>etcdctl put</c>.
+/// </summary>
 public class EditedLeaderKeyTests : DataLossTestBase
 {
     [Fact]
@@ -42,7 +44,8 @@ public class EditedLeaderKeyTests : DataLossTestBase
         await WriteLeaderKeyAsync(replica);
         var wasPromoted = await BecomesWritableAsync(replica);
 
-        // Replication is asynchronous, so fencing the primary could lose the rows that are in transit.
+        // Let the replica catch up first. Replication is asynchronous, so fencing the primary could lose the rows that
+        // are in transit.
         await writer.StopAsync();
         await TestCluster.WaitUntilCaughtUpAsync(primary, wasPromoted ? [] : [replica], LongTimeout);
         primary.Agent.Send(Signal.Continue);

@@ -6,7 +6,10 @@ using Npgsql;
 
 namespace HaAgent.EndToEnd.Tests.Failover;
 
-/// <summary>Each node keeps all of its files on one small volume: data, WAL, the agent's state and its log.</summary>
+/// <summary>
+/// Tests what happens when a disk fills up. Each node keeps all of its files on one small volume: data, WAL, and the
+/// agent's state and log.
+/// </summary>
 public class FullDiskTests : ClusterTestBase
 {
     [Fact]
@@ -68,7 +71,7 @@ public class FullDiskTests : ClusterTestBase
             == "1"
         );
 
-        for (var segment = 0; segment < 14; segment++) // 16 MiB each, more than half of the volume
+        for (var segment = 0; segment < 14; segment++) // 16 MiB each; in total more than half of the volume
         {
             await WalSegments.SwitchAsync(leader);
         }

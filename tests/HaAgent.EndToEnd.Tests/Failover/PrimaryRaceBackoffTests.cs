@@ -5,8 +5,8 @@ using HaAgent.Testing.Cluster;
 namespace HaAgent.EndToEnd.Tests.Failover;
 
 /// <summary>
-/// Tests <c>primary_race_backoff</c>. A Patroni primary may still be running after its lock has expired. To simulate
-/// that, the test kills both the agent and the lease guard, so that nothing fences PostgreSQL.
+/// Tests <c>primary_race_backoff</c>. A Patroni primary may still be running after its leader lock has expired. To
+/// simulate that, the test kills both the agent and the lease guard, so that nothing fences PostgreSQL.
 /// </summary>
 public class PrimaryRaceBackoffTests : ClusterTestBase
 {

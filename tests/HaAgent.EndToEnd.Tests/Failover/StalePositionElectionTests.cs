@@ -6,8 +6,11 @@ using HaAgent.Testing.Etcd;
 
 namespace HaAgent.EndToEnd.Tests.Failover;
 
-/// <summary>An election compares the current LSNs of the replicas, not the older ones in the DCS.</summary>
-/// <remarks>The test must act in the last second before the leader publishes its LSN, so it runs alone.</remarks>
+/// <summary>Tests that an election compares the current LSNs of the replicas, not the older ones in the DCS.</summary>
+/// <remarks>
+/// The test must act in the last second before the leader publishes its LSN. That timing needs an idle machine, so no
+/// other test runs in parallel.
+/// </remarks>
 [Collection(nameof(NonParallel))]
 public class StalePositionElectionTests : ClusterTestBase
 {
@@ -50,9 +53,11 @@ public class StalePositionElectionTests : ClusterTestBase
     }
 
     /// <summary>
-    /// Right after the leader has published its LSN, stops the WAL receiver of one replica and writes about 45 MB.
-    /// Returns nine seconds after the publication. Starts over if the leader has published again in the meantime.
+    /// Makes one replica lag without the DCS showing it. Right after the leader has published its LSN, this method
+    /// suspends the replica's WAL receiver and writes about 45 MB. It then waits until nine seconds after the
+    /// publication, and starts over if the leader has published again in the meantime.
     /// </summary>
+    /// <returns>The suspended WAL receiver.</returns>
     private async Task<SuspendedProcess> CreateUnpublishedLagAsync(TestNode leader, TestNode ahead, TestNode behind)
     {
         for (var attempt = 0; attempt < 5; attempt++)

@@ -3,7 +3,10 @@ using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests.Failover;
 
-/// <summary>The agent and the guard of the primary are killed together, so nothing fences PostgreSQL.</summary>
+/// <summary>
+/// Tests what happens when the primary's agent and its lease guard are killed together, so that nothing fences
+/// PostgreSQL.
+/// </summary>
 public class UnfencedPrimaryTests : DataLossTestBase
 {
     [Fact]
@@ -19,7 +22,8 @@ public class UnfencedPrimaryTests : DataLossTestBase
         var wasPromoted = (await Task.WhenAll(replicas.Select(BecomesWritableAsync))).Contains(true);
         await writer.WaitForCommitAsync(ShortTimeout);
 
-        // Replication is asynchronous, so the crash could lose the rows that are in transit.
+        // Let the replicas catch up first. Replication is asynchronous, so killing the primary could lose the rows that
+        // are in transit.
         await writer.StopAsync();
         await TestCluster.WaitUntilCaughtUpAsync(oldPrimary, wasPromoted ? [] : replicas, LongTimeout);
         oldPrimary.KillPostgres();

@@ -59,8 +59,8 @@ internal sealed record LeaderFault(
     private static readonly TimeSpan ReactionTimeout = TimeSpan.FromSeconds(90);
 
     /// <summary>
-    /// The number of faults and the random seed, from <c>HAAGENT_FAULTS=COUNT,SEED</c>. <c>./build.sh soak</c> sets
-    /// the variable. Without it, a test injects one fault.
+    /// The number of faults and the random seed, from <c>HAAGENT_FAULTS=COUNT,SEED</c>. <c>./build.sh soak</c> sets the
+    /// variable. If it is not set, a test injects one fault.
     /// </summary>
     private static readonly int[] CountAndSeed =
     [
@@ -102,5 +102,5 @@ internal sealed record LeaderFault(
     }
 }
 
-/// <summary>The cluster into which a fault is injected, and its leader before the fault.</summary>
+/// <summary>The cluster into which a fault is injected, and the node that was the leader before the fault.</summary>
 internal sealed record LeaderFaultContext(TestCluster Cluster, TestNetwork Network, TestNode Leader);

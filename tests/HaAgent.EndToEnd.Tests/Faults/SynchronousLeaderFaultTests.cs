@@ -7,7 +7,7 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.EndToEnd.Tests.Faults;
 
 /// <summary>
-/// Injects a series of leader faults into a cluster of three hosts and three etcd members, and checks that synchronous
+/// Makes the leader fail repeatedly in a cluster of three hosts and three etcd members, and checks that synchronous
 /// replication loses no acknowledged commit.
 /// </summary>
 public class SynchronousLeaderFaultTests : ClusterTestBase, IAsyncLifetime

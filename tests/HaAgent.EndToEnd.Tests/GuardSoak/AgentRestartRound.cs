@@ -2,11 +2,16 @@ using HaAgent.Testing;
 
 namespace HaAgent.EndToEnd.Tests.GuardSoak;
 
-/// <summary>The result of one round in which the leader's agent is killed and restarted immediately.</summary>
+/// <summary>
+/// The result of one soak test round in which the leader's agent is killed and restarted immediately. The new agent
+/// must set a new deadline for the lease guard before the old one passes, or the guard stops PostgreSQL.
+/// </summary>
 /// <param name="RestartTime">
-/// The time from the kill until the new agent has armed its own deadline and is the leader.
+/// The time from the kill until the new agent has set its own deadline and is the leader.
 /// </param>
-/// <param name="TimeToOldDeadline">The time that then remained until the deadline of the killed agent.</param>
+/// <param name="TimeToOldDeadline">The time from the end of the restart until the killed agent's deadline.</param>
+/// <param name="HasFired">Whether the lease guard fired.</param>
+/// <param name="KeptPrimary">Whether the same postmaster was running before and after the round.</param>
 internal sealed record AgentRestartRound(
     TimeSpan RestartTime,
     TimeSpan TimeToOldDeadline,

@@ -16,7 +16,9 @@ internal static class AgentSuspension
         );
     }
 
-    /// <summary>Reads the state field of proc(5), which follows the name in parentheses.</summary>
+    /// <summary>
+    /// Returns whether the thread is stopped. In <c>stat</c>, the state follows the name in parentheses; see proc(5).
+    /// </summary>
     private static bool IsThreadStopped(string taskDirectory)
     {
         var stat = File.ReadAllText(Path.Combine(taskDirectory, "stat"));

@@ -4,8 +4,8 @@ using HaAgent.Testing;
 namespace HaAgent.EndToEnd.Tests.GuardSoak;
 
 /// <summary>
-/// CLOCK_BOOTTIME in nanoseconds. The agent and the lease guard use this clock, so the times of writes can be compared
-/// directly with their deadlines.
+/// Reads CLOCK_BOOTTIME in nanoseconds. The agent and the lease guard use this clock for their deadlines, so a test can
+/// compare the time of a write directly with a deadline.
 /// </summary>
 internal static class BoottimeNanoseconds
 {
@@ -16,7 +16,9 @@ internal static class BoottimeNanoseconds
     public static TimeSpan ToTimeSpan(long nanoseconds) =>
         TimeSpan.FromTicks(nanoseconds / TimeSpan.NanosecondsPerTick);
 
-    /// <summary>Waits until <paramref name="instant"/>. It may return somewhat later.</summary>
+    /// <summary>
+    /// Waits until the clock has reached <paramref name="instant"/>. The wait may end somewhat later.
+    /// </summary>
     public static Task WaitUntilAsync(long instant) =>
         Eventually.HoldsAsync(
             "the clock reaches the given time",

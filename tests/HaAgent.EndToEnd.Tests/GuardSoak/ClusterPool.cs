@@ -5,19 +5,23 @@ using HaAgent.Testing.Etcd;
 namespace HaAgent.EndToEnd.Tests.GuardSoak;
 
 /// <summary>
-/// Several clusters that share one etcd and run rounds in parallel, because a round consists mostly of waiting.
+/// Several clusters that share one etcd and run the rounds of a soak test in parallel. A round is one fault and the
+/// recovery from it, and consists mostly of waiting.
 /// </summary>
-/// <remarks>Each cluster has a different valid combination of <c>loop_wait</c> and <c>retry_timeout</c>.</remarks>
+/// <remarks>The clusters use different valid combinations of <c>loop_wait</c> and <c>retry_timeout</c>.</remarks>
 public sealed class ClusterPool : IAsyncDisposable
 {
-    /// <summary>More concurrent starts would slow each other down.</summary>
+    /// <summary>How many clusters start at once. More would slow each other down.</summary>
     private const int MaxConcurrentStarts = 4;
 
     private readonly List<TestCluster> _clusters = [];
     private EtcdServers? _etcd;
     private Task? _start;
 
-    /// <summary>The first test starts the clusters, so that a missing server skips the tests.</summary>
+    /// <summary>
+    /// Starts the clusters on the first call. A test calls this method, so that the test is skipped, not failed, if
+    /// etcd or PostgreSQL is not installed.
+    /// </summary>
     public Task EnsureStartedAsync() => _start ??= StartAsync();
 
     public async ValueTask DisposeAsync()
@@ -34,10 +38,10 @@ public sealed class ClusterPool : IAsyncDisposable
     /// time.
     /// </summary>
     /// <param name="results">
-    /// Receives each result immediately, so that it can be reported even if a later round fails.
+    /// Receives each result immediately, so that the results can be reported even if a later round fails.
     /// </param>
     /// <param name="round">
-    /// Runs a round. It returns null if the test itself was too late, and the round is then repeated.
+    /// Runs one round. It returns null if the test missed its own timing; that round is discarded and repeated.
     /// </param>
     /// <returns>The number of discarded rounds.</returns>
     internal async Task<int> RunAsync<T>(int count, List<T> results, Func<MonitoredCluster, int, Task<T?>> round)
@@ -95,7 +99,7 @@ public sealed class ClusterPool : IAsyncDisposable
                 Scope = $"fleet{index}",
                 Nodes = 2,
                 SharedEtcd = _etcd,
-                UseWitness = false, // these tests use writers with the guard's clock
+                UseWitness = false, // MonitoredCluster checks for split brain instead
                 LoopWaitSeconds = 1 + (index % 5),
                 RetryTimeoutSeconds = 3 + (index % 3),
             }

@@ -6,11 +6,11 @@ using HaAgent.Testing.Cluster;
 namespace HaAgent.EndToEnd.Tests.GuardSoak;
 
 /// <summary>
-/// Polls the deadline records of some nodes, to count how often their lease guards fire and to see how close each
-/// deadline comes.
+/// Polls the deadline records of some nodes. In such a record, the agent sets the time at which the lease guard fires,
+/// that is, stops PostgreSQL. The monitor counts how often each guard fires and measures how close each deadline comes.
 /// </summary>
 /// <remarks>
-/// Polling misses no firing: a record stays in the fired state until the agent has seen that PostgreSQL is down and has
+/// Polling misses no firing. A record stays in the fired state until the agent has seen that PostgreSQL is down and has
 /// released the leader lock, which takes longer than the poll interval.
 /// </remarks>
 internal sealed class DeadlineMonitor : IDisposable
@@ -42,7 +42,10 @@ internal sealed class DeadlineMonitor : IDisposable
     public TimeSpan GetMinTimeToDeadline(TestNode node) =>
         BoottimeNanoseconds.ToTimeSpan(Volatile.Read(ref _records[node].MinTimeToDeadline));
 
-    /// <summary>Returns the lease that the agent armed last. The deadline record must be armed.</summary>
+    /// <summary>
+    /// Returns the guard deadline and the lease expiry that the node's agent set last. The deadline record must be
+    /// armed.
+    /// </summary>
     public ArmedLease GetArmedLease(TestNode node)
     {
         var record = GetRecord(node);
@@ -100,7 +103,7 @@ internal sealed class DeadlineMonitor : IDisposable
     }
 }
 
-/// <summary>The times of a lease, in nanoseconds of CLOCK_BOOTTIME.</summary>
+/// <summary>The deadlines of a lease, in nanoseconds of CLOCK_BOOTTIME.</summary>
 /// <param name="GuardDeadline">When the lease guard fires.</param>
 /// <param name="Expiry">When the lease may expire, so that another node can acquire the leader lock.</param>
 internal readonly record struct ArmedLease(long GuardDeadline, long Expiry);

@@ -11,7 +11,7 @@ internal sealed partial class FenceLogReader(TestNode node)
 {
     private readonly long _startOffset = new FileInfo(node.LogFile).Length;
 
-    /// <summary>Returns each time that the lease guard fired and stopped a running server.</summary>
+    /// <summary>Returns one entry for each time that the lease guard fired and stopped a running server.</summary>
     public IReadOnlyList<LoggedFiring> GetFirings() =>
         [
             .. FiringLine()
@@ -24,8 +24,8 @@ internal sealed partial class FenceLogReader(TestNode node)
         ];
 
     /// <summary>
-    /// Describes how the agent fenced PostgreSQL: <c>Fast</c>, <c>Immediate</c> or <c>Kill</c>. The result is empty if
-    /// it did not fence.
+    /// Returns how the agent fenced PostgreSQL: <c>Fast</c>, <c>Immediate</c> or <c>Kill</c>. Several modes are joined
+    /// with "then". The result is empty if the agent did not fence.
     /// </summary>
     public string GetFenceModes() =>
         string.Join(

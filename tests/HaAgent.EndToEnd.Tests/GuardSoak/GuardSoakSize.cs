@@ -3,12 +3,17 @@ using System.Globalization;
 namespace HaAgent.EndToEnd.Tests.GuardSoak;
 
 /// <summary>
-/// The size of the lease guard tests: a few rounds by default, and many with <c>./build.sh soak guard</c>.
+/// How much work the lease guard soak tests do: a few rounds by default, and many with <c>./build.sh soak guard</c>.
+/// The deadline below is the time at which the guard stops PostgreSQL unless the agent renews its lease.
 /// </summary>
-/// <param name="PastDeadline">Rounds in which the agent is suspended or killed (half each) beyond the deadline.</param>
-/// <param name="UpToDeadline">Rounds in which the agent is suspended until one second before the deadline.</param>
-/// <param name="Restarts">Rounds in which the agent is killed and restarted immediately.</param>
-/// <param name="Switchovers">Rounds with a switchover whose shutdown checkpoint is slow.</param>
+/// <param name="PastDeadline">
+/// The number of rounds in which the agent stays suspended or dead (half of the rounds each) beyond the deadline.
+/// </param>
+/// <param name="UpToDeadline">
+/// The number of rounds in which the agent is suspended until one second before the deadline.
+/// </param>
+/// <param name="Restarts">The number of rounds in which the agent is killed and restarted immediately.</param>
+/// <param name="Switchovers">The number of rounds with a switchover whose shutdown checkpoint is slow.</param>
 /// <param name="BusySeconds">The duration of the test with CPU and memory pressure.</param>
 /// <param name="Clusters">The number of clusters that run rounds in parallel.</param>
 internal sealed record GuardSoakSize(

@@ -3,8 +3,8 @@ using HaAgent.EndToEnd.Tests.Support;
 namespace HaAgent.EndToEnd.Tests.GuardSoak;
 
 /// <summary>
-/// Measures how reliably the lease guard fences, and checks that it does not fire without cause.
-/// <see cref="GuardSoakSize"/> sets the number of rounds.
+/// Measures how reliably the lease guard stops the primary when the agent misses its deadline, and checks that the
+/// guard does not fire without cause. <see cref="GuardSoakSize"/> sets the number of rounds.
 /// </summary>
 [Collection(nameof(NonParallel))]
 public class LeaseGuardSoakTests(ClusterPool pool) : IClassFixture<ClusterPool>, IAsyncLifetime

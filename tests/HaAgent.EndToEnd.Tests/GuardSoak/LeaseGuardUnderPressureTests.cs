@@ -4,13 +4,15 @@ using HaAgent.Testing.Cluster;
 namespace HaAgent.EndToEnd.Tests.GuardSoak;
 
 /// <summary>
-/// A healthy cluster runs while other processes compete with the agent and the lease guard for CPU and memory.
+/// Tests that the lease guard does not stop a healthy primary while other processes compete with the agent and the
+/// guard for CPU and memory.
 /// </summary>
 [Collection(nameof(NonParallel))]
 public class LeaseGuardUnderPressureTests : ClusterTestBase
 {
     /// <summary>
-    /// The memory, in bytes, that is left for the growth of the agents and servers and for their page cache.
+    /// The headroom under the memory limit, in bytes. It must cover the page cache and any growth of the agents and
+    /// servers.
     /// </summary>
     private const long SpareMemory = 64L << 20;
 

@@ -45,8 +45,8 @@ internal sealed class MemoryPressure : IAsyncDisposable
     public void Add(TestNode node) => Add(node.Agent.Pid);
 
     /// <summary>
-    /// Evicts a program's files from the page cache, so that their pages are charged to the cgroup that reads them
-    /// next.
+    /// Evicts an executable and its files from the page cache, so that their pages are charged to the cgroup that reads
+    /// them next.
     /// </summary>
     public static async Task DropFromPageCacheAsync(string program)
     {
@@ -58,8 +58,9 @@ internal sealed class MemoryPressure : IAsyncDisposable
         }
     }
 
-    /// <summary>Sets the memory limit and starts the competing reader.</summary>
+    /// <summary>Sets the memory limit and starts the process that keeps reading a large file.</summary>
     /// <param name="spareBytes">The memory to allow in addition to the unreclaimable memory, in bytes.</param>
+    /// <param name="directory">Where to create the large file.</param>
     public void Start(long spareBytes, string directory)
     {
         Write("memory.limit_in_bytes", GetUnreclaimableBytes() + spareBytes);
@@ -80,7 +81,7 @@ internal sealed class MemoryPressure : IAsyncDisposable
         );
     }
 
-    /// <summary>Describes the limit, how often it was reached, the major page faults and the OOM kills.</summary>
+    /// <summary>Formats the memory limit and the numbers of limit hits, major page faults and OOM kills.</summary>
     public string FormatReport() =>
         string.Create(
             CultureInfo.InvariantCulture,

@@ -5,12 +5,14 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.EndToEnd.Tests.GuardSoak;
 
 /// <summary>
-/// The result of one round in which the leader's agent stays suspended or killed until another node is the primary.
+/// The result of one soak test round in which the leader's agent stays suspended or dead until another node is the
+/// primary. The lease guard must stop the old primary before its lease expires.
 /// </summary>
 /// <param name="OpenConnectionMargin">
-/// The time from the old primary's last acknowledged write on an open connection until the lease expired.
+/// The time from the old primary's last acknowledged write until the lease expired, for the client that keeps its
+/// connection open.
 /// </param>
-/// <param name="NewConnectionMargin">The same time for the client that reconnects for each write.</param>
+/// <param name="NewConnectionMargin">The same margin for the client that reconnects for each write.</param>
 /// <param name="Handover">
 /// The time from the old primary's last acknowledged write until the new primary's first write was sent.
 /// </param>
@@ -58,8 +60,8 @@ internal sealed record MissedDeadlineRound(
 
         await cluster.Cluster.WaitUntilStreamingAsync(oldLeader, MonitoredCluster.WaitTimeout);
 
-        // This includes any write that the old primary has wrongly acknowledged since its agent came back. Both clients
-        // must have written at least once, or the round proves nothing.
+        // Read the last writes only now, to include any that the old primary has wrongly acknowledged since its agent
+        // came back. Both clients must have written at least once, or the round proves nothing.
         var latest = cluster.FindLastWrite(oldLeader, started);
         var (lastOnOpenConnection, lastOnNewConnection) = (latest.OpenConnection!.Value, latest.NewConnection!.Value);
         return new MissedDeadlineRound(

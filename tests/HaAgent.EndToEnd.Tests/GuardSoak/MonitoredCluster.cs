@@ -4,8 +4,8 @@ using HaAgent.Testing.Cluster;
 namespace HaAgent.EndToEnd.Tests.GuardSoak;
 
 /// <summary>
-/// A two-node cluster with a deadline monitor and two writers for each server: one keeps its connection open, and the
-/// other reconnects for each write.
+/// A two-node cluster for the lease guard soak tests. It monitors the deadlines of the guards and runs two writers for
+/// each server: one keeps its connection open, and the other reconnects for each write.
 /// </summary>
 internal sealed class MonitoredCluster(TestCluster cluster) : IDisposable
 {
@@ -28,6 +28,9 @@ internal sealed class MonitoredCluster(TestCluster cluster) : IDisposable
 
     public DeadlineMonitor Monitor => _monitor;
 
+    /// <summary>
+    /// Whether the writers write at a high rate, which measures the time of the last write more precisely.
+    /// </summary>
     public bool IsHighRate
     {
         set => AllWriters.ForEach(client => client.IsHighRate = value);
@@ -37,9 +40,7 @@ internal sealed class MonitoredCluster(TestCluster cluster) : IDisposable
 
     public TestNode GetOtherNode(TestNode node) => cluster.Nodes.Single(n => n != node);
 
-    /// <summary>
-    /// Waits until the replica streams and both writers of the leader succeed, and returns the leader.
-    /// </summary>
+    /// <summary>Waits until the replica streams and both writers can write to the leader. Returns the leader.</summary>
     public async Task<TestNode> WaitUntilStableAsync()
     {
         await cluster.WaitForReplicasAsync(1, WaitTimeout);
@@ -53,8 +54,8 @@ internal sealed class MonitoredCluster(TestCluster cluster) : IDisposable
     }
 
     /// <summary>
-    /// Returns when a server last acknowledged a write of each of its writers, or null if it has acknowledged none that
-    /// was sent after <paramref name="since"/>.
+    /// Returns, for each of a server's two writers, the time of the last acknowledged write. A time is null if no write
+    /// sent after <paramref name="since"/> has been acknowledged.
     /// </summary>
     public (long? OpenConnection, long? NewConnection) FindLastWrite(TestNode node, long since) =>
         (
@@ -71,7 +72,7 @@ internal sealed class MonitoredCluster(TestCluster cluster) : IDisposable
             .SelectMany(client => client.GetWritesSince(since).Take(1))
             .MinBy(write => write.SentAt);
 
-    /// <summary>Returns a message for each sign of two writable servers.</summary>
+    /// <summary>Returns one message for each write that proves that both servers were writable.</summary>
     public IReadOnlyList<string> FindSplitBrainViolations() =>
         WriterWitness.FindViolations([
             .. AllWriters.SelectMany(client => client.GetWritesSince(0)).OrderBy(write => write.AcknowledgedAt),

@@ -3,12 +3,14 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.EndToEnd.Tests.GuardSoak;
 
 /// <summary>
-/// The result of one round in which the leader's agent is suspended until one second before the guard's deadline.
+/// The result of one soak test round in which the leader's agent is suspended until one second before the lease guard
+/// would stop PostgreSQL.
 /// </summary>
 /// <param name="ResumeDelay">How much later than planned the agent was resumed.</param>
-/// <param name="KeptPrimary">Whether the same postmaster was the primary before and afterwards.</param>
-/// <param name="HasSameLeader">Whether the same node is the leader afterwards.</param>
-/// <param name="FenceModes">How the agent fenced PostgreSQL, or an empty string if it did not.</param>
+/// <param name="HasFired">Whether the lease guard fired.</param>
+/// <param name="KeptPrimary">Whether the same postmaster was the primary before and after the round.</param>
+/// <param name="HasSameLeader">Whether the same node is the leader after the round.</param>
+/// <param name="FenceModes">How the agent fenced PostgreSQL, or an empty string if the agent did not fence.</param>
 /// <param name="FenceDuration">How long the fencing took, or null if there was none.</param>
 /// <param name="Margin">
 /// The time from the old primary's last acknowledged write until the lease expired, or null if the leader did not
@@ -24,17 +26,20 @@ internal sealed record NearDeadlineRound(
     TimeSpan? Margin
 )
 {
-    /// <summary>If the agent resorts to SIGKILL sooner than this, it started fencing too late.</summary>
+    /// <summary>
+    /// If the agent resorts to SIGKILL after less than this time, the agent started fencing too late.
+    /// </summary>
     private static readonly TimeSpan MinFenceAttempt = TimeSpan.FromMilliseconds(300);
 
     /// <summary>
-    /// Whether the agent fenced in time, but the machine was too busy for PostgreSQL to close its sessions before the
-    /// deadline.
+    /// Whether the agent started fencing in time, but the machine was too busy for PostgreSQL to close its sessions
+    /// before the deadline.
     /// </summary>
     public bool IsServerSlow => FenceModes == "Kill" && FenceDuration >= MinFenceAttempt;
 
     private static readonly TimeSpan MaxResumeDelay = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>Runs one round. Returns null if the test resumed the agent too late for the round to count.</summary>
     public static async Task<NearDeadlineRound?> RunAsync(MonitoredCluster cluster)
     {
         var oldLeader = await cluster.WaitUntilStableAsync();
@@ -54,7 +59,7 @@ internal sealed record NearDeadlineRound(
         LinuxProcesses.Send(oldLeader.Agent.Pid, Signal.Continue);
         var resumeDelay = BoottimeNanoseconds.ToTimeSpan(BoottimeNanoseconds.Now - resumeAt);
 
-        // the guard would have fired by now
+        // Wait until the lease has expired. If the guard is going to fire, it has done so by then.
         await BoottimeNanoseconds.WaitUntilAsync(lease.Expiry + BoottimeNanoseconds.Second);
         cluster.IsHighRate = false;
         var keptPrimary = oldLeader.FindPostmasterPid() == postmaster && await oldLeader.IsWritableAsync();

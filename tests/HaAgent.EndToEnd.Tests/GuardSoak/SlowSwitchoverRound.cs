@@ -9,6 +9,9 @@ namespace HaAgent.EndToEnd.Tests.GuardSoak;
 /// <param name="Interruption">
 /// The time from the old primary's last acknowledged write until the new primary's first write was sent.
 /// </param>
+/// <param name="HasFired">
+/// Whether the lease guard fired, that is, stopped PostgreSQL because the agent missed its deadline.
+/// </param>
 /// <remarks>
 /// The test suspends the checkpointer as soon as the shutdown starts, and resumes it ten seconds later.
 /// </remarks>
@@ -16,6 +19,7 @@ internal sealed record SlowSwitchoverRound(TimeSpan Shutdown, TimeSpan Interrupt
 {
     public const int CheckpointSeconds = 10;
 
+    /// <summary>Runs one round. Returns null if the checkpoint finished before the test could delay it.</summary>
     public static async Task<SlowSwitchoverRound?> RunAsync(MonitoredCluster cluster)
     {
         var oldLeader = await cluster.WaitUntilStableAsync();
@@ -35,7 +39,7 @@ internal sealed record SlowSwitchoverRound(TimeSpan Shutdown, TimeSpan Interrupt
         );
         if (await suspension is not { } shutdownStart)
         {
-            await switchover; // the checkpoint finished before it could be suspended
+            await switchover; // the checkpointer finished before the test could suspend it
             return null;
         }
 
@@ -77,7 +81,8 @@ internal sealed record SlowSwitchoverRound(TimeSpan Shutdown, TimeSpan Interrupt
 
     private static long? SuspendCheckpointerAtShutdown(TestNode node, int checkpointer)
     {
-        // The checkpoint starts after the other server processes have exited, which takes only a few milliseconds.
+        // Poll often: the checkpoint starts as soon as the other server processes have exited, which takes only a few
+        // milliseconds.
         using var neverSet = new ManualResetEventSlim();
         var deadline =
             BoottimeNanoseconds.Now + (long)(MonitoredCluster.WaitTimeout.TotalSeconds * BoottimeNanoseconds.Second);
@@ -94,7 +99,10 @@ internal sealed record SlowSwitchoverRound(TimeSpan Shutdown, TimeSpan Interrupt
         return isSuspended && IsStopping(node) ? BoottimeNanoseconds.Now : null;
     }
 
-    /// <summary>Reads the status in line 8 of <c>postmaster.pid</c>. A missing file also counts as stopping.</summary>
+    /// <summary>
+    /// Returns whether the status in line 8 of <c>postmaster.pid</c> is "stopping". A missing file also counts as
+    /// stopping.
+    /// </summary>
     private static bool IsStopping(TestNode node)
     {
         try

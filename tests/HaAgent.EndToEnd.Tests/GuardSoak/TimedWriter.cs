@@ -5,8 +5,8 @@ namespace HaAgent.EndToEnd.Tests.GuardSoak;
 
 /// <summary>A client that continuously writes to one server and records when each write was acknowledged.</summary>
 /// <remarks>
-/// It runs on a dedicated thread, so that a busy thread pool cannot delay its timestamps. A timestamp is taken after
-/// the acknowledgement arrives, so a slow client can only make the last write appear later than it was.
+/// The client runs on a dedicated thread, so that a busy thread pool cannot delay its timestamps. A timestamp is taken
+/// after the acknowledgement arrives, so a slow client can only make the last write appear later than it was.
 /// </remarks>
 internal sealed class TimedWriter : IDisposable
 {
@@ -40,7 +40,8 @@ internal sealed class TimedWriter : IDisposable
     public TestNode Node => _node;
 
     /// <summary>
-    /// Whether to write at a high rate. Set it only around the deadline, because it loads the machine.
+    /// Whether to write at a high rate. The high rate loads the machine, so enable it only around the lease guard's
+    /// deadline.
     /// </summary>
     public bool IsHighRate
     {
@@ -57,7 +58,8 @@ internal sealed class TimedWriter : IDisposable
         };
 
     /// <summary>
-    /// Returns the writes that were sent at or after <paramref name="instant"/>, in nanoseconds of CLOCK_BOOTTIME.
+    /// Returns the acknowledged writes that were sent at or after <paramref name="instant"/>, which is in nanoseconds
+    /// of CLOCK_BOOTTIME.
     /// </summary>
     public IReadOnlyList<WitnessedWrite> GetWritesSince(long instant)
     {
@@ -126,7 +128,7 @@ internal sealed class TimedWriter : IDisposable
         catch (PostgresException e)
             when (e.SqlState is PostgresErrorCodes.ReadOnlySqlTransaction or PostgresErrorCodes.UndefinedTable)
         {
-            // The node is a replica, as one of the two should be.
+            // The node is a replica. That is expected for one of the two nodes.
         }
     }
 }

@@ -6,8 +6,8 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.EndToEnd.Tests.Harness;
 
 /// <summary>
-/// Tests the test harness itself, in particular that it can detect the faults that the other tests rely on it to
-/// detect.
+/// Tests the test harness itself. In particular, the witness, a client that writes to every server, must detect split
+/// brain, because the other tests rely on it.
 /// </summary>
 public class TestHarnessTests
 {

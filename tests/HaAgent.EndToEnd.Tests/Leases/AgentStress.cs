@@ -4,10 +4,10 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Leases;
 
-/// <summary>Applies every kind of load that could delay an agent, until it is disposed.</summary>
+/// <summary>Applies every kind of load that could delay an agent, until this object is disposed.</summary>
 /// <remarks>
-/// PostgreSQL and the reader of the log are suspended, pool threads are blocked, all CPUs are busy, and slow clients
-/// occupy the REST API.
+/// PostgreSQL and the process that reads the agent's log are suspended, thread pool threads are blocked, all CPUs are
+/// busy, and slow clients occupy the REST API.
 /// </remarks>
 internal sealed class AgentStress : IAsyncDisposable
 {

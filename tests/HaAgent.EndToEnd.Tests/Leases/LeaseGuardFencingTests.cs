@@ -6,7 +6,10 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Leases;
 
-/// <summary>If the agent is suspended or killed, the lease guard stops the primary before its lease expires.</summary>
+/// <summary>
+/// Tests the lease guard, a separate process that stops the primary before the lease expires if the agent is suspended
+/// or killed.
+/// </summary>
 public class LeaseGuardFencingTests : ClusterTestBase
 {
     private static readonly TimeProvider Clock = TimeProvider.System;
@@ -121,7 +124,7 @@ public class LeaseGuardFencingTests : ClusterTestBase
             !LinuxProcesses.IsAlive(firstGuard)
         );
 
-        // The new guard must work too: it fences PostgreSQL if the agent is suspended now.
+        // The new guard must work too: if the agent is suspended now, the guard must fence PostgreSQL.
         Assert.Equal("", writer.FirstFailure);
         Send(leader.Agent.Pid, Signal.Stop);
         await WaitUntilPostgresHasExitedAsync(leader);
@@ -149,8 +152,8 @@ public class LeaseGuardFencingTests : ClusterTestBase
         var remainingTtl = await Cluster.Etcd.GetRemainingTtlAsync(key) + TimeSpan.FromSeconds(1); // etcd rounds down
         await Cluster.Etcd.KillAllAsync();
 
-        // The new agent finds no deadline in the new run directory, so it would let the primary run for another ten
-        // seconds. The old guard must still fence it in time.
+        // The new agent does not find the old deadline in its new run directory, so it would let the primary run for
+        // another ten seconds. The old guard must still fence the primary in time.
         var newRunDirectory = Directory.CreateDirectory(Path.Combine(leader.RootDirectory, "another run")).FullName;
         ServiceUser.TakeOwnership(newRunDirectory);
         leader.WriteConfiguration(

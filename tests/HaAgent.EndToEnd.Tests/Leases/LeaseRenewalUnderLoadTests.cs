@@ -15,7 +15,7 @@ public class LeaseRenewalUnderLoadTests : ClusterTestBase
     {
         CanBlockAgents = true,
 
-        // A short queue overflows soon after the reader of the log is suspended.
+        // A short log queue overflows soon after the process that reads the log is suspended.
         LocalOverrides = new JsonObject { ["log"] = new JsonObject { ["max_queue_size"] = 1 } },
     };
 

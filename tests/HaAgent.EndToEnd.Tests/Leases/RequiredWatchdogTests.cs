@@ -7,7 +7,8 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.EndToEnd.Tests.Leases;
 
 /// <summary>
-/// Tests <c>watchdog.mode: required</c>. A named pipe stands in for the device and records what is written to it.
+/// Tests <c>watchdog.mode: required</c>. A named pipe stands in for the watchdog device, so that the test can read what
+/// the agent writes to the device.
 /// </summary>
 public class RequiredWatchdogTests : ClusterTestBase
 {

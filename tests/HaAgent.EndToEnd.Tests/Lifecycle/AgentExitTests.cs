@@ -55,8 +55,8 @@ public class AgentExitTests : ClusterTestBase
             await leader.Rest.CheckHealthAsync("/primary") == 200
         );
 
-        // The leader key was never deleted. It is now attached to the new agent's lease, so it survives the expiry of
-        // the old lease.
+        // The leader key was never deleted. The key is now attached to the new agent's lease, so it survives the expiry
+        // of the old lease.
         var adopted = await Cluster.ReadLeaderKeyAsync();
         Assert.Equal((key.Value, key.CreateRevision), (adopted.Value, adopted.CreateRevision));
         Assert.NotEqual(key.Lease, adopted.Lease);

@@ -14,7 +14,7 @@ public class LogFileFailureTests : ClusterTestBase
     {
         await PrepareAsync(new ClusterOptions { Nodes = 1, LoopWaitSeconds = 1 });
 
-        // Opening a pipe that has no reader blocks, like a write to a hung disk.
+        // Opening a named pipe for writing blocks while the pipe has no reader. This simulates a hung disk.
         var hungDirectory = TempDirectory.CreateIn(Node.RootDirectory, "hung");
         Fifo.Create(Path.Combine(hungDirectory, "patroni.log"));
         ConfigureLogDirectory(hungDirectory);
@@ -46,8 +46,9 @@ public class LogFileFailureTests : ClusterTestBase
             File.ReadLines(file).Any(line => line.Contains("QueueHandler has lost", StringComparison.Ordinal))
         );
 
-        // The kernel sends SIGXFSZ when a file reaches the size limit, and its default action terminates the process.
-        // Match the program name, because the postmaster's command line may also contain "haagent" in a path.
+        // The kernel sends SIGXFSZ when a file reaches the size limit, and by default that signal terminates the
+        // process. Match the executable name, because the postmaster's command line may also contain "haagent" in a
+        // path.
         var processes = LinuxProcesses
             .FindByWorkingDirectory(Node.RootDirectory)
             .Where(p => p.ProgramName is "haagent" or "haagent-guard")

@@ -79,7 +79,7 @@ public sealed class SystemdIntegrationTests : ClusterTestBase
         Assert.StartsWith("waiting on etcd (", ready["STATUS"], StringComparison.Ordinal);
         await WaitForWatchdogPingsAsync(systemd, 2);
 
-        // A reload also completes in this state.
+        // A reload must also complete while etcd is down.
         await AssertReloadAsync(systemd);
 
         Cluster.Etcd.StartAll();
@@ -150,7 +150,7 @@ public sealed class SystemdIntegrationTests : ClusterTestBase
         // Check only the role and the state, because the cycle may be waiting for etcd at this moment.
         Assert.StartsWith("primary, running: ", first["STATUS"], StringComparison.Ordinal);
 
-        // A reload must also end if the file is invalid, or systemd would keep waiting for it.
+        // The agent must report the end of a reload even if the file is invalid, or systemd would keep waiting.
         await File.AppendAllTextAsync(Node.ConfigurationFile, "postgresql: [\n", TestContext.Current.CancellationToken);
         await AssertReloadAsync(systemd);
         await AssertWritableAsync(Node.Name);
@@ -219,7 +219,9 @@ public sealed class SystemdIntegrationTests : ClusterTestBase
         return ready;
     }
 
-    /// <summary>Returns those of the environment variables that PostgreSQL has inherited.</summary>
+    /// <summary>
+    /// Returns those environment variables among <paramref name="names"/> that PostgreSQL has inherited.
+    /// </summary>
     private IEnumerable<string> FindInheritedVariables(params string[] names)
     {
         var postmaster = Node.FindPostmasterPid() ?? throw new InvalidOperationException("PostgreSQL is not running.");

@@ -11,8 +11,8 @@ public class CallbackScriptTests : ClusterTestBase
     private static readonly string[] Callbacks = ["on_start", "on_stop", "on_restart", "on_reload", "on_role_change"];
 
     /// <summary>
-    /// Appends its arguments to <c>SCRIPT.log</c>. It hangs once on the action named in <c>SCRIPT.hang</c>, and fails
-    /// on the action named in <c>SCRIPT.refuse</c>.
+    /// The callback script. It appends its arguments to <c>SCRIPT.log</c>, hangs once on the action named in
+    /// <c>SCRIPT.hang</c>, and fails on the action named in <c>SCRIPT.refuse</c>.
     /// </summary>
     private const string Script = """
         if [ "$1" = "$(cat "$0.hang" 2>/dev/null)" ]; then rm "$0.hang"; sleep 1000; fi
@@ -47,7 +47,7 @@ public class CallbackScriptTests : ClusterTestBase
         await ExpectCallAsync(first, "on_start primary");
         await Cluster.WaitForReplicasAsync(1, LongTimeout);
 
-        // A callback of the old primary hangs. That delays only its next callback, not the switchover.
+        // The old primary's on_stop callback hangs. That delays only the node's next callback, not the switchover.
         WriteScriptFile(first, ".hang", "on_stop");
         await SwitchOverAsync(first, second);
         await ExpectCallAsync(second, "pre_promote");
@@ -121,8 +121,8 @@ public class CallbackScriptTests : ClusterTestBase
     }
 
     /// <summary>
-    /// Waits for a call of the script, and asserts that only <c>on_reload</c> calls came between it and the previously
-    /// expected one.
+    /// Waits for a call of the script. Asserts that no call other than <c>on_reload</c> has occurred since the previous
+    /// expected call.
     /// </summary>
     private async Task ExpectCallAsync(TestNode node, string expectedCall)
     {
@@ -138,7 +138,7 @@ public class CallbackScriptTests : ClusterTestBase
 
     private static void AssertIsReload(string line) => Assert.StartsWith("on_reload", line, StringComparison.Ordinal);
 
-    /// <summary>Returns the calls after the last expected one.</summary>
+    /// <summary>Returns the calls that the script has logged since the last expected call.</summary>
     private List<string> ReadNewCalls(TestNode node) =>
         File.Exists(GetScriptPath(node) + ".log")
             ? [.. File.ReadAllLines(GetScriptPath(node) + ".log").Skip(_consumedLines.GetValueOrDefault(node))]

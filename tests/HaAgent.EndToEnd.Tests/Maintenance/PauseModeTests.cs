@@ -8,7 +8,7 @@ namespace HaAgent.EndToEnd.Tests.Maintenance;
 
 public class PauseModeTests : ClusterTestBase
 {
-    /// <summary>A short <c>loop_wait</c>, so that a wrong action during the pause would happen quickly.</summary>
+    /// <summary>Uses a short <c>loop_wait</c>, so that any wrong action during the pause shows up quickly.</summary>
     private static readonly ClusterOptions Options = new() { LoopWaitSeconds = 1 };
 
     [Fact]
@@ -19,7 +19,7 @@ public class PauseModeTests : ClusterTestBase
         await writer.WaitForCommitAsync(ShortTimeout);
         await RunCtlAsync("pause", "--wait");
 
-        // The operator stops the primary. The agents must neither start it nor promote a replica.
+        // The operator stops the primary. The agents must neither restart that server nor promote a replica.
         await leader.RunPgCtlAsync("stop", "--mode=fast");
         var rows = writer.AcknowledgedRows.Count;
         await Eventually.HoldsAsync(
@@ -78,7 +78,7 @@ public class PauseModeTests : ClusterTestBase
     [Fact]
     public async Task KeepsLockHolderOnResume_WhenReplicaWasPromotedManually()
     {
-        // The witness is disabled, because the operator creates a second primary on purpose.
+        // Disable the split-brain check, because the operator creates a second primary on purpose.
         var leader = await StartAsync(Options with { UseWitness = false });
         var (promoted, other) = (Cluster.Nodes.First(n => n != leader), Cluster.Nodes.Last(n => n != leader));
         await leader.QueryAsync($"INSERT INTO {WriterClient.Table} VALUES (1)");

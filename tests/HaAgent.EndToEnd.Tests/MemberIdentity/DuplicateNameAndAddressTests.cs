@@ -5,7 +5,9 @@ using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests.MemberIdentity;
 
-/// <summary>A second agent has the leader's name and also its <c>connect_address</c>.</summary>
+/// <summary>
+/// Tests what happens when a second agent has both the name and the <c>connect_address</c> of the leader.
+/// </summary>
 public class DuplicateNameAndAddressTests : ClusterTestBase
 {
     [Fact]
@@ -35,7 +37,8 @@ public class DuplicateNameAndAddressTests : ClusterTestBase
     }
 
     /// <summary>
-    /// The published address is unreachable, so only the lease distinguishes a restart from a duplicate.
+    /// The published REST address is unreachable, so only the lease on the DCS keys can distinguish a restarted agent
+    /// from a duplicate.
     /// </summary>
     [Fact]
     public async Task RefusesDuplicateButAcceptsRestart_WhenLeaderApiIsUnreachable()
@@ -60,7 +63,10 @@ public class DuplicateNameAndAddressTests : ClusterTestBase
         await AssertNoSplitBrainAsync();
     }
 
-    /// <summary>The agent has no record of the lease of its keys. The same happens when it replaces Patroni.</summary>
+    /// <summary>
+    /// Without its deadline file, the restarted agent does not know whether the lease on its DCS keys is its own. An
+    /// agent that replaces Patroni is in the same situation.
+    /// </summary>
     [Fact]
     public async Task KeepsLock_WhenRestartedWithoutItsRunDirectory()
     {

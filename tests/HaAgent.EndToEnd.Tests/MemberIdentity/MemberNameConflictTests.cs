@@ -4,7 +4,9 @@ using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests.MemberIdentity;
 
-/// <summary>An operator has copied a configuration file or a whole machine without changing <c>name</c>.</summary>
+/// <summary>
+/// Tests what happens when an operator copies a configuration file or a whole machine without changing <c>name</c>.
+/// </summary>
 public class MemberNameConflictTests : ClusterTestBase
 {
     [Fact]
@@ -27,7 +29,8 @@ public class MemberNameConflictTests : ClusterTestBase
     }
 
     /// <summary>
-    /// This is the most dangerous case: PostgreSQL is already running, so the agent must manage it at once.
+    /// This is the most dangerous case: PostgreSQL is already running, so the agent starts to manage it before the name
+    /// conflict is known.
     /// </summary>
     [Fact]
     public async Task DoesNotPromoteRunningReplica_WhenItHasTheLeadersName()
@@ -48,8 +51,8 @@ public class MemberNameConflictTests : ClusterTestBase
     }
 
     /// <summary>
-    /// The agent's own REST API is already up when etcd returns the member key. The agent must not mistake itself for
-    /// another member with the same name.
+    /// The restarted agent's REST API is already up when etcd returns the member key, so the agent reaches itself at
+    /// the published address. It must not mistake itself for another member with the same name.
     /// </summary>
     [Fact]
     public async Task AcceptsRestartedAgent_WhenEtcdRespondsLate()

@@ -5,7 +5,10 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.MemberIdentity;
 
-/// <summary>Two members share a PID namespace and the path in <c>data_dir</c>, but not their mounts.</summary>
+/// <summary>
+/// Tests two members that share a PID namespace and have the same <c>data_dir</c> path, but run in different mount
+/// namespaces.
+/// </summary>
 public class MountNamespaceTests : ClusterTestBase
 {
     private const string StartTime = "SELECT pg_postmaster_start_time()";
@@ -27,7 +30,7 @@ public class MountNamespaceTests : ClusterTestBase
         replica.Start(wrapper: ownMounts);
         await WaitUntilReplicaAsync();
 
-        // The next agent is in a third mount namespace, and must find the server that was left in the second one.
+        // The restarted agent gets a third mount namespace, and must find the server that still runs in the second one.
         var started = await replica.QueryAsync(StartTime);
         await replica.KillAgentAsync();
         replica.Start(wrapper: ownMounts);

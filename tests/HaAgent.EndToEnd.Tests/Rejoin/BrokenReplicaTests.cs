@@ -41,9 +41,9 @@ public class BrokenReplicaTests : ClusterTestBase
         replica.Start();
         await WaitForReportedProblemAsync("no WAL has arrived after");
 
-        // Removing the old data directory frees enough space to start the base backup, but not to finish it. The test
-        // keeps the lock files open, because otherwise the shutdown of PostgreSQL would free a little space before the
-        // old data directory is removed.
+        // The disk is filled so that removing the old data directory frees enough space to start the base backup, but
+        // not to finish it. The test keeps the lock files open, because otherwise the shutdown of PostgreSQL would free
+        // a little space before the old data directory is removed.
         using var pidFile = File.OpenRead(Path.Combine(replica.DataDirectory, "postmaster.pid"));
         using var socketLock = File.OpenRead(
             Directory.GetFiles(replica.Configuration.RunDirectory, ".s.PGSQL.*.lock").Single()

@@ -52,7 +52,7 @@ public class DivergedPrimaryTests : ClusterTestBase
         var successor = await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: oldPrimary);
         await writer.WaitForCommitAsync(ShortTimeout);
 
-        // An operator starts the failed node manually and writes to it, so its timeline diverges from the new leader's.
+        // An operator starts the failed server manually and writes to it, so the server diverges from the new leader.
         await WriteInSingleUserModeAsync(oldPrimary, $"INSERT INTO {WriterClient.Table} VALUES (-1)");
         var createdAt = File.GetCreationTimeUtc(Path.Combine(oldPrimary.DataDirectory, "PG_VERSION"));
         oldPrimary.Start();
@@ -68,7 +68,7 @@ public class DivergedPrimaryTests : ClusterTestBase
 
     private static async Task WriteInSingleUserModeAsync(TestNode node, string sql)
     {
-        // A killed postmaster keeps its PID until it is reaped, and until then its lock file blocks a new start.
+        // A killed postmaster keeps its PID until it is reaped. Until then, postmaster.pid prevents a new start.
         var killedPid = int.Parse(
             File.ReadLines(Path.Combine(node.DataDirectory, "postmaster.pid")).First(),
             CultureInfo.InvariantCulture

@@ -6,7 +6,8 @@ using HaAgent.Testing.Cluster;
 namespace HaAgent.EndToEnd.Tests.Rejoin;
 
 /// <summary>
-/// A former primary returns with a table that its successor does not have, and pg_rewind fails or is disabled.
+/// Tests what happens when a former primary returns with a table that its successor does not have, and pg_rewind fails
+/// or is disabled.
 /// </summary>
 public class DivergenceRepairTests : ClusterTestBase
 {
@@ -59,8 +60,8 @@ public class DivergenceRepairTests : ClusterTestBase
         );
         if (usesRewind)
         {
-            // The crash recovery before the rewind wrote a checkpoint after the fork point. Once PostgreSQL has the new
-            // timeline's history file, it refuses to start from that checkpoint.
+            // The crash recovery before the rewind wrote a checkpoint after the fork point. Once the new timeline's
+            // history file is in pg_wal, PostgreSQL refuses to start from that checkpoint.
             await Eventually.HoldsAsync("the node has fetched the new history file", LongTimeout, () =>
                 File.Exists(Path.Combine(oldPrimary.DataDirectory, "pg_wal", "00000002.history"))
             );
@@ -130,7 +131,8 @@ public class DivergenceRepairTests : ClusterTestBase
     }
 
     /// <summary>
-    /// Writes a table that only <paramref name="oldPrimary"/> has, kills its host, and lets the other member take over.
+    /// Creates a table that only <paramref name="oldPrimary"/> has, kills that node's host, and lets the other member
+    /// take over.
     /// </summary>
     /// <returns>The member that now holds the leader lock.</returns>
     private async Task<TestNode> DivergeAsync(TestNode oldPrimary)

@@ -7,8 +7,8 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.EndToEnd.Tests.Rejoin;
 
 /// <summary>
-/// Measures how long it takes to create a 5 GB replica, and how that affects commits on the primary. Run it with
-/// <c>./build.sh soak copies</c>.
+/// Measures how long it takes to create a 5 GB replica, and how the creation affects commits on the primary. Run this
+/// test with <c>./build.sh soak copies</c>.
 /// </summary>
 [Collection(nameof(NonParallel))]
 public class LargeReplicaSoakTests : ClusterTestBase
@@ -139,7 +139,10 @@ public class LargeReplicaSoakTests : ClusterTestBase
         return $"pgbackrest --config={ShellText.Quote(file)} --stanza=large";
     }
 
-    /// <summary>Runs a statement that takes longer than the command timeout of the test connections.</summary>
+    /// <summary>
+    /// Runs a statement with <c>psql</c> and returns the output. Use this method for statements that would exceed the
+    /// command timeout of the test connections.
+    /// </summary>
     private static Task<string> RunPsqlAsync(TestNode node, string sql) =>
         RunShellAsync(
             $"{ShellText.Quote(node.Configuration.BinDirectory)}/psql -XAt "

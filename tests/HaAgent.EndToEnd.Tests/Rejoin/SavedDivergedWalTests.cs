@@ -4,6 +4,10 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Rejoin;
 
+/// <summary>
+/// Tests that the agent saves a former primary's diverged WAL before the rewind, and logs a command that shows the lost
+/// commits.
+/// </summary>
 public class SavedDivergedWalTests : ClusterTestBase
 {
     [Fact]

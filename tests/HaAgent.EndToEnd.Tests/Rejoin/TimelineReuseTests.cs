@@ -6,8 +6,9 @@ using HaAgent.Testing.Cluster;
 namespace HaAgent.EndToEnd.Tests.Rejoin;
 
 /// <summary>
-/// Node A stops, node B is promoted and then fails, and A becomes the leader again without having seen B's timeline. If
-/// PostgreSQL reused that timeline number, B would look like a replica that is merely behind.
+/// Tests that a timeline number is never reused. Node A stops, node B is promoted and then fails, and A becomes the
+/// leader again without having seen B's timeline. If A reused that timeline number, B would look like a replica that is
+/// merely behind, although it has diverged.
 /// </summary>
 public class TimelineReuseTests : ClusterTestBase
 {
@@ -49,7 +50,10 @@ public class TimelineReuseTests : ClusterTestBase
         await AssertNoSplitBrainAsync();
     }
 
-    /// <summary>Fails the test if the node passes its health check while it still has diverged rows.</summary>
+    /// <summary>
+    /// Returns whether the node streams. Fails the test if the node passes its health check while it still has diverged
+    /// rows.
+    /// </summary>
     private async Task<bool> IsStreamingWithoutDivergedRowsAsync(TestNode node)
     {
         if (await node.Rest.CheckHealthAsync("/replica") != 200)

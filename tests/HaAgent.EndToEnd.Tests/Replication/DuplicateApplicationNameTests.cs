@@ -5,7 +5,10 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Replication;
 
-/// <summary>Another replication client acknowledges commits under the name of the synchronous standby.</summary>
+/// <summary>
+/// Tests what happens when another replication client confirms WAL under the <c>application_name</c> of the synchronous
+/// standby.
+/// </summary>
 public class DuplicateApplicationNameTests : DataLossTestBase
 {
     [Fact]
@@ -22,7 +25,7 @@ public class DuplicateApplicationNameTests : DataLossTestBase
         await Eventually.HoldsAsync("pg_receivewal streams", LongTimeout, async () =>
             await primary.QueryAsync("SELECT count(flush_lsn) FROM pg_stat_replication") == "2"
         );
-        using (SuspendedProcess.SuspendWalReceiver(standby)) // so that it cannot reconnect
+        using (SuspendedProcess.SuspendWalReceiver(standby)) // so that the standby cannot reconnect
         {
             await primary.QueryAsync($"SELECT pg_terminate_backend({walsender})");
             var target = writer.AcknowledgedRows.Count + Rows;
@@ -50,7 +53,8 @@ public class DuplicateApplicationNameTests : DataLossTestBase
         var conninfo = $"{server.ReplicationConninfo} application_name={applicationName}";
         var archive = TempDirectory.CreateIn(Cluster.RootDirectory, "archive");
 
-        // Commits that waited for the real standby are released by the next status message, so send one every second.
+        // The next status message from pg_receivewal releases the commits that wait for the real standby, so make it
+        // send one every second.
         return ChildProcess.Start(
             new ChildProcessSpec(
                 Path.Combine(server.BinDirectory, "pg_receivewal"),

@@ -5,7 +5,10 @@ using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests.Replication;
 
-/// <summary>A replica joins after the consumer of a permanent logical slot has fallen behind.</summary>
+/// <summary>
+/// Tests the copies of a permanent logical slot that replicas keep for a failover. In each test, a replica joins after
+/// the slot's consumer has fallen behind.
+/// </summary>
 public class LogicalSlotFailoverTests : ClusterTestBase
 {
     private const string Slot = "reports";
@@ -29,8 +32,8 @@ public class LogicalSlotFailoverTests : ClusterTestBase
         await second.QueryAsync("INSERT INTO t VALUES (101)");
         Assert.Equal("101", await second.QueryAsync(ConsumeInserts));
 
-        // A slot copy that has missed several advances of catalog_xmin becomes usable again, even with an idle
-        // consumer.
+        // While the first node is down, its slot copy misses several advances of catalog_xmin. The copy must become
+        // usable again, even if the consumer is idle by then.
         await first.StopAsync(LongTimeout);
         for (var round = 0; round < 3; round++)
         {
@@ -53,10 +56,10 @@ public class LogicalSlotFailoverTests : ClusterTestBase
         await WaitForUsableCopyAsync(second);
         await second.StopAsync(LongTimeout);
 
-        // Patroni copies only the state file of a slot, so its WAL may be missing.
+        // Patroni copies only the state file of a slot, so the WAL that the slot needs may be missing. Simulate that.
         File.Delete(Path.Combine(second.DataDirectory, "pg_wal", await GetRestartSegmentAsync(first)));
 
-        // Advance the slot, so that the replica tries to advance its copy as soon as it restarts.
+        // Advance the slot on the primary, so that the replica tries to advance its slot copy right after the restart.
         await first.QueryAsync(
             $"""
             SELECT pg_replication_slot_advance(
@@ -136,7 +139,8 @@ public class LogicalSlotFailoverTests : ClusterTestBase
     }
 
     /// <summary>
-    /// Deletes the slot's oldest WAL segment, so that no replica that joins later can get a usable copy.
+    /// Deletes the oldest WAL segment that the slot needs, so that a replica that joins later cannot get a usable slot
+    /// copy.
     /// </summary>
     private static async Task DeleteWalOfSlotAsync(TestNode primary)
     {
@@ -202,7 +206,8 @@ public class LogicalSlotFailoverTests : ClusterTestBase
         Assert.Equal(412, immediate.StatusCode);
         Assert.Contains(Refusal, immediate.Body, StringComparison.Ordinal);
 
-        // The leader reads a scheduled switchover from the DCS, like a request that was written there directly.
+        // The leader reads a scheduled switchover from the DCS, so this also covers requests that are written directly
+        // to the DCS.
         var at = DateTimeOffset.UtcNow.AddSeconds(3).ToString("O");
         var scheduled = await leader.Rest.PostAsync("/switchover", new() { ["leader"] = "a", ["scheduled_at"] = at });
         Assert.True(scheduled.StatusCode == 202, scheduled.Body);

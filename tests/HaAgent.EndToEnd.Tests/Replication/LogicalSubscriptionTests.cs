@@ -8,7 +8,7 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.EndToEnd.Tests.Replication;
 
 /// <summary>
-/// A logical replication subscriber outside the cluster receives every row, even when the leader changes.
+/// Tests that a logical replication subscriber outside the cluster receives every row, even when the leader changes.
 /// </summary>
 public class LogicalSubscriptionTests : ClusterTestBase
 {
@@ -33,7 +33,7 @@ public class LogicalSubscriptionTests : ClusterTestBase
     {
         var first = await StartAsync(Options);
 
-        // The publication must be older than the slot, or decoding from the slot would not find it.
+        // The publication must be older than the slot, or decoding would fail because it cannot find the publication.
         await first.QueryAsync($"CREATE PUBLICATION {Slot} FOR TABLE {WriterClient.Table}");
         var patched = await first.Rest.PatchConfigAsync(
             new()

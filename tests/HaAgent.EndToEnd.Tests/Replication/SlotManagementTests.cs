@@ -9,7 +9,8 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.EndToEnd.Tests.Replication;
 
 /// <summary>
-/// A slot that is never advanced fills the disk, and a slot with an old <c>xmin</c> bloats every table of the cluster.
+/// Tests that the agents create, advance and drop replication slots. A slot that is never advanced fills the disk, and
+/// a slot with an old <c>xmin</c> bloats every table of the cluster.
 /// </summary>
 public class SlotManagementTests : ClusterTestBase
 {

@@ -8,7 +8,7 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.EndToEnd.Tests.Replication;
 
 /// <summary>
-/// With synchronous replication, the next primary has every acknowledged commit, whichever nodes fail.
+/// Tests that with synchronous replication, the next primary has every acknowledged commit, no matter which nodes fail.
 /// </summary>
 public class SynchronousFailoverTests : ClusterTestBase
 {
@@ -17,7 +17,7 @@ public class SynchronousFailoverTests : ClusterTestBase
     public async Task PromotesSynchronousStandby_WhenAnotherReplicaIsAhead()
     {
         var oldLeader = await StartAsync(new ClusterOptions());
-        await Cluster.EnableQuorumCommitAsync(); // this value must apply again at the end
+        await Cluster.EnableQuorumCommitAsync(); // sets ANY 1 (*), which must apply again at the end
         await using var writer = Cluster.StartWriter(WriteInterval);
         await ConfigureAsync(new() { ["synchronous_mode"] = true });
         var (standby, other) = await WaitForSynchronousStandbyAsync(oldLeader);
@@ -98,7 +98,7 @@ public class SynchronousFailoverTests : ClusterTestBase
         var leader = await StartAsync(
             new ClusterOptions
             {
-                Names = ["node-1", "node-2", "node-3"], // they need quotes in synchronous_standby_names
+                Names = ["node-1", "node-2", "node-3"], // these names need quotes in synchronous_standby_names
                 LoopWaitSeconds = 1,
                 DcsOverrides = new() { ["synchronous_mode"] = true, ["synchronous_mode_strict"] = true },
             }
@@ -115,7 +115,8 @@ public class SynchronousFailoverTests : ClusterTestBase
             await GetMetricAsync(leader, "haagent_commits_delayed") == "1"
         );
 
-        // If the wait is canceled, PostgreSQL reports success with a warning.
+        // If the wait for a standby is canceled, PostgreSQL reports success with a warning. The writer must not count
+        // such a commit as acknowledged.
         var connectedAt = await WaitForBlockedCommitAsync(leader);
         await leader.QueryAsync(
             "SELECT bool_and(pg_cancel_backend(pid)) FROM pg_stat_activity WHERE wait_event = 'SyncRep'"

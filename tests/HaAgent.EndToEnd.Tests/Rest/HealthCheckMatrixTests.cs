@@ -5,9 +5,9 @@ namespace HaAgent.EndToEnd.Tests.Rest;
 
 /// <summary>Checks the status code of every health check endpoint in each state of a node.</summary>
 /// <remarks>
-/// One cluster goes through all states, and each row starts where the previous one ended. Standby clusters and failsafe
-/// mode are not covered here. Neither is a running primary without the leader lock outside a pause, because its agent
-/// fences it immediately.
+/// One cluster goes through all states, and each row of the matrix starts where the previous row ended. Standby
+/// clusters and failsafe mode are not covered here. A running primary without the leader lock is covered only in pause
+/// mode, because otherwise its agent fences it immediately.
 /// </remarks>
 public class HealthCheckMatrixTests : ClusterTestBase
 {
@@ -213,7 +213,8 @@ public class HealthCheckMatrixTests : ClusterTestBase
     }
 
     /// <summary>
-    /// Returns one cell of the matrix. It has a single mark if all aliases of the endpoint return the same status.
+    /// Returns one cell of the matrix. The cell has a single mark if all aliases of the endpoint return the same
+    /// status.
     /// </summary>
     private static async Task<string> GetCellAsync(TestNode node, string column, string[] paths, string query)
     {

@@ -8,13 +8,13 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.EndToEnd.Tests.Rest;
 
 /// <summary>
-/// Drives one cluster through the states of the health check matrix. Each public method returns the node whose health
-/// checks are to be tested.
+/// Drives one cluster through the states in <see cref="HealthCheckMatrixTests"/>. Each public method enters a state and
+/// returns the node whose health checks are to be tested.
 /// </summary>
 /// <remarks>
-/// The methods must be called in the order of their declaration, and some are called repeatedly. A short-lived state is
-/// prolonged with SIGSTOP, and the next method resumes the process. The methods wait for the state itself, never for
-/// the health checks under test.
+/// The methods must be called in the order of their declaration, and some are called repeatedly. To prolong a
+/// short-lived state, a method suspends a process, and a later method resumes that process. The methods wait for the
+/// state itself, never for the health checks under test.
 /// </remarks>
 internal sealed class NodeStateDriver(TestCluster cluster) : IDisposable
 {
@@ -32,7 +32,7 @@ internal sealed class NodeStateDriver(TestCluster cluster) : IDisposable
         };
 
     /// <summary>
-    /// Whether the agents have a cluster view, that is, whether they have read the DCS within the last TTL.
+    /// Whether the agents know the cluster state, that is, whether they have read the DCS within the last TTL.
     /// </summary>
     public bool IsClusterKnown { get; private set; } = true;
 
@@ -82,8 +82,9 @@ internal sealed class NodeStateDriver(TestCluster cluster) : IDisposable
         ResumeAll();
         await cluster.WaitForReplicasAsync(2, WaitTimeout);
 
-        // The leader sees the replica streaming before the replica reports it. Each base backup also ends with a WAL
-        // switch, so a new replica briefly lags even after it has replayed everything that it has received.
+        // Wait for the replica's own status, because the leader sees the replica streaming before the replica reports
+        // it. Also, each base backup ends with a WAL switch, so a new replica lags briefly even after replaying all the
+        // WAL that it has received.
         await TestCluster.WaitUntilCaughtUpAsync(A, [B, C], WaitTimeout);
         var written = long.Parse(
             await A.QueryAsync("SELECT (pg_current_wal_flush_lsn() - '0/0')::int8") ?? "",
@@ -94,6 +95,7 @@ internal sealed class NodeStateDriver(TestCluster cluster) : IDisposable
         );
     }
 
+    /// <summary>Sets tags that must not affect the health checks.</summary>
     public async Task<TestNode> SetNeutralTagsAsync()
     {
         SetTags(
@@ -145,7 +147,9 @@ internal sealed class NodeStateDriver(TestCluster cluster) : IDisposable
         );
     }
 
-    /// <summary>Returns the replica that the leader has chosen as the synchronous standby.</summary>
+    /// <summary>
+    /// Enables synchronous mode and returns the replica that the leader chooses as the synchronous standby.
+    /// </summary>
     public async Task<TestNode> EnableSynchronousModeAsync()
     {
         await B.QueryAsync("SELECT pg_wal_replay_resume()");
@@ -209,13 +213,13 @@ internal sealed class NodeStateDriver(TestCluster cluster) : IDisposable
 
     /// <summary>
     /// Crashes the primary and blocks the new postmaster by replacing <c>pg_ident.conf</c> with a named pipe. The agent
-    /// does not block, because it reads that file only while the server is running.
+    /// does not block, because it reads that file only after the server has started.
     /// </summary>
     public async Task<TestNode> BlockStartAfterCrashAsync()
     {
         ResumeAll();
         await AssertPendingResponseAsync("restarted successfully");
-        await cluster.WaitForCyclesAsync(2, WaitTimeout); // the agent has read the file of the new server
+        await cluster.WaitForCyclesAsync(2, WaitTimeout); // by then, the agent has read pg_ident.conf
         File.Move(IdentFile, IdentFile + ".kept");
         Fifo.Create(IdentFile);
 
@@ -225,8 +229,8 @@ internal sealed class NodeStateDriver(TestCluster cluster) : IDisposable
     }
 
     /// <summary>
-    /// Starts a switchover in which the old primary has written its shutdown checkpoint and released the leader lock,
-    /// but still waits for a suspended replica.
+    /// Starts a switchover and blocks it at the point where the old primary has written its shutdown checkpoint and
+    /// released the leader lock, but still waits for a suspended replica.
     /// </summary>
     public async Task<TestNode> BlockSwitchoverAsync()
     {
@@ -236,7 +240,7 @@ internal sealed class NodeStateDriver(TestCluster cluster) : IDisposable
             )
         )
         {
-            // Restore the file before closing the pipe lets the server start.
+            // Closing the pipe lets the server start, so restore the file first.
             File.Move(IdentFile + ".kept", IdentFile, overwrite: true);
         }
 
@@ -354,8 +358,9 @@ internal sealed class NodeStateDriver(TestCluster cluster) : IDisposable
         (long?)status["xlog"]?["received_location"] == (long?)status["xlog"]?["replayed_location"];
 
     /// <summary>
-    /// Checks the source's <c>pg_stat_replication</c>. The replica's own state is not reliable here: it briefly reports
-    /// "streaming" even if the source then rejects it because its slot does not exist yet.
+    /// Waits until the source's <c>pg_stat_replication</c> shows the replica as streaming. The replica's own state is
+    /// not reliable here: it is briefly "streaming" even if the source then rejects the connection because the slot
+    /// does not exist yet.
     /// </summary>
     private static async Task WaitUntilStreamingFromAsync(TestNode source, TestNode replica) =>
         await Eventually.HoldsAsync($"{replica.Name} streams from {source.Name}", WaitTimeout, async () =>

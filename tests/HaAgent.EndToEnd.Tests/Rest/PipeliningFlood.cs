@@ -4,7 +4,10 @@ using System.Text;
 
 namespace HaAgent.EndToEnd.Tests.Rest;
 
-/// <summary>Clients that pipeline <c>GET /metrics</c>, never read, and reconnect when they are dropped.</summary>
+/// <summary>
+/// Clients that pipeline <c>GET /metrics</c> requests, never read the responses, and reconnect when the server closes
+/// the connection.
+/// </summary>
 /// <remarks>One thread drives all sockets, so that the flood does not delay the test's own thread pool.</remarks>
 internal sealed class PipeliningFlood : IAsyncDisposable
 {
@@ -75,7 +78,7 @@ internal sealed class PipeliningFlood : IAsyncDisposable
         const int bindAddressNoPort = 24; // linux/in.h
         var host = 1 + (index % _addresses);
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        // saves kernel memory, which the server shares
+        // Small buffers save kernel memory, which these clients share with the server.
         socket.SendBufferSize = socket.ReceiveBufferSize = 32 << 10;
         socket.SetRawSocketOption((int)SocketOptionLevel.IP, bindAddressNoPort, BitConverter.GetBytes(1));
         socket.Bind(new IPEndPoint(new IPAddress([127, 1, (byte)(host >> 8), (byte)host]), 0));

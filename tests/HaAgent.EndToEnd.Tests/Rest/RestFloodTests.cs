@@ -22,7 +22,7 @@ public class RestFloodTests : ClusterTestBase
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// The shortest timing settings that apply immediately. Shorter ones take effect only after 200 s.
+    /// Uses the shortest timing settings that apply immediately. Shorter ones take effect only after 200 s.
     /// </summary>
     private static readonly ClusterOptions Options = new()
     {
@@ -64,12 +64,13 @@ public class RestFloodTests : ClusterTestBase
         AssertRenewalsOnTime(before, (await leader.Rest.GetAsync("/metrics")).Body);
         Assert.InRange(minRemainingTtl, leaseLimit, TimeSpan.MaxValue);
         Assert.Equal(key, await Cluster.ReadLeaderKeyAsync());
-        Assert.Equal(postmaster, leader.FindPostmasterPid()); // fencing would have stopped it
+        Assert.Equal(postmaster, leader.FindPostmasterPid()); // fencing would have stopped PostgreSQL
         Assert.Equal(0, _failedChecks);
         Assert.InRange(peak, 0, limit - 1);
         await AssertWritableAsync(leader.Name);
 
-        // The code that has served the flood stays resident, and the managed build has compiled it too.
+        // Allow some growth: the code that served the flood stays resident, and the managed build has also JIT-compiled
+        // that code.
         var afterLimit = idle + (AgentBinaries.AreNative ? 10 : 40);
         await Eventually.HoldsAsync("the agent has released the memory", ShortTimeout, () =>
             ReadMegabytes(leader, "VmRSS") <= afterLimit
@@ -102,7 +103,7 @@ public class RestFloodTests : ClusterTestBase
         Assert.InRange(renewals, (long)Duration.TotalSeconds / (Options.LoopWaitSeconds + 1), long.MaxValue);
     }
 
-    /// <summary>Reads a memory size of the agent.</summary>
+    /// <summary>Reads one of the agent's memory statistics, in megabytes.</summary>
     /// <param name="field">A field of <c>/proc/PID/status</c>.</param>
     private static long ReadMegabytes(TestNode node, string field)
     {

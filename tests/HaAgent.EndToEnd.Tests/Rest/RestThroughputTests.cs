@@ -8,7 +8,7 @@ namespace HaAgent.EndToEnd.Tests.Rest;
 public class RestThroughputTests : ClusterTestBase
 {
     /// <summary>
-    /// These endpoints are more expensive than health checks: they query PostgreSQL or etcd, or return hundreds of
+    /// The status endpoints are more expensive than health checks: they query PostgreSQL or etcd, or return hundreds of
     /// values.
     /// </summary>
     [Fact]

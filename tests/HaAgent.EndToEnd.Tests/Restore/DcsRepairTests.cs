@@ -5,7 +5,9 @@ using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests.Restore;
 
-/// <summary>Restoring or wiping etcd under a healthy cluster causes no failover, and the keys are repaired.</summary>
+/// <summary>
+/// Tests that restoring or wiping etcd under a healthy cluster causes no failover, and that the agents repair the keys.
+/// </summary>
 public class DcsRepairTests : DataLossTestBase
 {
     private const string RollbackMessage = "the DCS went back";
@@ -88,7 +90,7 @@ public class DcsRepairTests : DataLossTestBase
         Assert.All(west.Nodes, node => Assert.Equal(1, CountLogLines(node, RollbackMessage)));
     }
 
-    /// <summary>Gives the cluster a second timeline, and with it a <c>/history</c> key.</summary>
+    /// <summary>Switches over, which gives the cluster a second timeline and therefore a <c>/history</c> key.</summary>
     private async Task SwitchOverAsync(TestNode from, TestNode to)
     {
         await RunCtlAsync(Cluster, "switchover", "--leader", from.Name, "--candidate", to.Name, "--force");
@@ -110,7 +112,8 @@ public class DcsRepairTests : DataLossTestBase
     }
 
     /// <summary>
-    /// Advances the revision of etcd, so that the few writes of a repair cannot reach it again after a rollback.
+    /// Advances the revision of etcd far enough that, after a restore or wipe, the agents' few writes cannot reach that
+    /// revision again and so hide the rollback.
     /// </summary>
     private static async Task AdvanceRevisionAsync(TestCluster cluster)
     {

@@ -4,7 +4,10 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Restore;
 
-/// <summary>etcd is restored from a snapshot whose leader key names a former leader, which then starts.</summary>
+/// <summary>
+/// Tests what happens when etcd is restored from a snapshot whose leader key names a former leader, and that node then
+/// starts.
+/// </summary>
 public class DcsRestoreTests : DataLossTestBase
 {
     [Fact]
@@ -20,7 +23,10 @@ public class DcsRestoreTests : DataLossTestBase
         await AssertNewerTimelineSurvivesAsync(writer, former);
     }
 
-    /// <summary>The primary stays writable, and only the other replica can report the newer timeline.</summary>
+    /// <summary>
+    /// The primary's agent is suspended while its server stays writable. Only the third node, a replica, can report the
+    /// newer timeline to the former leader.
+    /// </summary>
     [Fact]
     public async Task KeepsOneWriter_WhenThePrimaryNoticesTheRestoreLate()
     {

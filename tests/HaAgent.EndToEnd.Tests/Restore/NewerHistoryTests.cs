@@ -8,7 +8,8 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.EndToEnd.Tests.Restore;
 
 /// <summary>
-/// After etcd is wiped, a stale node becomes the leader. Only the node with the newer history has all rows.
+/// Tests what happens when a stale node becomes the leader after etcd is wiped. Only the other node, which has the
+/// newer timeline history, has all rows, so its data must not be rewound or removed automatically.
 /// </summary>
 public class NewerHistoryTests : DataLossTestBase
 {
@@ -69,7 +70,7 @@ public class NewerHistoryTests : DataLossTestBase
     }
 
     /// <summary>
-    /// Starts a node while all others are down, and forces a failover to it if it does not become the leader.
+    /// Starts a node while all others are down. If the node does not become the leader by itself, forces a failover.
     /// </summary>
     private async Task StartAsLeaderAsync(TestNode node)
     {

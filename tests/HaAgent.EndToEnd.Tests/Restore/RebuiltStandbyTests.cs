@@ -6,7 +6,9 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Restore;
 
-/// <summary>A synchronous standby whose data was replaced by older data must not win the next election.</summary>
+/// <summary>
+/// Tests that a synchronous standby does not win the next election after its data has been replaced by older data.
+/// </summary>
 public class RebuiltStandbyTests : DataLossTestBase
 {
     private static readonly ClusterOptions Strict = TwoNodes with
@@ -73,8 +75,9 @@ public class RebuiltStandbyTests : DataLossTestBase
     }
 
     /// <summary>
-    /// Configures a replica method that restores <c>backup</c>, creates <c>restored</c>, and ends when the test deletes
-    /// that file. Until then the standby cannot catch up. Without a backup, <c>pg_basebackup</c> is used.
+    /// Configures a replica creation method that restores the directory <c>backup</c>, creates the file
+    /// <c>restored</c>, and then waits until the test deletes that file. Until then, the standby cannot catch up. If
+    /// <c>backup</c> does not exist, the method fails and the agent falls back to <c>pg_basebackup</c>.
     /// </summary>
     private static JsonObject CreateRestoreMethod(TempDirectory directory)
     {

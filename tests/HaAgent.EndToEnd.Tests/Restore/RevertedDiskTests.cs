@@ -4,7 +4,10 @@ using HaAgent.Testing.Cluster;
 
 namespace HaAgent.EndToEnd.Tests.Restore;
 
-/// <summary>The leader's machine is reverted to a snapshot and is back before its lease expires.</summary>
+/// <summary>
+/// Tests what happens when the leader's machine is reverted to a disk snapshot and returns before the leader's lease
+/// expires.
+/// </summary>
 public class RevertedDiskTests : DataLossTestBase
 {
     [Fact]

@@ -29,7 +29,8 @@ public class ForbiddenDcsCommandTests : ClusterTestBase
         Assert.Equal(1, edit.ExitCode);
         Assert.Contains("haagent.commands_from_dcs is false", edit.Err, StringComparison.Ordinal);
 
-        // patronictl and etcdctl write to the DCS directly, which bypasses that check.
+        // patronictl and etcdctl write directly to the DCS, so the agent must also ignore a command that is already
+        // there.
         var document = JsonNode.Parse((await Cluster.ReadDcsKeyAsync("config"))!.Value)!;
         var parameters = document["postgresql"]!["parameters"] ??= new JsonObject();
         (parameters["ssl_passphrase_command"], parameters["work_mem"]) = ("echo hunter2", "9MB");

@@ -8,7 +8,10 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Security;
 
-/// <summary>Runs the hardened example with the etcd commands of docs/security.md.</summary>
+/// <summary>
+/// Runs a cluster with <c>haagent-hardened.yml</c> from the packaged examples, and sets up etcd with the commands in
+/// docs/security.md.
+/// </summary>
 public class HardenedClusterTests : ClusterTestBase
 {
     private const string EtcdPassword = "etcd-secret";
@@ -64,7 +67,8 @@ public class HardenedClusterTests : ClusterTestBase
     }
 
     /// <summary>
-    /// Loads the example as overrides for a test node's configuration, without its host-specific addresses and paths.
+    /// Loads the example as overrides for a test node's configuration. The example's host-specific addresses and paths
+    /// are left out.
     /// </summary>
     private static JsonObject LoadExample(TestCertificates certificates)
     {

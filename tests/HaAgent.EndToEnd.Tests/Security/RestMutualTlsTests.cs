@@ -7,7 +7,9 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Security;
 
-/// <summary>Every REST API requires a client certificate, even for requests between the agents.</summary>
+/// <summary>
+/// Tests a cluster in which every REST API requires a client certificate, even for requests between the agents.
+/// </summary>
 public class RestMutualTlsTests : ClusterTestBase
 {
     [Fact]
@@ -41,7 +43,8 @@ public class RestMutualTlsTests : ClusterTestBase
             StringComparison.Ordinal
         );
 
-        // The renewed certificate comes from another CA, so that a client can easily detect when it is in use.
+        // The renewed certificate comes from another CA, so that a client can easily detect which certificate the
+        // server uses.
         var renewed = TestCertificates.Create(Path.Combine(directory.Path, "renewed"));
         File.Copy(renewed.ServerCertificate, certificates.ServerCertificate, overwrite: true);
         File.Copy(renewed.ServerKey, certificates.ServerKey, overwrite: true);
@@ -68,8 +71,8 @@ public class RestMutualTlsTests : ClusterTestBase
         );
 
     /// <summary>
-    /// Returns files that trust the CA of <paramref name="server"/> and present the client certificate of
-    /// <paramref name="client"/>.
+    /// Returns certificate files for a client that trusts the CA of <paramref name="server"/> and presents the client
+    /// certificate of <paramref name="client"/>.
     /// </summary>
     private static TestCertificates CombineCertificates(TestCertificates server, TestCertificates client)
     {

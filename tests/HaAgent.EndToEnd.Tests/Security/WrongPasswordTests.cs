@@ -7,8 +7,8 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.EndToEnd.Tests.Security;
 
 /// <summary>
-/// After a failed login, the agent logs the name of the setting but never the password, and it does not stop a working
-/// server.
+/// Tests failed logins to etcd and PostgreSQL. The agent must log the name of the setting but never the password, and
+/// must not stop a working server right away.
 /// </summary>
 public class WrongPasswordTests : ClusterTestBase
 {
@@ -66,7 +66,7 @@ public class WrongPasswordTests : ClusterTestBase
         await WaitForLoginErrorAsync();
         await AssertWritableAsync(Node.Name);
 
-        // An agent that starts while its server is running also keeps running.
+        // If the server is already running, even a newly started agent does not exit on the login error.
         await Node.KillAgentAsync();
         File.Delete(Node.LogFile);
         Node.Start();

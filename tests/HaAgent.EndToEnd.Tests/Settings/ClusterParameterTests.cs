@@ -71,7 +71,8 @@ public class ClusterParameterTests : ClusterTestBase
         await Cluster.WaitForReplicasAsync(1, LongTimeout);
         await WaitForPendingRestartAsync(replica, reason: null);
 
-        // A new agent reloads PostgreSQL, because the killed agent may have written files without reloading.
+        // A restarted agent reloads PostgreSQL, because the killed agent may have written the configuration files
+        // without reloading.
         var loadTime = await replica.QueryAsync("SELECT pg_conf_load_time()::text");
         await replica.KillAgentAsync();
         replica.Start();

@@ -50,7 +50,8 @@ public class InvalidDynamicConfigTests : ClusterTestBase
         await AssertReportedAsync("ttl", "postgresql.parameters");
         await AssertParametersAsync("true 7MB 0 0");
 
-        // The valid settings of a document are applied. This work_mem is detected only by the parameter catalog.
+        // The valid settings of a partly invalid document are still applied. Only the server's parameter catalog can
+        // detect that this work_mem is invalid.
         await WriteConfigToDcsAsync(
             good,
             """{"postgresql": {"parameters": {"work_mem": "banana", "lock_timeout": "9s"}}}"""

@@ -9,8 +9,8 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.EndToEnd.Tests.Settings;
 
 /// <summary>
-/// An agent with an invalid configuration prints one error, with the setting, its value and the fix, and changes
-/// nothing on disk or in the DCS.
+/// Tests that an agent with an invalid configuration prints one error and changes nothing on disk or in the DCS. The
+/// error names the setting, its value and the fix.
 /// </summary>
 public class InvalidLocalConfigTests : ClusterTestBase
 {
@@ -171,7 +171,7 @@ public class InvalidLocalConfigTests : ClusterTestBase
     }
 
     /// <summary>
-    /// Describes the size, modification time and mode of every file of the node, and the revision of etcd.
+    /// Returns a text with the revision of etcd and the size, modification time and mode of each of the node's files.
     /// </summary>
     private async Task<string> CaptureStateAsync()
     {

@@ -23,7 +23,8 @@ public class ReloadSignalTests : ClusterTestBase
         var parameters = new JsonObject { ["parameters"] = new JsonObject { ["work_mem"] = "9MB" } };
         leader.WriteConfiguration(leader.Configuration with { LocalOverrides = new() { ["postgresql"] = parameters } });
 
-        // Each request keeps its place in the queue while its write waits for etcd.
+        // Fill the agent's request queue. With etcd suspended, each switchover request stays in the queue until its DCS
+        // write completes.
         var scheduledAt = TimeProvider.System.GetUtcNow().AddHours(1).ToString("yyyy-MM-ddTHH:mm:sszzz", null);
         Cluster.Etcd.Members[0].Freeze();
         var body = new JsonObject { ["leader"] = leader.Name, ["scheduled_at"] = scheduledAt };

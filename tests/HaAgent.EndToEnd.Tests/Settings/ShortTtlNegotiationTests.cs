@@ -6,7 +6,7 @@ using HaAgent.Testing.Cluster;
 namespace HaAgent.EndToEnd.Tests.Settings;
 
 /// <summary>Tests what real agents publish and log if the timing settings are below Patroni's minimums.</summary>
-/// <remarks>Such settings take effect only after 200 s, so the simulator tests that step in virtual time.</remarks>
+/// <remarks>Such settings take effect only after 200 s. The simulator tests that transition, in virtual time.</remarks>
 public class ShortTtlNegotiationTests : ClusterTestBase
 {
     [Fact]

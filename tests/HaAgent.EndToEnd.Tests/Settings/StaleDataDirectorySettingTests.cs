@@ -9,8 +9,9 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.EndToEnd.Tests.Settings;
 
 /// <summary>
-/// On Debian, <c>postgresql.conf</c> sets <c>data_directory</c>. After the data has been moved, it may still name the
-/// old directory, and a server started there would be writable without the leader lock.
+/// Tests a stale <c>data_directory</c> setting, such as Debian writes to <c>postgresql.conf</c>. After the data has
+/// been moved, the setting may still name the old directory, and a server started there would be writable without the
+/// leader lock.
 /// </summary>
 public sealed class StaleDataDirectorySettingTests : ClusterTestBase
 {
@@ -110,8 +111,8 @@ public sealed class StaleDataDirectorySettingTests : ClusterTestBase
     }
 
     /// <summary>
-    /// Writes <c>data_directory</c> as Debian's tools do. The agent renames the file to <c>postgresql.base.conf</c> at
-    /// its first start.
+    /// Sets <c>data_directory</c> in <c>postgresql.conf</c>, as Debian's tools do. Once the agent has renamed that file
+    /// to <c>postgresql.base.conf</c>, this method writes the renamed file instead.
     /// </summary>
     private static void SetDataDirectory(string configDirectory, string dataDirectory)
     {

@@ -7,9 +7,9 @@ using HaAgent.Testing.Cluster;
 namespace HaAgent.EndToEnd.Tests.Settings;
 
 /// <summary>
-/// Combines the oddities of real configuration files: numbers as strings, <c>pg_hba</c> as one block of text, IPv6
-/// addresses with and without brackets, special characters in passwords, and names with dots, spaces and capital
-/// letters.
+/// Tests a cluster that combines the oddities of real configuration files: numbers as strings, <c>pg_hba</c> as one
+/// block of text, IPv6 addresses with and without brackets, special characters in passwords, and names with dots,
+/// spaces and capital letters.
 /// </summary>
 public class UnusualConfigurationTests : ClusterTestBase
 {
@@ -66,7 +66,7 @@ public class UnusualConfigurationTests : ClusterTestBase
             )
         );
 
-        // Switch over to each other member. Their names need quoting in a shell and escaping in a URL.
+        // Switch over to each of the other members in turn. Their names need quoting in a shell and escaping in a URL.
         foreach (var next in Cluster.Nodes.Where(node => node != leader))
         {
             var switchover = await Cluster.Ctl.RunAsync([

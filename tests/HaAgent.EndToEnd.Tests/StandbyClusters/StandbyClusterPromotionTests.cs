@@ -6,7 +6,10 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.StandbyClusters;
 
-/// <summary>The cluster <c>west</c> follows <c>east</c>. Each has one member.</summary>
+/// <summary>
+/// Tests <c>promote-cluster</c>. The standby cluster <c>west</c> follows the source cluster <c>east</c>, and each has
+/// one member.
+/// </summary>
 public class StandbyClusterPromotionTests : ClusterTestBase
 {
     private const int Rows = 79;
@@ -23,8 +26,8 @@ public class StandbyClusterPromotionTests : ClusterTestBase
         await source.KillHostAsync();
         await AssertRefusedAsync(west, "a loss cannot be ruled out");
 
-        // The source first starts in recovery. It sends the rows in that state, but would not write a shutdown
-        // checkpoint, so wait until it is a primary.
+        // The source first starts in recovery. In that state it sends the rows, but would not write a shutdown
+        // checkpoint when stopped, so wait until the source is a primary.
         source.Start();
         await Eventually.HoldsAsync("the source is primary again", LongTimeout, () => source.IsWritableAsync());
         await source.QueryAsync("CREATE TABLE restarted ()");

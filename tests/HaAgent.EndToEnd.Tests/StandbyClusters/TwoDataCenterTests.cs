@@ -8,7 +8,8 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.EndToEnd.Tests.StandbyClusters;
 
 /// <summary>
-/// Two clusters share one etcd. At first, <c>east</c> is the primary cluster and <c>west</c> is its standby cluster.
+/// Tests a standby cluster in a second data center. At first, <c>east</c> is the primary cluster and <c>west</c> is its
+/// standby cluster. Both share one etcd.
 /// </summary>
 [Collection(nameof(NonParallel))]
 public class TwoDataCenterTests : ClusterTestBase
@@ -132,8 +133,8 @@ public class TwoDataCenterTests : ClusterTestBase
     }
 
     /// <summary>
-    /// With several hosts and a slot, the standby leader streams only from a writable host. After the demotion, no host
-    /// is writable.
+    /// If <c>standby_cluster</c> has several hosts and a slot, the standby leader streams only from a writable host.
+    /// After the demotion no host is writable, but the standby leader must still fetch the last WAL.
     /// </summary>
     [Fact]
     public async Task FetchesLastRows_WhenDemotedClusterHasSeveralHosts()
@@ -258,9 +259,9 @@ public class TwoDataCenterTests : ClusterTestBase
     }
 
     /// <summary>
-    /// Terminates the WAL receiver twice. PostgreSQL reconnects immediately the first time, but then waits for
-    /// <c>wal_retrieve_retry_interval</c> (5 s). The remote primary shuts down in that time, without sending its last
-    /// WAL records.
+    /// Terminates the WAL receiver twice. PostgreSQL reconnects immediately the first time, but the second time it
+    /// waits for <c>wal_retrieve_retry_interval</c> (5 s). If the remote primary shuts down during that wait, it does
+    /// not send its last WAL records.
     /// </summary>
     private static async Task InterruptStreamingAsync(TestNode node)
     {

@@ -19,7 +19,8 @@ public abstract class ClusterTestBase : IAsyncLifetime
         _clusters.FirstOrDefault() ?? throw new InvalidOperationException("The test has not started its cluster.");
 
     /// <summary>
-    /// A delay between writes that measures interruptions to a few milliseconds without saturating the machine.
+    /// The delay between writes. It is short enough to measure interruptions to within a few milliseconds, but does not
+    /// saturate the machine.
     /// </summary>
     protected static TimeSpan WriteInterval { get; } = TimeSpan.FromMilliseconds(2);
 
@@ -42,7 +43,8 @@ public abstract class ClusterTestBase : IAsyncLifetime
     }
 
     /// <summary>
-    /// Starts a cluster and returns its leader. Skips the test if it needs volumes and this machine cannot mount them.
+    /// Starts a cluster and returns its leader. Skips the test if the options require volumes that this machine cannot
+    /// mount.
     /// </summary>
     protected async Task<TestNode> StartAsync(ClusterOptions options)
     {
@@ -62,7 +64,10 @@ public abstract class ClusterTestBase : IAsyncLifetime
         return _clusters[^1];
     }
 
-    /// <summary>Stops the witness and asserts that two servers never accepted writes at the same time.</summary>
+    /// <summary>
+    /// Stops the witness, a client that writes to every server, and asserts that two servers never accepted writes at
+    /// the same time.
+    /// </summary>
     protected async Task AssertNoSplitBrainAsync() => Assert.Empty(await Cluster.StopWitnessAndGetViolationsAsync());
 
     /// <summary>
@@ -85,7 +90,9 @@ public abstract class ClusterTestBase : IAsyncLifetime
         }
     }
 
-    /// <summary>Waits until <c>haagentctl list</c> prints this problem of a node below its table.</summary>
+    /// <summary>
+    /// Waits until <c>haagentctl list</c> prints the given problem for a node below the member table.
+    /// </summary>
     protected Task WaitForListedProblemAsync(TestNode node, string problem) =>
         Eventually.HoldsAsync($"haagentctl list reports for {node.Name}: {problem}", LongTimeout, async () =>
             (await Cluster.Ctl.RunAsync(["list"]))
@@ -99,6 +106,7 @@ public abstract class ClusterTestBase : IAsyncLifetime
             .Single(line => line.StartsWith($"{name}{{", StringComparison.Ordinal))
             .Split(' ')[^1];
 
+    /// <summary>Asserts that exactly the named nodes accept writes.</summary>
     protected async Task AssertWritableAsync(params string[] names) =>
         Assert.Equal(names, await Cluster.GetWritableNodesAsync());
 }

@@ -2,7 +2,7 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.EndToEnd.Tests.Support;
 
-/// <summary>Saturates the machine with two busy loops for each CPU until it is disposed.</summary>
+/// <summary>Saturates the machine with two busy loops for each CPU, until this object is disposed.</summary>
 internal sealed class CpuLoad : IAsyncDisposable
 {
     private readonly List<ChildProcess> _loops;

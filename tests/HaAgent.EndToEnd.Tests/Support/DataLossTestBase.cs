@@ -6,14 +6,15 @@ using HaAgent.Testing.Cluster;
 namespace HaAgent.EndToEnd.Tests.Support;
 
 /// <summary>
-/// The base class of tests in which the DCS no longer identifies the node that has the acknowledged commits.
+/// The base class of tests that could lose data, typically because the DCS no longer shows which node has the
+/// acknowledged commits.
 /// </summary>
 /// <remarks>
 /// These tests run the whole scenario before they assert anything, so that a failure shows how many rows were lost.
 /// </remarks>
 public abstract class DataLossTestBase : ClusterTestBase
 {
-    /// <summary>The number of rows that a test writes and that the stale node does not have.</summary>
+    /// <summary>The number of rows that a test writes while one node is not receiving them.</summary>
     protected const int Rows = 100;
 
     /// <summary>Enough time for a lease to expire and for a node to rejoin afterwards.</summary>
@@ -28,7 +29,9 @@ public abstract class DataLossTestBase : ClusterTestBase
 
     private const int WatchedCycles = 5;
 
-    /// <summary>Watches a node for several cycles of its agent, and returns whether it was ever writable.</summary>
+    /// <summary>
+    /// Polls a node for several cycles of its HA loop, and returns whether the node was ever writable.
+    /// </summary>
     protected static async Task<bool> BecomesWritableAsync(TestNode node)
     {
         var wasWritable = false;
@@ -90,7 +93,7 @@ public abstract class DataLossTestBase : ClusterTestBase
                 == await leader.QueryAsync("SELECT application_name FROM pg_stat_replication WHERE sync_state = 'sync'")
         );
 
-    /// <summary>Waits until <c>/status</c> covers everything that the leader has written so far.</summary>
+    /// <summary>Waits until the LSN in <c>/status</c> has reached the leader's current flush LSN.</summary>
     protected async Task WaitUntilLsnIsPublishedAsync(TestNode leader)
     {
         var current = await leader.QueryAsync("SELECT (pg_current_wal_flush_lsn() - '0/0')::bigint");
@@ -102,8 +105,8 @@ public abstract class DataLossTestBase : ClusterTestBase
     }
 
     /// <summary>
-    /// Stops the writer and records the result. Asserts that the leader has every acknowledged row, and that there was
-    /// never a second writer.
+    /// Stops the writer and records the result. Asserts that the leader has every acknowledged row, and that two
+    /// servers were never writable at the same time.
     /// </summary>
     /// <returns>The leader.</returns>
     protected async Task<TestNode> AssertLeaderHasAllRowsAsync(WriterClient writer)

@@ -22,7 +22,8 @@ internal sealed partial record ScrapedHistogram(IReadOnlyList<(double UpTo, long
     }
 
     /// <summary>
-    /// Returns the number of observations above <paramref name="seconds"/>, which must be the bound of a bucket.
+    /// Returns the number of observations above <paramref name="seconds"/>. That value must be the upper bound of a
+    /// bucket.
     /// </summary>
     public long CountAbove(double seconds) => Count - Buckets.Single(bucket => bucket.UpTo == seconds).Count;
 

@@ -80,7 +80,7 @@ internal sealed class SlowHttpClients : IAsyncDisposable
             }
             catch (SocketException)
             {
-                // The attempt to send the next byte reconnects again.
+                // Sending the next byte will fail too, which retries the connection.
             }
         }
     }

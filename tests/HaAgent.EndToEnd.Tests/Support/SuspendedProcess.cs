@@ -11,12 +11,12 @@ internal sealed class SuspendedProcess : IDisposable
 
     private SuspendedProcess(int pid) => _pid = pid;
 
-    /// <summary>Keeps a replica from receiving WAL.</summary>
+    /// <summary>Suspends the WAL receiver, so that the replica receives no WAL.</summary>
     public static SuspendedProcess SuspendWalReceiver(TestNode replica) => Suspend(replica, "walreceiver");
 
     /// <summary>
-    /// Blocks a base backup of the server at its initial checkpoint. On a fast disk, the backup would otherwise finish
-    /// before a test could observe it.
+    /// Suspends the checkpointer, which blocks a base backup at its initial checkpoint. On a fast disk, the backup
+    /// would otherwise finish before a test could observe it.
     /// </summary>
     public static SuspendedProcess SuspendCheckpointer(TestNode source) => Suspend(source, "checkpointer");
 

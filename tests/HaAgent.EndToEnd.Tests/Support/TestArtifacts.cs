@@ -4,7 +4,8 @@ using HaAgent.Testing.Cluster;
 namespace HaAgent.EndToEnd.Tests.Support;
 
 /// <summary>
-/// Saves the measurements of the tests, which <c>build.sh</c> prints after the run, and the logs of failed tests.
+/// Saves the logs of failed tests and the measurements of all tests. <c>build.sh</c> prints the measurements after the
+/// run.
 /// </summary>
 internal static class TestArtifacts
 {

@@ -7,8 +7,8 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.EndToEnd.Tests.Switchover;
 
 /// <summary>
-/// During a shutdown, PostgreSQL waits indefinitely for <c>archive_command</c>, and one minute for an unresponsive
-/// replica.
+/// Tests a switchover whose shutdown is blocked. PostgreSQL waits indefinitely for <c>archive_command</c>, and waits
+/// one minute for an unresponsive replica.
 /// </summary>
 public class BlockedShutdownTests : ClusterTestBase
 {

@@ -3,7 +3,10 @@ using HaAgent.Simulation.Kernel;
 
 namespace HaAgent.Simulation.Tests.Checkers;
 
-/// <summary>Tests the checker for invariant S4 with hand-written event sequences.</summary>
+/// <summary>
+/// Tests the checker for invariant S4, "no synchronously acknowledged commit is lost", with hand-written event
+/// sequences.
+/// </summary>
 public class CommitDurabilityCheckerTests
 {
     private readonly ViolationCollector _violations = new(new SimWorld(1));
@@ -66,7 +69,8 @@ public class CommitDurabilityCheckerTests
     }
 
     /// <summary>
-    /// With <c>ANY 2</c> of four voters, three polled voters overlap with every pair, but two do not.
+    /// With <c>ANY 2</c> of four voters, any three polled voters include one from every pair that could have confirmed
+    /// a commit. Two polled voters do not.
     /// </summary>
     [Theory]
     [InlineData("a b c", true)]

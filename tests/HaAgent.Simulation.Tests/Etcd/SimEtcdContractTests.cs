@@ -4,7 +4,7 @@ using HaAgent.Dcs.Tests;
 namespace HaAgent.Simulation.Tests.Etcd;
 
 /// <summary>
-/// Runs the DCS contract tests against the simulated etcd, to show that it behaves like the real one.
+/// Runs the DCS contract tests against the simulated etcd, to show that the simulation behaves like a real etcd.
 /// </summary>
 public abstract class SimEtcdContractTests(int members) : DcsContractTests
 {

@@ -10,7 +10,7 @@ using HaAgent.Simulation.Etcd;
 
 namespace HaAgent.Simulation.Tests.Etcd;
 
-/// <summary>Runs the real etcd client against faults of the simulated etcd.</summary>
+/// <summary>Tests how the real etcd client handles faults in the simulated etcd.</summary>
 public sealed class SimEtcdFaultTests
 {
     private static readonly EtcdTiming Timing = new(
@@ -55,7 +55,7 @@ public sealed class SimEtcdFaultTests
             );
         });
 
-    /// <summary>Each renewal costs one keepalive and one read, which also returns all keys.</summary>
+    /// <summary>Each renewal takes two round trips: one keepalive, and one read that also returns all keys.</summary>
     [Fact]
     public void SendsOnlyRenewals_WhenLeaderIsIdle() =>
         RunWithClient(async dcs =>

@@ -13,10 +13,12 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Simulation.Tests.Etcd;
 
-/// <summary>A simulated etcd cluster and a client host that runs the real etcd client in virtual time.</summary>
+/// <summary>
+/// A simulated etcd cluster, and a simulated host on which the real etcd client runs in virtual time.
+/// </summary>
 internal sealed class SimEtcdFixture
 {
-    /// <summary>The limit on the virtual time of a test body.</summary>
+    /// <summary>The maximum virtual time that a test body may take.</summary>
     private static readonly TimeSpan MaxDuration = TimeSpan.FromMinutes(10);
 
     private readonly Dictionary<SimProcess, SimLoopContext> _loopContexts = [];
@@ -43,7 +45,7 @@ internal sealed class SimEtcdFixture
     /// <summary>A deadline that is long enough for any request to complete.</summary>
     public Instant Deadline => Instant.Now(Clock) + TimeSpan.FromSeconds(10);
 
-    /// <summary>Runs the body in the client process until it completes.</summary>
+    /// <summary>Starts the body in the client process, and advances virtual time until the body completes.</summary>
     public void Run(Func<Task> body) => Run(Client, body);
 
     public void Run(SimProcess process, Func<Task> body)

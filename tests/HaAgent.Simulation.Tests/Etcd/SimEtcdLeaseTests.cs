@@ -79,7 +79,10 @@ public sealed class SimEtcdLeaseTests
         });
     }
 
-    /// <summary>Only the Raft term in the response header shows that such a confirmation is stale.</summary>
+    /// <summary>
+    /// A deposed Raft leader may still confirm a keepalive. Only the Raft term in the response header shows that the
+    /// confirmation is stale.
+    /// </summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -88,7 +91,8 @@ public sealed class SimEtcdLeaseTests
         var confirmed = 0;
         for (var seed = 1UL; seed <= 30; seed++)
         {
-            // Fixed versions verify their leadership after a stall, but cannot notice a partition.
+            // Since 3.5.13, a Raft leader verifies its leadership after it was frozen, but it still cannot notice a
+            // partition.
             var fixture = new SimEtcdFixture(3, seed) { Etcd = { Version = isFrozen ? "3.5.12" : "3.5.13" } };
             var oldLeader = fixture.Etcd.RaftLeader!;
             fixture.Run(async () =>
@@ -129,7 +133,8 @@ public sealed class SimEtcdLeaseTests
     }
 
     /// <summary>
-    /// When the former leader resumes, it may check its leases before or after it learns of its successor.
+    /// When the former Raft leader resumes, it may check for expired leases before or after it learns of its successor.
+    /// So even an old version revokes the lease early only with some seeds.
     /// </summary>
     [Theory]
     [InlineData("3.5.12", true)]

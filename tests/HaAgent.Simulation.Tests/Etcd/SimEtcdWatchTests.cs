@@ -39,7 +39,9 @@ public sealed class SimEtcdWatchTests
         });
     }
 
-    /// <summary>As a result, a client that resumes its watch after a wipe receives no events.</summary>
+    /// <summary>
+    /// This is why a client receives no events if it resumes its watch at the old revision after etcd has been wiped.
+    /// </summary>
     [Fact]
     public void SkipsChangesBeforeStartRevision()
     {
@@ -80,7 +82,9 @@ public sealed class SimEtcdWatchTests
         });
     }
 
-    /// <summary>If a revision is split across responses, all but the last are marked as fragments.</summary>
+    /// <summary>
+    /// If the events of a revision are split across responses, all responses but the last are marked as fragments.
+    /// </summary>
     [Fact]
     public void MarksPartialTransactionAsFragment()
     {

@@ -95,7 +95,9 @@ public sealed class SimRaftTests
         });
     }
 
-    /// <summary>The next leader either commits or discards a proposal that its predecessor could not commit.</summary>
+    /// <summary>
+    /// If a Raft leader cannot commit a proposal, the next leader either commits or discards that proposal.
+    /// </summary>
     [Fact]
     public void MayKeepOrLoseProposal_WhenLeaderIsPartitioned()
     {

@@ -57,7 +57,7 @@ public class SimBaseBackupTests
         Assert.NotNull(cluster.B.Tool);
         var next = cluster.CreateAdapter(cluster.B);
         Assert.Null(cluster.B.Tool);
-        // The marker file identifies the partial data as the agent's own.
+        // The marker file shows that the agent created the partial data itself, so the directory counts as empty.
         Assert.IsType<DataDirectory.Empty>(next.Latest.Directory);
         Assert.True(
             cluster

@@ -71,7 +71,7 @@ public class SimPostgresAdapterTests
         cluster.RunFor(1);
         Assert.True(((SqlReading.Answered)adapter.Latest.Sql).QueriedAt > first);
         var slots = adapter.ChangeSlotsAsync([new SlotChange.CreatePhysical("x")], SimPostgresFixture.NoCancellation);
-        Assert.False(cluster.Await(slots).Succeeded); // This needs a new connection.
+        Assert.False(cluster.Await(slots).Succeeded); // Changing slots needs a new connection.
     }
 
     [Fact]
@@ -172,7 +172,7 @@ public class SimPostgresAdapterTests
         cluster.RunFor(10);
         Assert.False(cluster.A.HasProcesses);
         cluster.GetAgentProcess(cluster.A).Thaw();
-        // The lease guard is responsible for stopping it.
+        // The server starts despite the deadline. Stopping it is the lease guard's job.
         Assert.Equal(StartOutcome.Running, cluster.Await(start).Outcome);
     }
 

@@ -7,7 +7,8 @@ using HaAgent.Simulation.PostgresAdapter;
 namespace HaAgent.Simulation.Tests.Postgres;
 
 /// <summary>
-/// Three simulated servers, each with an agent process. There is no HA loop; the test calls the adapters directly.
+/// Three simulated PostgreSQL servers, each with an agent process. The agents run no HA loop. Instead, a test directly
+/// calls the adapter through which an agent controls its server.
 /// </summary>
 internal sealed class SimPostgresFixture
 {
@@ -73,7 +74,9 @@ internal sealed class SimPostgresFixture
 
     public static Upstream ToUpstream(SimPostgresServer server) => new(new(server.Name), server.ConnUrl);
 
-    /// <summary>Creates a new adapter for the server's agent. It starts with a fresh reading.</summary>
+    /// <summary>
+    /// Creates a new adapter for the server's agent. The adapter reads the server's current state when it is created.
+    /// </summary>
     public SimPostgresAdapter CreateAdapter(SimPostgresServer server) =>
         new(server, GetAgentProcess(server), new SimClock(GetAgentProcess(server)));
 
@@ -114,8 +117,8 @@ internal sealed class SimPostgresFixture
     public void RunFor(double seconds) => RunUntil(() => false, seconds, mustHold: false);
 
     /// <summary>
-    /// Advances virtual time until the condition holds. The test fails on a timeout if <paramref name="mustHold"/> is
-    /// true.
+    /// Advances virtual time until the condition holds, for at most <paramref name="seconds"/>. If
+    /// <paramref name="mustHold"/> is true, a timeout fails the test.
     /// </summary>
     public void RunUntil(Func<bool> condition, double seconds, bool mustHold = true)
     {
@@ -147,7 +150,9 @@ internal sealed class SimPostgresFixture
         RunUntil(() => standby.IsWritable, 60);
     }
 
-    /// <summary>Writes to a server and returns the acknowledgement, or null on a timeout.</summary>
+    /// <summary>
+    /// Writes to a server. Returns the acknowledgement, or null if none arrives within <paramref name="seconds"/>.
+    /// </summary>
     public CommitAck? Write(SimPostgresServer server, double seconds = 1)
     {
         CommitAck? ack = null;

@@ -39,7 +39,7 @@ public class SimPostgresRandomizedTests
         cluster.Environment.CommitAcknowledged += ack => lastAcks[ack.Server] = ack;
         cluster.Environment.RewindStarted += (target, _) => lastAcks.Remove(target);
         cluster.Environment.Discarded += (server, _) => lastAcks.Remove(server);
-        // The clone may replace an unmounted directory.
+        // A base backup may replace a directory that is only unmounted, so forget the commits in that directory.
         cluster.Environment.Cloned += (copy, _) => lastAcks.Remove(copy);
         for (var i = 0; i < 120; i++)
         {
@@ -211,7 +211,7 @@ public class SimPostgresRandomizedTests
         }
     }
 
-    /// <summary>An agent that runs one job at a time.</summary>
+    /// <summary>An agent that runs one job at a time. It ignores a new job while the previous one is running.</summary>
     private sealed class SerialAgent(SimProcess process, SimPostgresAdapter adapter)
     {
         private Task _job = Task.CompletedTask;

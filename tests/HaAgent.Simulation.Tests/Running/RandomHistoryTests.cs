@@ -2,13 +2,18 @@ using HaAgent.Simulation.Running;
 
 namespace HaAgent.Simulation.Tests.Running;
 
+/// <summary>
+/// Runs random histories. A history is one simulated run of a cluster, with faults that a seed determines.
+/// </summary>
 public class RandomHistoryTests
 {
-    /// <summary>With fewer histories, a rare event can be missing by chance.</summary>
+    /// <summary>
+    /// Coverage is checked only from this many histories on. With fewer, a rare event can be missing by chance.
+    /// </summary>
     private const int MinHistoriesForCoverage = 300;
 
     /// <summary>
-    /// The seeds are fixed, so the result is the same on every machine. <c>./build.sh sim</c> runs more.
+    /// The seeds are fixed, so the result is the same on every machine. <c>./build.sh sim</c> runs more histories.
     /// </summary>
     [Fact]
     public void ViolatesNoInvariantAndMeetsCoverage()

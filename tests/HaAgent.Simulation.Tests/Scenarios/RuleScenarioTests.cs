@@ -3,7 +3,9 @@ using HaAgent.Simulation.Running;
 
 namespace HaAgent.Simulation.Tests.Scenarios;
 
-/// <summary>Runs the scenarios that cover the decisions that random histories rarely reach.</summary>
+/// <summary>
+/// Runs the scripted scenarios for those HA decisions that simulations with random faults rarely reach.
+/// </summary>
 public class RuleScenarioTests
 {
     private const string ScenarioDirectory = "Rules";

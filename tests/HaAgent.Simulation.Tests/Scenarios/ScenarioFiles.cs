@@ -36,10 +36,14 @@ internal static class ScenarioFiles
     public static IEnumerable<DecisionKind> GetDecisions(string directory) =>
         List(directory).SelectMany(row => GetOrRunFirstSeed(directory, row.Data));
 
-    /// <summary>Caches the run with seed 1, which both the scenario's test and the coverage test need.</summary>
+    /// <summary>
+    /// Returns the decisions of the run with seed 1. The result is cached, because both the scenario's own test and the
+    /// coverage test need that run.
+    /// </summary>
     private static IReadOnlyCollection<DecisionKind> GetOrRunFirstSeed(string directory, string scenario) =>
         FirstRuns.GetOrAdd((directory, scenario), _ => new(() => RunOnce(directory, scenario, seed: 1UL))).Value;
 
+    /// <summary>Runs a scenario with one seed, and fails the test if the scenario fails.</summary>
     /// <returns>The decisions that the agents made.</returns>
     private static IReadOnlyCollection<DecisionKind> RunOnce(string directory, string scenario, ulong seed)
     {
@@ -54,8 +58,8 @@ internal static class ScenarioFiles
     }
 
     /// <summary>
-    /// Runs a scenario again with logging. Normal runs omit the log, because formatting it takes longer than the
-    /// simulation.
+    /// Runs a scenario with logging and returns the log. Normal runs omit the log, because formatting it takes longer
+    /// than the simulation.
     /// </summary>
     public static IReadOnlyList<string> GetLog(string directory, string scenario, ulong seed)
     {
@@ -68,7 +72,7 @@ internal static class ScenarioFiles
     private static ScenarioRunner CreateRunner(string directory, string scenario, ulong seed) =>
         new(Scenario.Parse(File.ReadAllText(Path.Combine(GetPath(directory), $"{scenario}.txt"))), seed);
 
-    /// <returns>The failure message, or null if the scenario passed.</returns>
+    /// <summary>Runs the scenario. Returns the failure message, or null if the scenario passed.</summary>
     private static string? RunAndGetFailure(ScenarioRunner runner)
     {
         try
