@@ -11,7 +11,7 @@ internal sealed partial class FenceLogReader(TestNode node)
 {
     private readonly long _startOffset = new FileInfo(node.LogFile).Length;
 
-    /// <summary>Returns each time that the lease guard fired and stopped a running server.</summary>
+    /// <summary>Returns one entry for each time that the lease guard fired and stopped a running server.</summary>
     public IReadOnlyList<LoggedFiring> GetFirings() =>
         [
             .. FiringLine()
