@@ -56,7 +56,7 @@ internal static unsafe class GuardSetup
             )
             {
                 warnings.Add(
-                    $"the OOM killer may kill it (oom_score_adj {score}): set OOMScoreAdjust=-900 in the systemd unit"
+                    $"the OOM killer may kill the guard (oom_score_adj {score}): set OOMScoreAdjust=-900 in the systemd unit"
                 );
             }
         }

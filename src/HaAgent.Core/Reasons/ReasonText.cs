@@ -266,7 +266,7 @@ public static class ReasonText
                 $"not joining the election: this version does not support {facts.Text}, and ignoring that could lose commits",
             (ReasonId.PositionUnknown, _) => "not joining the election: the local WAL position is unknown",
             (ReasonId.Abstaining, _) =>
-                "not joining the election: this node has just released the leader lock or failed to acquire it",
+                "not joining the election: this node has just lost or released the leader lock, or failed to acquire it",
             (ReasonId.PrimaryRaceBackoff, var facts) => FormattableString.Invariant(
                 $"My ({self}) wal position moved since last heart beat loop, {Math.Ceiling(facts.Remaining.TotalSeconds)} seconds until leader race"
             ),
