@@ -169,7 +169,7 @@ internal sealed class InvariantMonitor
         servers.RewindStarted += (target, _) => _dataRemoval.OnDataDestroyed(GetNode(target), "rewound");
         servers.Discarded += (server, _) =>
         {
-            if (server.Directory is { HasCreationMarker: false, HasAcceptedConnections: true })
+            if (server.Directory is { HasCreationMarker: false })
             {
                 _dataRemoval.OnDataDestroyed(GetNode(server), DataRemovalChecker.Removed);
             }
