@@ -44,10 +44,10 @@ public class GeneratedUsageErrorTests
             .Select(error => (arguments + error.Item1, error.Item2));
     }
 
-    private static IEnumerable<(string Words, string Sentence)> GetOptionErrors(OptionSpec[] options) =>
+    private static IEnumerable<(string Arguments, string Message)> GetOptionErrors(OptionSpec[] options) =>
         options.SelectMany(option => option.Names.SelectMany(name => GetErrorsForName(option, name)));
 
-    private static IEnumerable<(string Words, string Sentence)> GetErrorsForName(OptionSpec option, string name)
+    private static IEnumerable<(string Arguments, string Message)> GetErrorsForName(OptionSpec option, string name)
     {
         if (option.TakesValue)
         {
