@@ -176,7 +176,7 @@ internal sealed class Given
         );
 
     public Given NotResponding() =>
-        With(view => view with { Postgres = view.Postgres with { Sql = new SqlReading.Unknown("no answer in time") } });
+        With(view => view with { Postgres = view.Postgres with { Sql = new SqlReading.Unknown("no response in time") } });
 
     public Given StartingUp() =>
         With(view => view with { Postgres = view.Postgres with { Sql = new SqlReading.Rejecting(view.At) } });

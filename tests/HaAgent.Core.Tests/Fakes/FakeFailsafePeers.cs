@@ -45,7 +45,7 @@ internal sealed class FakeFailsafePeers(VirtualClock time) : IPeers
             .. peers.Select(peer =>
                 Latency < timeout && Promises.TryGetValue(peer.Name.Value, out var length)
                     ? new FailsafeResponse(peer.Name, length, "")
-                    : new FailsafeResponse(peer.Name, PromisedFor: null, "no answer in time")
+                    : new FailsafeResponse(peer.Name, PromisedFor: null, "no response in time")
             ),
         ];
     }

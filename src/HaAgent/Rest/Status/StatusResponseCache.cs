@@ -58,7 +58,7 @@ internal sealed class StatusResponseCache(
         }
 
         var now = Now;
-        var reading = freshReading ?? status.Postgres with { Sql = new SqlReading.Unknown("no answer in time") };
+        var reading = freshReading ?? status.Postgres with { Sql = new SqlReading.Unknown("no response in time") };
         return StatusDocument.Render(
             new ReportedNodeState(status, status.GetRecentCluster(now), reading, status.IsStale(now)),
             logQueueLength(),

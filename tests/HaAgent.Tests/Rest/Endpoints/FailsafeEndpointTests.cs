@@ -94,7 +94,7 @@ public class FailsafeEndpointTests
     {
         await using var api = await StartMemberAsync();
         Assert.Equal(
-            "no answer in time",
+            "no response in time",
             (
                 await RequestAcknowledgementAsync($"http://127.0.0.1:{api.Port}/patroni", TimeSpan.FromSeconds(0.2))
             ).Detail

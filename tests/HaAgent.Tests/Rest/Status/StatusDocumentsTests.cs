@@ -103,7 +103,7 @@ public class StatusDocumentsTests
         var node = NodeStatusBuilder.Primary(TestApiServer.Clock) with { AreCommitsDelayed = true };
         await using var api = await TestApiServer.StartAsync(node);
         Assert.Contains(
-            "\"commits_wait\": \"no synchronous standby is there",
+            "\"commits_wait\": \"no synchronous standby is available",
             (await api.SendAsync("GET", "/patroni")).Body,
             StringComparison.Ordinal
         );
