@@ -12,7 +12,7 @@ using HaAgent.Postgres.Wal;
 
 namespace HaAgent.Postgres.Tests;
 
-/// <summary>Feeds damaged output of PostgreSQL and its tools to the parsers. No server is needed.</summary>
+/// <summary>Tests the parsers with damaged output of PostgreSQL and its tools. No server is needed.</summary>
 public class OutputFuzzTests
 {
     private static readonly Gen<string> Token = Gen.OneOf(

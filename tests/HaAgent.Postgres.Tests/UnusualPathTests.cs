@@ -11,7 +11,7 @@ using HaAgent.Testing;
 
 namespace HaAgent.Postgres.Tests;
 
-/// <summary>Paths with spaces, quotes or text that looks like an option. No test here needs a server.</summary>
+/// <summary>Tests paths that contain spaces, quotes or text that looks like an option. No server is needed.</summary>
 public sealed class UnusualPathTests : IDisposable
 {
     private readonly TempDirectory _directory = TempDirectory.Create("path", withSpace: true);

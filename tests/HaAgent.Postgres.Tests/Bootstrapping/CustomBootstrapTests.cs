@@ -6,7 +6,7 @@ using HaAgent.Testing;
 
 namespace HaAgent.Postgres.Tests.Bootstrapping;
 
-/// <summary>A custom <c>bootstrap.method</c>, with recovery to a point in time.</summary>
+/// <summary>Tests bootstrapping with a custom <c>bootstrap.method</c>, including point-in-time recovery.</summary>
 public class CustomBootstrapTests
 {
     [Fact]
@@ -168,6 +168,10 @@ public class CustomBootstrapTests
         return "here";
     }
 
+    /// <summary>
+    /// Opens an empty node "b" whose bootstrap method runs <paramref name="script"/> to restore a backup of
+    /// <paramref name="a"/>.
+    /// </summary>
     private static Task<TestServer> OpenAsync(
         TestServer a,
         JsonObject? recovery,

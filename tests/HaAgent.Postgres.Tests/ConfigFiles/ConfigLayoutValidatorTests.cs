@@ -8,7 +8,8 @@ using HaAgent.Testing;
 namespace HaAgent.Postgres.Tests.ConfigFiles;
 
 /// <summary>
-/// A <c>data_directory</c> line in a configuration file can make PostgreSQL start another server's data.
+/// A <c>data_directory</c> line in a configuration file can make PostgreSQL start on another server's data directory.
+/// The agent must detect such a line before it starts the server.
 /// </summary>
 public class ConfigLayoutValidatorTests
 {

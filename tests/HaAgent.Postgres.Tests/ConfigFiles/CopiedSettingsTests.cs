@@ -23,7 +23,9 @@ public class CopiedSettingsTests
         Assert.Contains("external_pid_file", b.Log.ToString(), StringComparison.Ordinal);
     }
 
-    /// <summary>PostgreSQL would fail to start without naming the line that requires the missing file.</summary>
+    /// <summary>
+    /// Without the warning, PostgreSQL would fail to start and would not report which line refers to the missing file.
+    /// </summary>
     [Fact]
     public async Task WarnsAboutMissingTlsFiles()
     {

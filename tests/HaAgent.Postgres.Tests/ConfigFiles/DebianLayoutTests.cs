@@ -13,8 +13,8 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.Postgres.Tests.ConfigFiles;
 
 /// <summary>
-/// Adopts clusters created by <c>pg_createcluster</c>, which separates configuration from data, as described in
-/// docs/debian.md.
+/// Tests how the agent adopts clusters created by <c>pg_createcluster</c>, which keeps the configuration files outside
+/// the data directory. See docs/debian.md.
 /// </summary>
 public sealed class DebianLayoutTests : IAsyncDisposable
 {
@@ -131,7 +131,10 @@ public sealed class DebianLayoutTests : IAsyncDisposable
         );
     }
 
-    /// <summary>The agent has adopted a running server, which is killed before the agent has ever started it.</summary>
+    /// <summary>
+    /// Simulates an adopted server that is killed before the agent has ever started it, so <c>postmaster.opts</c> still
+    /// has the options of <c>pg_ctlcluster</c>.
+    /// </summary>
     [Fact]
     public async Task RecoversBeforeRewind_WhenStartedByPgCtlcluster()
     {
@@ -225,7 +228,7 @@ public sealed class DebianLayoutTests : IAsyncDisposable
         configuration["postgresql"]!.AsObject().Remove("config_dir");
         var options = PostgresOptions.Read(configuration, "demo", "a");
 
-        // Add unreadable clusters of other users that sort before this one.
+        // Add unreadable directories, like those of other users' clusters. Their names sort before this cluster's.
         var (hidden, closed) = (
             Path.Combine(a.RootDirectory, "etc", "1", "hidden"),
             Path.Combine(a.RootDirectory, "etc", "2")

@@ -29,7 +29,7 @@ public class IdentMapTests
             section["pg_ident"] = new JsonArray("people /.* writer");
         });
 
-        // The postmaster reloads its maps after it has signaled its children to reload.
+        // Poll, because the postmaster reloads its own maps only after it has signaled its children to reload.
         await Eventually.HoldsAsync(
             "the writer can log in",
             TestServer.WaitTimeout,

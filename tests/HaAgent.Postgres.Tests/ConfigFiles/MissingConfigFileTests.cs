@@ -6,7 +6,7 @@ using HaAgent.Postgres.Tests.Support;
 
 namespace HaAgent.Postgres.Tests.ConfigFiles;
 
-/// <summary>How the agent handles files that the operator has deleted or misconfigured.</summary>
+/// <summary>Tests how the agent handles files that the operator has deleted or misconfigured.</summary>
 public class MissingConfigFileTests
 {
     [Fact]

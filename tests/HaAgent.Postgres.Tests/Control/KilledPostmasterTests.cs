@@ -78,7 +78,7 @@ public class KilledPostmasterTests
             () =>
             {
                 untitledPid = FindUntitledBackend();
-                // Other new children are also untitled for a moment, so check again after stopping this one.
+                // Other new children are also briefly untitled, so check again after stopping this process.
                 return untitledPid != 0 && TrySend(untitledPid, PidFd.SigStop) && FindUntitledBackend() == untitledPid;
             },
             TestServer.Cancellation
@@ -96,13 +96,16 @@ public class KilledPostmasterTests
                 .Pid;
     }
 
-    /// <summary>Otherwise a server that is started at that moment would be killed as an orphan.</summary>
+    /// <summary>
+    /// The agent kills orphaned children. If it mistook a newly started postmaster for such a child, it would kill that
+    /// server.
+    /// </summary>
     [Fact]
     public async Task DistinguishesPostmasterFromForkedChildren()
     {
         await using var a = await TestServer.StartPrimaryAsync();
         Assert.False(ProcScan.IsFork(a.Pid));
-        // Some children are short-lived.
+        // A short-lived child may exit before it is checked.
         Assert.All(ProcScan.FindChildren(a.Pid), child => Assert.True(ProcScan.IsFork(child) || !IsRunning(a, child)));
     }
 

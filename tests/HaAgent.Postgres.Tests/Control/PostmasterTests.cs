@@ -62,7 +62,7 @@ public class PostmasterTests
 
         await a.RestartAgentAsync();
 
-        Assert.Equal(pid, a.Pid); // The server is known as soon as the agent has started.
+        Assert.Equal(pid, a.Pid); // The new agent finds the server without a probe.
         Assert.False((await a.ProbeAsync()).InRecovery);
         await a.StopAsync();
         Assert.IsType<ServerProcess.None>(a.Server.Latest.Process);

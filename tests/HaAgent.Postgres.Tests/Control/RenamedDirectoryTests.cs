@@ -9,7 +9,7 @@ public class RenamedDirectoryTests
     public async Task KillsServer_WhenDataDirectoryWasRenamedUnderIt()
     {
         await using var server = await TestServer.StartPrimaryAsync();
-        await server.RestartAgentAsync(); // returns only after the agent has seen the server in its directory
+        await server.RestartAgentAsync(); // The new agent has seen the server before the rename.
         var renamed = server.Options.DataDirectory + ".old";
         Directory.Move(server.Options.DataDirectory, renamed);
         Assert.NotEmpty(ProcScan.FindServerProcesses([renamed]));

@@ -12,7 +12,10 @@ using HaAgent.Testing;
 
 namespace HaAgent.Postgres.Tests.DivergedWal;
 
-/// <summary>Tests which WAL is saved and where. No server is needed.</summary>
+/// <summary>
+/// Tests which diverged WAL the agent saves before a rewind or a reinitialization, and in which directory. No server is
+/// needed.
+/// </summary>
 public class DivergedWalPlanningTests
 {
     [Theory]

@@ -9,7 +9,10 @@ using HaAgent.Testing;
 
 namespace HaAgent.Postgres.Tests.DivergedWal;
 
-/// <summary>Server a is the old primary, and b the new one.</summary>
+/// <summary>
+/// Tests that the agent saves a copy of diverged WAL before a rewind or a reinitialization destroys it. A "save" is the
+/// directory with one such copy. Server <c>a</c> is the old primary, and server <c>b</c> is the new primary.
+/// </summary>
 public partial class DivergedWalSaverTests
 {
     private const UnixFileMode OwnerReadWrite = UnixFileMode.UserRead | UnixFileMode.UserWrite;
@@ -152,7 +155,10 @@ public partial class DivergedWalSaverTests
         Assert.Equal([recent, foreign], ListSaves(a).Order(StringComparer.Ordinal));
     }
 
-    /// <summary>Promotes b, then commits one transaction in each of several segments on a.</summary>
+    /// <summary>
+    /// Promotes <paramref name="b"/>, then commits one transaction in each of several WAL segments on
+    /// <paramref name="a"/>.
+    /// </summary>
     /// <returns>The IDs of these transactions.</returns>
     private static async Task<List<string>> DivergeAsync(TestServer a, TestServer b, int segments)
     {
@@ -172,7 +178,10 @@ public partial class DivergedWalSaverTests
         return lost;
     }
 
-    /// <summary>Runs the commands from the log in a shell, and returns the IDs of the committed transactions.</summary>
+    /// <summary>
+    /// Runs the <c>pg_waldump</c> commands that the agent's log suggests for reading the saved WAL, and returns the IDs
+    /// of the committed transactions.
+    /// </summary>
     private static async Task<List<string>> ReadSavedCommitsAsync(TestServer server)
     {
         var commits = new List<string>();

@@ -7,7 +7,10 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Postgres.Tests.FileSystem;
 
-/// <summary>Another user has put a link or a FIFO where the agent writes a file.</summary>
+/// <summary>
+/// Another user has placed a link or a FIFO at a path that the agent writes to. The agent must replace the entry
+/// instead of writing through it.
+/// </summary>
 public sealed class PlantedFileTests : IDisposable
 {
     private const string VictimContent = "precious";

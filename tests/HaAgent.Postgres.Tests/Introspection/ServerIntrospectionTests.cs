@@ -73,7 +73,10 @@ public class ServerIntrospectionTests
             ).Scope
         );
 
-    /// <summary><c>bootstrap.dcs</c> is written to etcd, where other users may read it.</summary>
+    /// <summary>
+    /// <c>bootstrap.dcs</c> is written to etcd, where other users may read it. Extension settings can contain secrets,
+    /// so they must stay in the local section.
+    /// </summary>
     [Fact]
     public async Task KeepsExtensionSettingsOutOfDcs()
     {

@@ -7,7 +7,8 @@ using HaAgent.Testing;
 namespace HaAgent.Postgres.Tests.Lifecycle;
 
 /// <summary>
-/// A data directory that the operator has copied or restored, including its lock files and recovery settings.
+/// Tests data directories that the operator has copied or restored, and that still contain the lock files and recovery
+/// settings of the source.
 /// </summary>
 public class ManuallyCopiedDirectoryTests
 {

@@ -8,8 +8,8 @@ using HaAgent.Testing.Postgres;
 namespace HaAgent.Postgres.Tests.Lifecycle;
 
 /// <summary>
-/// PostgreSQL reports a pause by the operator and a pause caused by too low a limit in the same way. The agent must
-/// distinguish them.
+/// Replay pauses either at the operator's request, or because a limit such as <c>max_connections</c> is lower than on
+/// the primary. PostgreSQL reports both cases in the same way, but the agent must distinguish them.
 /// </summary>
 public class PausedReplayTests
 {
@@ -53,8 +53,8 @@ public class PausedReplayTests
     }
 
     /// <summary>
-    /// Archived WAL is still replayed after a promotion request. If replay pauses then, PostgreSQL neither promotes nor
-    /// exits, and rejects attempts to resume.
+    /// A standby still replays archived WAL after a promotion request. If replay pauses at that point, PostgreSQL
+    /// neither promotes nor exits, and it rejects attempts to resume. The agent must therefore stop the server.
     /// </summary>
     [Fact]
     public async Task DoesNotBlockPromotion_WhenPrimaryHasHigherLimit()

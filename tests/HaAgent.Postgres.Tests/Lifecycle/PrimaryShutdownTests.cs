@@ -14,7 +14,7 @@ public class PrimaryShutdownTests
         await using var a = await TestServer.StartPrimaryAsync();
         await using var b = await a.StartReplicaAsync("b");
         await WaitForWalSenderAsync(a);
-        // Without this, the base backup's switch record would directly precede the checkpoint.
+        // Without this write, the base backup's switch record would directly precede the checkpoint.
         await a.QueryAsync("CREATE TABLE t()");
         await a.StopAsync();
 
@@ -46,7 +46,8 @@ public class PrimaryShutdownTests
     }
 
     /// <summary>
-    /// The caller treats an unchanged description as a hung archive command, so the text must show progress.
+    /// The agent concludes that <c>archive_command</c> hangs if the description of the shutdown stops changing. The
+    /// description must therefore change as segments are archived.
     /// </summary>
     [Fact]
     public async Task ReportsArchiverProgress_WhenProcessTitlesAreOff()
@@ -152,8 +153,8 @@ public class PrimaryShutdownTests
     }
 
     /// <summary>
-    /// A walsender whose socket still has room acknowledges a shutdown request, and then does not delay the shutdown
-    /// checkpoint. A blocked one has WAL left to send, and makes no progress when it is woken.
+    /// Waits until the walsender has WAL left to send and makes no progress when it is woken. A walsender whose socket
+    /// buffer still has room would acknowledge the shutdown request, and would not delay the shutdown checkpoint.
     /// </summary>
     private static async Task WaitUntilWalSenderIsBlockedAsync(TestServer primary)
     {
@@ -172,10 +173,11 @@ public class PrimaryShutdownTests
         async Task<bool> IsBlockedAsync()
         {
             var before = await primary.QueryAsync(BlockedAt);
-            // longer than a delayed TCP window update
+            // Wait longer than the kernel may delay a TCP window update.
             await Task.Delay(TimeSpan.FromSeconds(1), TestServer.Cancellation);
 
-            // The kernel does not wake a sender for a little free room. A commit does, and the walsender then uses it.
+            // The kernel does not wake the walsender when only a little buffer space becomes free. A commit does wake
+            // the walsender, which then fills that space.
             await primary.QueryAsync("SELECT txid_current()");
             await Eventually.HoldsAsync(
                 "the walsender sleeps",
@@ -187,14 +189,20 @@ public class PrimaryShutdownTests
         }
     }
 
-    /// <summary>The wait event also stays set while a process that was woken up waits for a CPU.</summary>
+    /// <summary>
+    /// Returns whether the kernel reports the walsender as sleeping. The wait event is not enough, because it stays set
+    /// while a woken process waits for a CPU.
+    /// </summary>
     private static bool IsWalSenderAsleep(TestServer primary) =>
         LinuxProcesses
             .FindByWorkingDirectory(primary.Options.DataDirectory)
             .Where(process => process.Title.Contains("walsender", StringComparison.Ordinal))
             .All(process => File.ReadAllText($"/proc/{process.Pid}/stat").Contains(") S ", StringComparison.Ordinal));
 
-    /// <summary>Polls the primary, because the replica reports "streaming" before it has requested WAL.</summary>
+    /// <summary>
+    /// Waits until the primary reports a streaming walsender. The replica's state is not enough, because the replica
+    /// reports "streaming" before it has requested WAL.
+    /// </summary>
     private static Task WaitForWalSenderAsync(TestServer primary) =>
         Eventually.HoldsAsync(
             "the primary is streaming to its replica",

@@ -14,7 +14,7 @@ public class PromotionWakeUpTests
 {
     /// <summary>
     /// In a fast switchover, the promotion request can arrive while the standby is reconnecting to the old primary.
-    /// PostgreSQL then sleeps for <c>wal_retrieve_retry_interval</c> before it promotes.
+    /// Unless the agent wakes it, PostgreSQL then sleeps for <c>wal_retrieve_retry_interval</c> before it promotes.
     /// </summary>
     [Fact]
     public async Task PromotesWithoutWaitingForRetryInterval()
@@ -29,7 +29,8 @@ public class PromotionWakeUpTests
         await a.StartAsync(asPrimary: false, new(new("gone"), $"postgres://{primary.LocalEndpoint}/postgres"));
         var connection = await connecting;
 
-        // A stopped postmaster starts no walreceiver, which extends a window that otherwise lasts a few milliseconds.
+        // A suspended postmaster starts no new walreceiver. This extends the gap between two connection attempts, which
+        // otherwise lasts a few milliseconds.
         LinuxProcesses.Send(a.Pid, Signal.Stop);
         connection.Dispose();
         await Eventually.HoldsAsync(

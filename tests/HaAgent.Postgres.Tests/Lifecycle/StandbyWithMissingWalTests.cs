@@ -9,8 +9,8 @@ using HaAgent.Testing;
 namespace HaAgent.Postgres.Tests.Lifecycle;
 
 /// <summary>
-/// A standby that lacks the WAL to reach consistency accepts no connections. It must be given an upstream while it is
-/// still starting.
+/// A standby that lacks the WAL to reach consistency accepts no connections. The agent must therefore set the upstream
+/// while the standby is still starting.
 /// </summary>
 public class StandbyWithMissingWalTests
 {
@@ -49,8 +49,8 @@ public class StandbyWithMissingWalTests
     }
 
     /// <summary>
-    /// Setting the upstream during the start also writes the invalid rules. They must not replace the backup of the
-    /// rules that the server started with.
+    /// When the agent sets the upstream during the start, it also writes the invalid <c>pg_hba</c> rules. The invalid
+    /// rules must not replace the backup of the valid ones, or the next start would fail.
     /// </summary>
     [Fact]
     public async Task StartsRepeatedly_WhenConfiguredHbaIsInvalid()

@@ -5,7 +5,7 @@ using HaAgent.Testing.Postgres;
 
 namespace HaAgent.Postgres.Tests.Parameters;
 
-/// <summary>Compares the parser with PostgreSQL's own reading of the same files.</summary>
+/// <summary>Compares the agent's parser for configuration files with PostgreSQL's own parser.</summary>
 public class ConfReaderTests
 {
     [Theory]

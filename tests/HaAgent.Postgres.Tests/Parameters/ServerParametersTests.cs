@@ -34,7 +34,8 @@ public class ServerParametersTests
     }
 
     /// <summary>
-    /// A controlled parameter must not fall back to another file, whose value could differ between nodes.
+    /// A controlled parameter, such as <c>max_connections</c>, must have the same value on all nodes. If its value is
+    /// rejected, the agent must set the default, because the value in an included file could differ between nodes.
     /// </summary>
     [Fact]
     public void DropsRejectedValuesAndDefaultsControlledOnes()

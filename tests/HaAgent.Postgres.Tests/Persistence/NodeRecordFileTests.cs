@@ -6,6 +6,10 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Postgres.Tests.Persistence;
 
+/// <summary>
+/// Tests the file in which a node records its WAL position and other facts about its data, so that they outlast the
+/// data directory.
+/// </summary>
 public sealed class NodeRecordFileTests
 {
     private static readonly NodeRecord Record = new()
@@ -20,7 +24,10 @@ public sealed class NodeRecordFileTests
         Sync = new(new("a"), 1, ["b", "c \"é\""], new(9)),
     };
 
-    /// <summary>Otherwise the round trip below would not notice a new property that is not saved.</summary>
+    /// <summary>
+    /// The sample record must set every property. Otherwise the round trip below would not detect a new property that
+    /// is not saved.
+    /// </summary>
     [Fact]
     public void SampleSetsEveryProperty() =>
         Assert.All(typeof(NodeRecord).GetProperties(), property =>

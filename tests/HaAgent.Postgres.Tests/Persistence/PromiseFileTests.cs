@@ -5,6 +5,10 @@ using HaAgent.Postgres.Tests.Support;
 
 namespace HaAgent.Postgres.Tests.Persistence;
 
+/// <summary>
+/// Tests the file that stores a failsafe promise: this node's commitment to the leader to stay out of elections until a
+/// deadline.
+/// </summary>
 public class PromiseFileTests
 {
     private static readonly TimeSpan Ttl = TimeSpan.FromSeconds(30);
@@ -38,7 +42,9 @@ public class PromiseFileTests
         Assert.Null(OpenFile(a).Read());
     }
 
-    /// <summary>After a reboot, the elapsed time is unknown.</summary>
+    /// <summary>
+    /// After a reboot the elapsed time is unknown, so the promise starts again with its full duration.
+    /// </summary>
     [Fact]
     public async Task AppliesFullDurationAfterReboot()
     {

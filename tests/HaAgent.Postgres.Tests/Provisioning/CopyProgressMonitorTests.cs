@@ -47,7 +47,7 @@ public class CopyProgressMonitorTests
 
     [Theory]
     [InlineData("sleep 1000", "made no progress")]
-    // A delta restore also uses CPU without writing.
+    // A command that uses CPU without writing, as a delta restore does, counts as making progress.
     [InlineData("timeout 4 sha256sum /dev/zero", "exit code 124")]
     public async Task KillsIdleCommandButNotBusyOne(string script, string expectedError)
     {

@@ -86,12 +86,12 @@ public class DataDirectoryCreationTests
         await a.RestartAgentAsync();
         Assert.True(Assert.IsType<DataDirectory.Initialized>(a.Server.Latest.Directory).IsUnfinished);
 
-        // Without a control file the directory has no usable data, and the next attempt clears it.
+        // Without a control file the directory has no usable data, and the next creation attempt clears the directory.
         File.Delete(Path.Combine(a.Options.DataDirectory, "global", "pg_control"));
         await a.RestartAgentAsync();
         Assert.IsType<DataDirectory.Empty>(a.Server.Latest.Directory);
 
-        // Without the marker the files may belong to the operator, so they are not touched.
+        // Without the creation marker the files may belong to the operator, so the agent does not touch them.
         File.Delete(a.Options.DataDirectory + ".haagent-creating");
         await a.RestartAgentAsync();
         Assert.IsType<DataDirectory.Foreign>(a.Server.Latest.Directory);
@@ -113,7 +113,7 @@ public class DataDirectoryCreationTests
         );
         await a.StopAsync();
 
-        TestServer.AssertSucceeded(await a.Server.InitializeAsync(TestServer.Cancellation)); // a new attempt
+        TestServer.AssertSucceeded(await a.Server.InitializeAsync(TestServer.Cancellation)); // Bootstrap again.
 
         Assert.True(File.Exists(Path.Combine(a.Options.DataDirectory + ".failed", "PG_VERSION")));
     }

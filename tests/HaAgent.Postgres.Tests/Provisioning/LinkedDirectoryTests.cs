@@ -58,7 +58,8 @@ public class LinkedDirectoryTests
         Assert.Equal(GetWalDirectory(b.Configuration), ResolveLink(Path.Combine(b.Options.DataDirectory, "pg_wal")));
         await b.StopAsync();
 
-        // After an upgrade, the old cluster may still be needed, and has its files in the same directory.
+        // After a major upgrade, the old cluster keeps its files in the same tablespace directory. They may still be
+        // needed, so they must not be deleted.
         var older = Directory.CreateDirectory(Path.Combine(mappedTablespace, "PG_9.6_201608131")).FullName;
         TestServer.AssertSucceeded(
             await b.Server.DiscardDataDirectoryAsync(DiscardReason.Requested, TestServer.Cancellation)
@@ -87,7 +88,7 @@ public class LinkedDirectoryTests
         Assert.Equal("1", await a.QueryAsync("SELECT x FROM in_one"));
     }
 
-    /// <summary>This happens if <c>pg_wal</c> is a separate volume.</summary>
+    /// <summary>A directory cannot be moved if, for example, <c>pg_wal</c> is a separate volume.</summary>
     [Fact]
     public async Task UndoesAllMoves_WhenOneDirectoryCannotBeMoved()
     {
@@ -131,8 +132,8 @@ public class LinkedDirectoryTests
         var tablespace = await CreateTablespaceAsync(b, "one", mount);
         var second = await CreateTablespaceAsync(b, "two");
 
-        // On a single host the path is the leader's own directory, and a rewind that wrote there would corrupt the
-        // leader.
+        // Both test servers share a host, so the tablespace path is the leader's own directory. A rewind that wrote
+        // there would corrupt the leader.
         var failure = await a.Server.RewindAsync(b.Upstream, TestServer.Cancellation);
         Assert.Equal(RewindOutcome.NotPossible, failure.Outcome);
         Assert.Contains(
@@ -148,11 +149,11 @@ public class LinkedDirectoryTests
         File.SetUnixFileMode(mount, UnixFileMode.UserRead | UnixFileMode.UserExecute);
         var waiting = await a.Server.RewindAsync(b.Upstream, TestServer.Cancellation);
         File.SetUnixFileMode(mount, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-        // The rewind is retried, so it succeeds once the operator has created the directory.
+        // NotStarted makes the agent retry, so the rewind succeeds once the operator has created the directory.
         Assert.Equal(RewindOutcome.NotStarted, waiting.Outcome);
         Assert.Contains($"{tablespace}. Create that directory", waiting.Detail, StringComparison.Ordinal);
 
-        // Files that an older version left on both hosts would also make pg_rewind fail after it has begun.
+        // If an older PostgreSQL version left files on both hosts, pg_rewind would fail after it has begun to copy.
         var older = Directory.CreateDirectory(Path.Combine(second, "PG_9.6_201608131")).FullName;
         var conflict = await a.Server.RewindAsync(b.Upstream, TestServer.Cancellation);
         Assert.Equal(RewindOutcome.NotPossible, conflict.Outcome);
@@ -172,7 +173,9 @@ public class LinkedDirectoryTests
         );
     }
 
-    /// <summary>Copying a data directory on one host also copies its links.</summary>
+    /// <summary>
+    /// A copy of a data directory on the same host has the same links, so both servers point to one tablespace.
+    /// </summary>
     [Fact]
     public async Task NeitherStartsNorDeletes_WhenAnotherServerSharesTarget()
     {

@@ -5,7 +5,8 @@ using HaAgent.Postgres.Tests.Support;
 namespace HaAgent.Postgres.Tests.Provisioning;
 
 /// <summary>
-/// The parent directory is not writable, so marker files go to the run directory, which a reboot empties.
+/// If the data directory is a mount point, its parent may not be writable. The agent then writes its marker files to
+/// the run directory, which a reboot empties. An unfinished base backup or rewind must still be detected afterward.
 /// </summary>
 public class MountPointDataDirectoryTests
 {

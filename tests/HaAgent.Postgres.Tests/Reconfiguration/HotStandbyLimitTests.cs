@@ -6,7 +6,9 @@ using HaAgent.Testing.Postgres;
 
 namespace HaAgent.Postgres.Tests.Reconfiguration;
 
-/// <summary>A standby cannot run with lower limits, such as <c>max_connections</c>, than its primary had.</summary>
+/// <summary>
+/// A standby cannot run if a limit such as <c>max_connections</c> is lower than the value that its primary used.
+/// </summary>
 public class HotStandbyLimitTests
 {
     [Fact]

@@ -78,7 +78,8 @@ public class RejectedParameterTests
     }
 
     /// <summary>
-    /// The agent must not remove the operator's entries, and must not drop its own values because of them.
+    /// The agent must not remove the operator's invalid entries from <c>postgresql.auto.conf</c>. It must also keep its
+    /// own valid values for the same parameters.
     /// </summary>
     [Fact]
     public async Task ReportsInvalidValueInAutoConf()
@@ -118,7 +119,10 @@ public class RejectedParameterTests
         Assert.Equal(("5MB", "130"), (await a.QueryAsync("SHOW work_mem"), await a.QueryAsync("SHOW max_connections")));
     }
 
-    /// <summary>Otherwise one invalid line would prevent every server of the cluster from restarting.</summary>
+    /// <summary>
+    /// The agent must fall back to the previous rules. Otherwise one invalid line would prevent every server of the
+    /// cluster from restarting.
+    /// </summary>
     [Fact]
     public async Task KeepsPreviousHbaAcrossRestart_WhenNewRulesAreInvalid()
     {

@@ -4,7 +4,10 @@ using static HaAgent.Postgres.Tests.Support.PostgresTestConfig;
 
 namespace HaAgent.Postgres.Tests.Reconfiguration;
 
-/// <summary>Existing tools search for these Patroni messages, so the tests compare them exactly.</summary>
+/// <summary>
+/// Tests the log messages about a reload. Existing tools search for Patroni's wording, so the tests compare the text
+/// exactly.
+/// </summary>
 public class ReloadMessageTests
 {
     private const string NothingToReload = "No PostgreSQL configuration items changed, nothing to reload.";
@@ -17,7 +20,7 @@ public class ReloadMessageTests
         a.Server.Configure(a.Options, WithParameters(("work_mem", "9MB")));
         Assert.True((await ApplyAsync(a)).Reloaded);
         Assert.False((await ApplyAsync(a)).Reloaded);
-        // The second call only found the files that the first call wrote.
+        // The configuration did not change between the two calls, so the second call logs nothing.
         Assert.Equal(0, CountLogLines(a, NothingToReload));
 
         a.Server.Configure(a.Options, WithParameters(("work_mem", "9MB")));
@@ -35,7 +38,7 @@ public class ReloadMessageTests
     {
         await using var a = await TestServer.StartPrimaryAsync(dynamicConfig: WithParameters(("wal_buffers", "2MB")));
         a.Server.Configure(a.Options, WithParameters(("max_files_per_process", "2000"), ("max_connections", "130")));
-        Assert.Equal(3, (await ApplyAsync(a)).PendingRestart.Length); // one of them is no longer configured
+        Assert.Equal(3, (await ApplyAsync(a)).PendingRestart.Length); // The third is the removed wal_buffers.
         Assert.Equal(0, CountLogLines(a, Bypassing));
 
         // This overrides a value that the agent sets.

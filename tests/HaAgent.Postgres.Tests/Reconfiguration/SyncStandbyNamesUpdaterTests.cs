@@ -26,7 +26,7 @@ public class SyncStandbyNamesUpdaterTests
         await SetAsync(a, "ANY 1 (\"node-1\",b)");
         Assert.Equal("ANY 1 (\"node-1\",b)", await a.QueryAsync(ShowNames));
         Assert.Equal("ANY 1 (\"node-1\",b)", (await a.ProbeAsync()).SynchronousStandbyNames);
-        // The edited file is identical to a freshly generated one.
+        // No reload is needed, because the file with the new names is identical to a freshly generated one.
         Assert.False((await a.Server.ApplyAsync(AsPrimary, TestServer.Cancellation)).Reloaded);
 
         await a.StopAsync();
@@ -68,7 +68,7 @@ public class SyncStandbyNamesUpdaterTests
         );
 
         await SetAsync(a, "b");
-        // Without new WAL, the standby's next reply would take 10 s.
+        // An idle standby replies only every 10 s, so the commit must not depend on the next regular reply.
         await commit.WaitAsync(TimeSpan.FromSeconds(3), TestServer.Cancellation);
     }
 

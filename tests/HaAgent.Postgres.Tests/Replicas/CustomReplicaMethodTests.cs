@@ -113,7 +113,7 @@ public class CustomReplicaMethodTests
             null
         );
 
-        // The shell knows the pid after the fork, which is before the child has called exec.
+        // The shell writes the PID right after the fork, so the child may not have called exec yet.
         await Eventually.HoldsAsync(
             "the detached child runs sleep",
             TestServer.WaitTimeout,
@@ -201,7 +201,8 @@ public class CustomReplicaMethodTests
         Assert.DoesNotContain("Error creating replica", b.Log.ToString(), StringComparison.Ordinal);
     }
 
-    /// <param name="methods">Name and shell script of each, in the order in which they are configured.</param>
+    /// <summary>Opens an empty node "b" that has these <c>create_replica_methods</c>.</summary>
+    /// <param name="methods">The name and shell script of each method, in the order in which they are tried.</param>
     internal static Task<TestServer> OpenAsync(
         TestServer leader,
         (string Name, string Script)[] methods,
@@ -223,7 +224,8 @@ public class CustomReplicaMethodTests
             change?.Invoke(section);
         });
 
-    /// <returns>The path of the new script, quoted for a <c>command</c> setting.</returns>
+    /// <summary>Writes a shell script in which <c>$DIRECTORY</c> is the data directory.</summary>
+    /// <returns>The path of the script, quoted for a <c>command</c> setting.</returns>
     internal static string WriteScript(string directory, string name, string dataDirectory, string script)
     {
         var path = Path.Combine(directory, name);

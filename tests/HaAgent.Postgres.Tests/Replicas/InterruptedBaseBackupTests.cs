@@ -14,8 +14,8 @@ using HaAgent.Testing.Postgres;
 namespace HaAgent.Postgres.Tests.Replicas;
 
 /// <summary>
-/// Interrupts a base backup when most files have been copied. No server may start from them, and the next attempt must
-/// succeed.
+/// Interrupts a base backup when most files have been copied. No server may start from the incomplete backup, and the
+/// next attempt must succeed.
 /// </summary>
 public class InterruptedBaseBackupTests
 {
@@ -72,7 +72,8 @@ public class InterruptedBaseBackupTests
             () => b.Server.Latest.Directory is DataDirectory.Empty,
             TestServer.Cancellation
         );
-        // pg_basebackup leaves files there, and would then reject the directory.
+        // pg_basebackup leaves files in the tablespace directory. The agent must remove them, or the next attempt would
+        // fail.
         Assert.Empty(Directory.EnumerateFileSystemEntries(to));
         await a.StartAsync(asPrimary: true);
         TestServer.AssertSucceeded(await b.Server.CreateReplicaAsync(new(a.Upstream), TestServer.Cancellation));
@@ -80,7 +81,9 @@ public class InterruptedBaseBackupTests
         Assert.Equal("1", await b.QueryAsync("SELECT x FROM in_one"));
     }
 
-    /// <summary>pg_basebackup keeps running after the agent dies, and the next agent must find it.</summary>
+    /// <summary>
+    /// pg_basebackup keeps running after the agent dies, and the next agent must find and kill that process.
+    /// </summary>
     [Fact]
     public async Task KillsOrphanedToolAndRetries_WhenAgentDies()
     {
@@ -119,7 +122,7 @@ public class InterruptedBaseBackupTests
         await b.StartAsync(asPrimary: false, a.Upstream);
     }
 
-    /// <summary>The agent exits before it can remove the copied files.</summary>
+    /// <summary>Simulates an agent that exits before it can remove the files of a failed base backup.</summary>
     [Fact]
     public async Task ClearsOnlyRecordedTablespaces_WhenNextAgentCleansUp()
     {
@@ -158,8 +161,8 @@ public class InterruptedBaseBackupTests
         );
 
     /// <summary>
-    /// A lost host sends no reset. With the kernel's default settings, a connection to it would stay open for two
-    /// hours.
+    /// A lost host sends no TCP reset. With the kernel's default keepalive settings, a connection to that host would
+    /// stay open for two hours.
     /// </summary>
     [Fact]
     public async Task UsesShortKeepalive_ToDetectLostLeaderHost()
@@ -183,7 +186,7 @@ public class InterruptedBaseBackupTests
     /// <summary>Returns the time until the next TCP keepalive probe, for each client connection to this port.</summary>
     private static List<TimeSpan> GetKeepAliveTimers(int port)
     {
-        // In /proc/net/tcp, the sixth field is timer:hundredths of a second (proc(5)).
+        // In /proc/net/tcp, the sixth field is "TYPE:REMAINING", with the time in hundredths of a second. See proc(5).
         const string KeepAlive = "02";
         return
         [

@@ -17,7 +17,7 @@ public class InterruptedRewindTests
     [Theory]
     [InlineData(BeginsToCopy + "; exit 1")]
     [InlineData(BeginsToCopy + "; kill -9 $$")]
-    [InlineData("kill -9 $$")] // The tool's progress is unknown.
+    [InlineData("kill -9 $$")] // The output does not show whether copying began.
     [InlineData(
         "yes 'pg_rewind: 1/2 kB (50%) copied' | head -n 20000 >&2; echo 'pg_rewind: error: connection lost' >&2; exit 1"
     )] // The start of the output is truncated.

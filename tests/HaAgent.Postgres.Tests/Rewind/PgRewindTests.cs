@@ -43,7 +43,7 @@ public class PgRewindTests
         );
         var rewound = await a.Server.RewindAsync(b.Upstream, TestServer.Cancellation);
         Assert.True(rewound.Outcome == RewindOutcome.Done, rewound.Detail);
-        // The reading must already be current, because the next decision depends on it.
+        // The cached state of the directory must already be current, because the agent's next decision depends on it.
         Assert.False(Assert.IsType<DataDirectory.Initialized>(a.Server.Latest.Directory).IsDamaged);
         Assert.Equal(
             baseConf,
@@ -190,8 +190,8 @@ public class PgRewindTests
     }
 
     /// <summary>
-    /// A primary that is lost right after a segment switch has not sent all the padding. On the standby, that space
-    /// contains old WAL from a recycled segment.
+    /// A primary that is lost right after a segment switch has not sent all the padding of the segment. On the standby,
+    /// that space contains old WAL from a recycled segment, which must not count as divergence.
     /// </summary>
     [Fact]
     public async Task ComparesLastRecordsInsteadOfSegmentPadding()

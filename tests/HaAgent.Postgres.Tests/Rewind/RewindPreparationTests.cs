@@ -4,8 +4,8 @@ using HaAgent.Postgres.Tests.Support;
 namespace HaAgent.Postgres.Tests.Rewind;
 
 /// <summary>
-/// pg_rewind copies every file of the leader's data directory, and a failure on one of them leaves the local directory
-/// partly changed.
+/// pg_rewind copies every file of the leader's data directory, and a failure on one file leaves the local directory
+/// partly changed. The agent must therefore detect foreseeable failures before it runs pg_rewind.
 /// </summary>
 public class RewindPreparationTests
 {
@@ -85,7 +85,9 @@ public class RewindPreparationTests
         Assert.Equal(RewindOutcome.Done, (await a.Server.RewindAsync(b.Upstream, TestServer.Cancellation)).Outcome);
     }
 
-    /// <summary>A full disk is also the most likely cause of the crash.</summary>
+    /// <summary>
+    /// This case is likely, because a full disk is also the most common reason for the preceding crash.
+    /// </summary>
     [Fact]
     public async Task Retries_WhenCrashRecoveryHasNoSpaceForWal()
     {

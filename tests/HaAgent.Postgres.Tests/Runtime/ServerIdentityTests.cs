@@ -4,7 +4,9 @@ using HaAgent.Testing;
 
 namespace HaAgent.Postgres.Tests.Runtime;
 
-/// <summary>Tests the identifiers of a data directory and of the standby behind a walsender.</summary>
+/// <summary>
+/// Tests how the agent identifies one copy of a data directory, and the standby that a walsender serves.
+/// </summary>
 public sealed class ServerIdentityTests
 {
     [Fact]

@@ -6,7 +6,7 @@ namespace HaAgent.Postgres.Tests.Settings;
 
 /// <summary>
 /// Many configurations set <c>unix_socket_directories: '.'</c>, which puts the socket and its lock file in the data
-/// directory.
+/// directory. pg_rewind fails on the socket, and a base backup copies the lock file.
 /// </summary>
 public class SocketInDataDirectoryTests
 {

@@ -85,7 +85,9 @@ public class LogicalSlotCopierTests
         );
     }
 
-    /// <summary>PostgreSQL would not start with the slot, or would not find the slot's WAL.</summary>
+    /// <summary>
+    /// A copied slot would prevent the start if <c>wal_level</c> is too low, and would be useless if its WAL is gone.
+    /// </summary>
     [Fact]
     public async Task RejectsCopy_WhenServerCouldNotUseSlot()
     {
@@ -98,7 +100,7 @@ public class LogicalSlotCopierTests
         );
         // A base backup starts in a new WAL segment, so the replica lacks the slot's WAL.
         await using var replica = await primary.StartReplicaAsync("b", dynamicConfig: CreateDynamicConfig());
-        Assert.Equal("", await GetCopyProblemAsync()); // the primary has the WAL
+        Assert.Equal("", await GetCopyProblemAsync()); // The primary still has the WAL.
         var segment = await primary.QueryAsync(
             "SELECT pg_walfile_name(restart_lsn) FROM pg_replication_slots WHERE slot_name = 'reports'"
         );

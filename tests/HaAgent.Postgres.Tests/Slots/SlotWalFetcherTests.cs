@@ -9,7 +9,8 @@ using Npgsql;
 namespace HaAgent.Postgres.Tests.Slots;
 
 /// <summary>
-/// A replica that was created after a logical slot's <c>restart_lsn</c> fetches the files that decoding needs.
+/// A replica that was created after a logical slot's <c>restart_lsn</c> lacks the WAL and the snapshots that decoding
+/// needs. The agent must fetch those files from the primary.
 /// </summary>
 public class SlotWalFetcherTests
 {
@@ -34,7 +35,9 @@ public class SlotWalFetcherTests
         Assert.Equal("101", await third.QueryAsync(ConsumeInserts));
     }
 
-    /// <summary>Without the serialized snapshot, decoding skips both rows and reports no error.</summary>
+    /// <summary>
+    /// If the serialized snapshot were not fetched, decoding would skip both rows and report no error.
+    /// </summary>
     [Fact]
     public async Task DecodesUnreadRows_WhenATransactionWasOpenAtRestartLsn()
     {
@@ -48,7 +51,7 @@ public class SlotWalFetcherTests
             {
                 await primary.QueryAsync("INSERT INTO t VALUES (0)");
                 await primary.QueryAsync("CHECKPOINT");
-                await primary.QueryAsync(Consume); // moves restart_lsn to the checkpoint
+                await primary.QueryAsync(Consume); // Advances restart_lsn to the checkpoint.
             }
 
             await primary.QueryAsync("INSERT INTO t VALUES (1)");
@@ -58,7 +61,7 @@ public class SlotWalFetcherTests
 
         await using var replica = await ReplicaWithCopyAsync(primary, "b");
         var snapshots = Path.Combine(replica.Options.DataDirectory, "pg_logical", "snapshots");
-        Array.ForEach(Directory.GetFiles(snapshots), File.Delete); // as a restartpoint without the slot does
+        Array.ForEach(Directory.GetFiles(snapshots), File.Delete); // A restartpoint would delete them too.
         await FetchAndPromoteAsync(replica, primary);
         Assert.Equal("2", await replica.QueryAsync(ConsumeInserts));
     }
@@ -87,7 +90,9 @@ public class SlotWalFetcherTests
         return primary;
     }
 
-    /// <summary>A new replica with the slot's state file and nothing else, as Patroni leaves it.</summary>
+    /// <summary>
+    /// Starts a replica that has the slot's state file but not the slot's WAL, as after a slot copy by Patroni.
+    /// </summary>
     private static async Task<TestServer> ReplicaWithCopyAsync(TestServer primary, string name)
     {
         var replica = await primary.StartReplicaAsync(name, dynamicConfig: CreateDynamicConfig());

@@ -4,8 +4,8 @@ using HaAgent.Testing;
 namespace HaAgent.Postgres.Tests.Sql;
 
 /// <summary>
-/// A restarted standby accepts queries long before it has replayed its local WAL. Its reported LSN must not be treated
-/// as the end of its WAL (S4 in docs/invariants.md).
+/// A restarted standby accepts queries long before it has replayed its local WAL. Until then, the agent must not treat
+/// the reported LSN as the end of the standby's WAL (S4 in docs/invariants.md).
 /// </summary>
 public class LocalWalReplayTests
 {

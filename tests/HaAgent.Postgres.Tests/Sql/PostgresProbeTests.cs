@@ -10,8 +10,9 @@ namespace HaAgent.Postgres.Tests.Sql;
 public class PostgresProbeTests
 {
     /// <summary>
-    /// A locked view blocks the prepare, and a stopped postmaster blocks Npgsql's cancel request. When both resume, the
-    /// connection must not have been closed yet, or Npgsql would crash this process.
+    /// A locked view blocks the probe while it prepares its statement, and a suspended postmaster blocks Npgsql's
+    /// cancel request. The probe must keep the connection open until both operations finish, or Npgsql would crash this
+    /// process.
     /// </summary>
     [Fact]
     public async Task SurvivesTimeoutDuringPrepare()
@@ -32,7 +33,7 @@ public class PostgresProbeTests
             TestServer.WaitTimeout,
             async () =>
             {
-                // Otherwise the transaction keeps seeing the same statistics snapshot.
+                // Without this call, the transaction would keep seeing the same statistics snapshot.
                 await QueryAsync(other, "SELECT pg_stat_clear_snapshot()");
                 return await QueryAsync(
                     other,

@@ -8,7 +8,8 @@ namespace HaAgent.Postgres.Tests.Sql;
 public class ReplicaTimelineTrackerTests
 {
     /// <summary>
-    /// The control file is updated only at the next restartpoint, and a new probe has never seen the replica stream.
+    /// The probe must query the replay timeline. The control file is updated only at the next restartpoint, and a newly
+    /// created probe has never seen the replica stream.
     /// </summary>
     [Fact]
     public async Task ReportsReplayTimeline_WhenReplicaIsNotStreaming()

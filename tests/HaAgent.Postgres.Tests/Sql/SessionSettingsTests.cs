@@ -15,8 +15,8 @@ public class SessionSettingsTests
             configuration["postgresql"]!["parameters"]!["idle_session_timeout"] = "1ms"
         );
 
-        // Disabling the timeout requires the server's version from the PID file, which the first probe may not have
-        // read yet.
+        // The agent can disable the timeout only after it has read the server's version from the PID file. The first
+        // probe may run before that, so wait for two probes.
         await WaitForRegularProbeAsync(server);
         await WaitForRegularProbeAsync(server);
 

@@ -8,7 +8,10 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Postgres.Tests.StandbyClusters;
 
-/// <summary>Server a is the primary of another cluster, b is the standby leader, and c is a replica of b.</summary>
+/// <summary>
+/// Tests a standby cluster. Server <c>a</c> is the primary of the source cluster, <c>b</c> is the standby leader, and
+/// <c>c</c> is a replica of <c>b</c>.
+/// </summary>
 public class RemotePrimaryTests
 {
     [Fact]
@@ -56,7 +59,7 @@ public class RemotePrimaryTests
             async () => await c.QueryAsync("SELECT to_regclass('t') IS NOT NULL") == "True",
             TestServer.Cancellation
         );
-        // A delay here would be added to the delay of b.
+        // Only the standby leader delays replay. A delay on c would add to the delay on b.
         Assert.Equal("0", await c.QueryAsync("SHOW recovery_min_apply_delay"));
         Assert.Equal("false", await c.QueryAsync("SHOW restore_command"));
         Ports.Release(unusedPort);
@@ -146,8 +149,8 @@ public class RemotePrimaryTests
     }
 
     /// <summary>
-    /// An impossible rewind may cause the data directory to be removed. A problem on another host must not have that
-    /// effect.
+    /// The agent may remove the data directory if a rewind is impossible. A problem on another host must therefore
+    /// cause a retry instead.
     /// </summary>
     [Fact]
     public async Task RetriesRewind_WhenRemoteCheckpointFails()

@@ -4,11 +4,12 @@ using HaAgent.Testing;
 
 namespace HaAgent.Postgres.Tests.StandbyClusters;
 
+/// <summary>Tests whether promoting a standby cluster would lose WAL that its source has.</summary>
 public class SourceSurveyTests
 {
     [Theory]
     [InlineData("off")]
-    [InlineData("on")] // the shutdown checkpoint is then the first record of a segment
+    [InlineData("on")] // The shutdown checkpoint is then the first record of a segment.
     public async Task FindsNoLoss_OnlyAfterCleanShutdown(string archiveMode)
     {
         await using var source = await TestServer.StartPrimaryAsync(change: configuration =>
@@ -24,7 +25,7 @@ public class SourceSurveyTests
         Assert.Null(await DescribeLossAsync(standby, source));
 
         await source.StartAsync(asPrimary: true);
-        await standby.StopAsync(); // reconnects without wal_retrieve_retry_interval
+        await standby.StopAsync(); // A restart skips wal_retrieve_retry_interval.
         await standby.StartAsync(asPrimary: false, source.Upstream);
         await source.QueryAsync("INSERT INTO t VALUES ('later')");
         await Eventually.HoldsAsync(

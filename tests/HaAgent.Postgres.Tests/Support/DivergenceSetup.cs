@@ -8,8 +8,8 @@ namespace HaAgent.Postgres.Tests.Support;
 internal static class DivergenceSetup
 {
     /// <summary>
-    /// Promotes the replica while the old primary keeps accepting writes. Table <c>t</c> then has one row on both
-    /// servers, and one only on the old primary.
+    /// Promotes the replica while the old primary keeps accepting writes. In table <c>t</c>, the row "shared" is then
+    /// on both servers, and the row "lost" is only on the old primary.
     /// </summary>
     public static async Task DivergeAsync(TestServer oldPrimary, TestServer newPrimary)
     {
@@ -59,6 +59,9 @@ internal static class DivergenceSetup
         }
     }
 
+    /// <summary>
+    /// Starts the replica with the leader as its upstream, and waits until the replica has caught up.
+    /// </summary>
     public static async Task FollowAsync(TestServer replica, TestServer leader)
     {
         TestServer.AssertSucceeded(

@@ -8,8 +8,8 @@ using HaAgent.Testing;
 namespace HaAgent.Postgres.Tests.Support;
 
 /// <summary>
-/// The assembly fixture. It switches from root to the service user, and provides a cluster that tests copy, which is
-/// much faster than initdb.
+/// An assembly fixture that provides an initialized data directory. Tests copy the directory, which is much faster than
+/// running initdb. If the tests run as root, the fixture also switches to the service user.
 /// </summary>
 public sealed class TemplateCluster : IDisposable
 {
@@ -54,7 +54,10 @@ public sealed class TemplateCluster : IDisposable
         }
     }
 
-    /// <summary>The runtime loads libraries on first use, but the service user may have no access to them.</summary>
+    /// <summary>
+    /// Loads all libraries in advance. The runtime would load them on first use, when the process runs as the service
+    /// user and may have no access to them.
+    /// </summary>
     private static void LoadAllLibraries()
     {
         foreach (var file in ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(':'))

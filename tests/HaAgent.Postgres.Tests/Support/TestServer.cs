@@ -70,7 +70,8 @@ internal sealed class TestServer : IAsyncDisposable
         return rootDirectory;
     }
 
-    /// <param name="change">Changes the configuration before it is read.</param>
+    /// <summary>Sets up a node without creating its data directory or starting PostgreSQL.</summary>
+    /// <param name="change">Changes the local configuration before it is parsed.</param>
     public static async Task<TestServer> OpenAsync(
         string name = "a",
         Action<JsonObject>? change = null,
@@ -79,7 +80,7 @@ internal sealed class TestServer : IAsyncDisposable
         string? runDirectory = null
     )
     {
-        var binDirectory = PostgresInstallation.BinDirectory; // first, so that a skipped test leaves no directory
+        var binDirectory = PostgresInstallation.BinDirectory; // First, so that a skipped test leaves no directory.
         var ownsDirectory = rootDirectory is null;
         rootDirectory ??= CreateTempDirectory();
         var port = Ports.Lease();
@@ -124,7 +125,7 @@ internal sealed class TestServer : IAsyncDisposable
         return new(server, options, configuration, rootDirectory, log, ownsDirectory);
     }
 
-    /// <summary>Starts a primary whose roles exist.</summary>
+    /// <summary>Starts a primary that has the superuser, replication and rewind roles.</summary>
     /// <param name="change">
     /// Changes the configuration. Changes to users and bootstrap settings require <paramref name="fresh"/>.
     /// </param>
@@ -211,11 +212,13 @@ internal sealed class TestServer : IAsyncDisposable
             await Server.WaitForExitAsync(DeadlineIn(30), TestServer.Cancellation),
             "the server did not stop within 30 s"
         );
-        // The reading must show the exit as soon as the wait returns.
+        // The cached server state must show the exit as soon as the wait returns.
         Assert.IsType<ServerProcess.None>(Server.Latest.Process);
     }
 
-    /// <summary>Simulates a restart of the agent by reopening the server.</summary>
+    /// <summary>
+    /// Simulates a restart of the agent by recreating <see cref="Server"/>. PostgreSQL itself is not stopped.
+    /// </summary>
     /// <param name="whileStopped">Runs while no agent is attached.</param>
     public async Task RestartAgentAsync(Func<Task>? whileStopped = null)
     {
@@ -247,7 +250,9 @@ internal sealed class TestServer : IAsyncDisposable
             }
         );
 
-    /// <summary>Creates a probe without any history. A rejected login fails the test.</summary>
+    /// <summary>
+    /// Creates a probe that has no cached results. If the server rejects the probe's login, the test fails.
+    /// </summary>
     public PostgresProbe CreateProbe()
     {
         var connections = new PostgresConnections(() => Server.Configuration);

@@ -10,8 +10,8 @@ using Npgsql;
 namespace HaAgent.Postgres.Tests.Tls;
 
 /// <summary>
-/// The agent's connections must accept and reject the same servers as libpq, which replication uses with the same
-/// options.
+/// Replication connects through libpq with the same TLS options as the agent. The agent must therefore accept and
+/// reject the same servers as libpq.
 /// </summary>
 public sealed class PostgresTlsConnectionTests
 {

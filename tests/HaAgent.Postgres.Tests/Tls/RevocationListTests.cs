@@ -19,7 +19,9 @@ public sealed class RevocationListTests : IDisposable
         _foreignKey.Dispose();
     }
 
-    /// <summary>Replication uses OpenSSL, which accepts these CRLs, so the agent must accept them too.</summary>
+    /// <summary>
+    /// Replication uses OpenSSL, which accepts CRLs signed with SHA-1 or Ed25519, so the agent must accept them too.
+    /// </summary>
     [Fact]
     public void AcceptsCrl_UnlessSignatureIsVerifiablyWrong()
     {
@@ -54,7 +56,9 @@ public sealed class RevocationListTests : IDisposable
         return Assert.IsType<RevocationList>(RevocationList.TryParse(der));
     }
 
-    /// <summary>Needed because the built-in generators support only SHA-256 and stronger hashes.</summary>
+    /// <summary>
+    /// Signs a CRL under any algorithm identifier. The built-in generators support only SHA-256 and stronger hashes.
+    /// </summary>
     private sealed class AnyAlgorithmSigner(string algorithm, ECDsa key) : X509SignatureGenerator
     {
         public override byte[] GetSignatureAlgorithmIdentifier(HashAlgorithmName hashAlgorithm)

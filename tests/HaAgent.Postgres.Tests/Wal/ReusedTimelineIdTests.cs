@@ -8,7 +8,8 @@ using static HaAgent.Postgres.Tests.Support.DivergenceSetup;
 namespace HaAgent.Postgres.Tests.Wal;
 
 /// <summary>
-/// A server that has not seen the last leader's timeline must not reuse its ID. See ADR 15 in docs/adr.
+/// A promoted server must not reuse the ID of a timeline that an earlier leader created, even if the server has never
+/// seen that timeline. See ADR 15 in docs/adr.
 /// </summary>
 public class ReusedTimelineIdTests
 {
@@ -77,7 +78,7 @@ public class ReusedTimelineIdTests
         await WriteAsync(c);
         if (isLeaderAhead)
         {
-            await WriteAsync(c); // PostgreSQL would let b stream from it
+            await WriteAsync(c); // c is now ahead, so PostgreSQL would let b stream from c.
         }
         else
         {
@@ -124,8 +125,8 @@ public class ReusedTimelineIdTests
     }
 
     /// <summary>
-    /// An old primary has WAL beyond the fork point. Its timeline is still the one in the leader's history, so it can
-    /// be rewound.
+    /// An old primary has WAL beyond the fork point. Its timeline is still the one in the leader's history, so the old
+    /// primary can be rewound.
     /// </summary>
     [Fact]
     public async Task DetectsSameTimeline_WhenOldPrimaryIsPastForkPoint()

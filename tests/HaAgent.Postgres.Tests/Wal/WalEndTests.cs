@@ -14,7 +14,9 @@ public sealed class WalEndTests
 {
     private const ulong SegmentSize = 16 << 20;
 
-    /// <summary>Record header, data header, message header and the prefix "p".</summary>
+    /// <summary>
+    /// The total size in bytes of the record header, the data header, the message header and the prefix "p".
+    /// </summary>
     private const int LongMessageOverhead = 24 + 5 + 24 + 2;
 
     [Fact]
@@ -25,7 +27,7 @@ public sealed class WalEndTests
         await a.StopAsync();
         var end = await WaitForWalEndAsync(a);
 
-        // A standby without an upstream replays exactly what is there.
+        // A standby without an upstream replays exactly the local WAL.
         await a.StartAsync(asPrimary: false);
         Assert.Null(GetDirectoryReading(a).WalEnd);
         Assert.Equal(new(new(1), await QueryLsnAsync(a, "pg_last_wal_replay_lsn()")), end);
@@ -88,7 +90,7 @@ public sealed class WalEndTests
         await a.StopAsync();
         await a.StartAsync(asPrimary: false);
 
-        // After a promotion PostgreSQL begins a checkpoint at once.
+        // PostgreSQL begins a checkpoint right after a promotion. Suspend the checkpointer to prevent that.
         var checkpointer = await a.QueryAsync("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'");
         LinuxProcesses.Send(int.Parse(checkpointer!, CultureInfo.InvariantCulture), Signal.Stop);
         await a.QueryAsync("SELECT pg_promote()");
@@ -211,7 +213,9 @@ public sealed class WalEndTests
     private static Task<string?> CommitAsync(TestServer server, int bytes) =>
         server.QueryAsync($"SELECT pg_logical_emit_message(true, 'p', repeat('x', {bytes}))::text");
 
-    /// <summary>Writes one record that leaves this many bytes in the second page of a new segment.</summary>
+    /// <summary>
+    /// Writes one record that leaves <paramref name="bytesLeft"/> bytes free in the second page of a new segment.
+    /// </summary>
     private static async Task FillPageAsync(TestServer server, int bytesLeft)
     {
         await server.QueryAsync("SELECT pg_switch_wal()");
@@ -220,7 +224,9 @@ public sealed class WalEndTests
         Assert.Equal((ulong)((2 * Lsn.PageSize) - bytesLeft), end.Value % SegmentSize);
     }
 
-    /// <summary>The background writer would log the running transactions at any moment.</summary>
+    /// <summary>
+    /// Suspends the background writer, which could otherwise write a running-transactions record at any moment.
+    /// </summary>
     private static async Task FreezeBackgroundWriterAsync(TestServer server)
     {
         var pid = await Eventually.FindAsync(
@@ -232,6 +238,7 @@ public sealed class WalEndTests
         LinuxProcesses.Send(int.Parse(pid, CultureInfo.InvariantCulture), Signal.Stop);
     }
 
+    /// <summary>Kills the server and waits until the agent has read the end of the WAL.</summary>
     /// <returns>The flush LSN before the kill.</returns>
     private static async Task<Lsn> KillAsync(TestServer server)
     {
@@ -248,8 +255,8 @@ public sealed class WalEndTests
     }
 
     /// <summary>
-    /// Waits for the WAL end through the <c>Changed</c> event alone, without requesting a probe, as the event loop
-    /// does.
+    /// Waits until the agent has read the end of the WAL. Like the event loop, this method relies on the <c>Changed</c>
+    /// event and requests no probe.
     /// </summary>
     private static async Task<WalPosition> WaitForWalEndAsync(TestServer server)
     {

@@ -4,6 +4,10 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Tests.Guarding;
 
+/// <summary>
+/// Tests which executable runs the lease guard, the helper process that stops PostgreSQL if the agent fails to do so
+/// before the lease expires.
+/// </summary>
 public class GuardLauncherTests
 {
     [Fact]

@@ -9,7 +9,10 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace HaAgent.Tests.Guarding;
 
-/// <summary>The watchdog device is armed and disarmed together with the deadline record of the lease guard.</summary>
+/// <summary>
+/// The agent arms the lease guard, a helper process that fences PostgreSQL, by writing a deadline record. The watchdog
+/// device must be armed and disarmed together with that record.
+/// </summary>
 public sealed class LeaseGuardWatchdogTests : IDisposable
 {
     private static readonly TimeSpan Ttl = TimeSpan.FromSeconds(20);

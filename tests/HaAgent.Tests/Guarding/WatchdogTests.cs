@@ -44,7 +44,8 @@ public sealed class WatchdogTests : IDisposable
     }
 
     /// <summary>
-    /// The lease runs from when the renewal was sent. Counting the full timeout from the response would be unsafe.
+    /// The lease is counted from the time when the renewal was sent. A timeout counted from the response could outlast
+    /// the lease.
     /// </summary>
     [Fact]
     public void SetsShorterTimeout_WhenRenewalWasSlow()
@@ -179,7 +180,9 @@ public sealed class WatchdogTests : IDisposable
 
     private static Instant GetLeaseEnd(Instant sent) => LeaseTimes.From(sent, Ttl).LeaseEnd;
 
-    /// <summary>Does not start the keepalive thread, so the tests control when the device is updated.</summary>
+    /// <summary>
+    /// Creates a watchdog without its keepalive thread, so that the tests control when the device is updated.
+    /// </summary>
     private Watchdog Create(
         WatchdogOptions options,
         bool isLeftRunning = false,

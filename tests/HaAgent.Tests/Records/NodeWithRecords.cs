@@ -23,9 +23,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace HaAgent.Tests.Records;
 
 /// <summary>
-/// One member of a cluster with the leader <c>a</c> and the replicas <c>b</c> and <c>c</c>. It parses DCS keys as the
-/// agent does, runs the rules and the housekeeping on them without an exception handler, and applies the resulting
-/// writes.
+/// Simulates one member of a cluster with the leader <c>a</c> and the replicas <c>b</c> and <c>c</c>. The member parses
+/// DCS records as the agent does, runs the rules and the housekeeping tasks, and applies the resulting writes.
+/// Exceptions are not caught, so they fail the test.
 /// </summary>
 internal sealed class NodeWithRecords
 {
@@ -137,8 +137,8 @@ internal sealed class NodeWithRecords
     }
 
     /// <summary>
-    /// Runs iterations, and executes peer polls, lock acquisitions and DCS writes. Returns the first decision of any
-    /// other kind.
+    /// Runs iterations and executes their peer polls, lock acquisitions and DCS writes, until the rules decide on
+    /// anything else. Returns that decision.
     /// </summary>
     public Decision RunUntilStable()
     {
@@ -275,7 +275,9 @@ internal sealed class NodeWithRecords
         }
     }
 
-    /// <summary>Whatever the node has read, every record that it writes must be readable.</summary>
+    /// <summary>
+    /// Writes a record and asserts that it is readable, which must hold even if the node has read damaged records.
+    /// </summary>
     private void Write(string key, string value)
     {
         Put(key, value);

@@ -26,7 +26,7 @@ public class PeerResponseFuzzTests
         )
     );
 
-    /// <summary>Latin-1 turns the characters above 127 into invalid UTF-8.</summary>
+    /// <summary>The body is encoded as Latin-1, so characters above 127 become invalid UTF-8.</summary>
     [Fact]
     public void ElectionCompletes_ForAnyPeerResponse() => Fuzz.Check(Gen.Select(Status, Gen.Enum<SyncMode>()), input =>
         {

@@ -96,7 +96,10 @@ public class RecordFuzzTests
     private static NodeWithRecords Put(NodeWithRecords node, (string Key, string Value)[] records) =>
         records.Aggregate(node, (changed, record) => changed.Put(record.Key, record.Value));
 
-    /// <summary>A readable record may have wrong content, and the node is then right to act on it.</summary>
+    /// <summary>
+    /// Returns whether the node reported all of these records as unreadable. Some assertions apply only in that case,
+    /// because the node is right to act on a readable record even if the content is wrong.
+    /// </summary>
     private static bool AreAllUnreadable(NodeWithRecords node, (string Key, string Value)[] records) =>
         records.All(record =>
             node.Log.GetLines(LogLevel.Warning)

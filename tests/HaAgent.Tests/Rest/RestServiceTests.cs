@@ -7,7 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Tests.Rest;
 
 /// <summary>
-/// If PostgreSQL is running, the agent continues without its REST API while the operator corrects the settings.
+/// If the REST API cannot start while PostgreSQL is running, the agent continues without the API until the operator
+/// corrects the settings.
 /// </summary>
 public sealed class RestServiceTests : IDisposable
 {

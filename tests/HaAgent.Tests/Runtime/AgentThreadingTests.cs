@@ -3,7 +3,10 @@ using HaAgent.Tests.Support;
 
 namespace HaAgent.Tests.Runtime;
 
-/// <summary>Not parallel, because other tests would be delayed while the pool starts hundreds of threads.</summary>
+/// <summary>
+/// These tests do not run in parallel with others, which would be delayed while the thread pool starts hundreds of
+/// threads.
+/// </summary>
 [Collection(typeof(NonParallelCollection))]
 public class AgentThreadingTests
 {

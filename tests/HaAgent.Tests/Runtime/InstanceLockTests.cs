@@ -5,7 +5,10 @@ using HaAgent.Tests.Support;
 
 namespace HaAgent.Tests.Runtime;
 
-/// <summary>Not parallel, because a child process of another test holds a copy of each lock until it execs.</summary>
+/// <summary>
+/// These tests do not run in parallel with others, because any child process inherits the open lock files until it
+/// calls exec.
+/// </summary>
 [Collection(typeof(NonParallelCollection))]
 public class InstanceLockTests
 {

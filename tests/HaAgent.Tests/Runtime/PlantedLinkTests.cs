@@ -12,7 +12,7 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.Tests.Runtime;
 
 /// <summary>
-/// Another user has placed a link at the path of one of the agent's files. The agent must not write through it.
+/// Another user has placed a link at the path of one of the agent's files. The agent must not write through the link.
 /// </summary>
 public sealed class PlantedLinkTests : IDisposable
 {

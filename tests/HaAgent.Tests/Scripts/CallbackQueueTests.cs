@@ -42,7 +42,7 @@ public sealed class CallbackQueueTests : IDisposable
         Enqueue(CallbackKind.OnReload, PostgresRole.Replica, _scripts.BlockingCommand("reload"));
         await _scripts.WaitForLineAsync("reload begins");
         Enqueue(CallbackKind.OnRoleChange, PostgresRole.Primary, _scripts.BlockingCommand("change"));
-        await _scripts.WaitForLineAsync("change begins"); // It runs concurrently with on_reload.
+        await _scripts.WaitForLineAsync("change begins"); // Runs concurrently with on_reload.
 
         Enqueue(CallbackKind.OnReload, PostgresRole.Primary, _scripts.WriteLineCommand("second reload"));
         Enqueue(CallbackKind.OnStart, PostgresRole.Primary, _scripts.WriteLineCommand("start"));
@@ -93,7 +93,7 @@ public sealed class CallbackQueueTests : IDisposable
             TimeSpan.FromHours(1)
         );
 
-        // Wait longer than the runner waits for its previous run to exit.
+        // The script runner waits only a limited time for a killed script to exit. Wait longer than that.
         await Task.Delay(TimeSpan.FromSeconds(30), clock, TestContext.Current.CancellationToken);
         _scripts.Unblock("start");
         await _scripts.WaitForLineAsync("stop");

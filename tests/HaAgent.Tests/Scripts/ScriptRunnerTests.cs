@@ -67,7 +67,9 @@ public sealed class ScriptRunnerTests : IDisposable
         Assert.Equal(["first begins", "second"], _scripts.Lines);
     }
 
-    /// <summary>A daemon inherits the script's output and keeps it open for as long as it runs.</summary>
+    /// <summary>
+    /// A daemon inherits the script's output and keeps it open, so the runner must not wait for the end of the output.
+    /// </summary>
     [Fact]
     public async Task Completes_WhenScriptLeavesDaemonRunning()
     {

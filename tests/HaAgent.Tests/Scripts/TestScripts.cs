@@ -18,13 +18,15 @@ internal sealed class TestScripts : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    /// <summary>A command that writes "NAME begins", waits for <see cref="Unblock"/>, and writes "NAME ends".</summary>
+    /// <summary>
+    /// Returns a command that writes "NAME begins", waits for <see cref="Unblock"/>, and writes "NAME ends".
+    /// </summary>
     public ImmutableArray<string> BlockingCommand(string name) =>
         ShellCommand(
             $"echo '{name} begins' >> '{Journal}'; while [ ! -e '{GetUnblockPath(name)}' ]; do sleep 0.01; done; echo '{name} ends' >> '{Journal}'"
         );
 
-    /// <summary>A command that writes one line to the journal.</summary>
+    /// <summary>Returns a command that writes one line to the journal.</summary>
     public ImmutableArray<string> WriteLineCommand(string line) => ShellCommand($"echo \"{line}\" >> '{Journal}'");
 
     public static ImmutableArray<string> ShellCommand(string script) => ["/bin/sh", "-c", script];

@@ -8,6 +8,10 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Tests.Settings;
 
+/// <summary>
+/// Tests that an invalid setting in the dynamic configuration falls back to its last valid value, which the agent
+/// caches in <c>patroni.dynamic.json</c>.
+/// </summary>
 public sealed class LastGoodSettingsTests : IDisposable
 {
     private readonly TempDirectory _directory = TempDirectory.Create("last-good");

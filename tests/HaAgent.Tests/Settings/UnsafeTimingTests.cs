@@ -10,11 +10,12 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace HaAgent.Tests.Settings;
 
 /// <summary>
-/// The safety proof of docs/safety.md is checked at startup and for every change of the timing settings.
+/// The agent checks the safety proof in docs/safety.md at startup and whenever <c>ttl</c>, <c>loop_wait</c> or
+/// <c>retry_timeout</c> changes.
 /// </summary>
 public sealed class UnsafeTimingTests : IDisposable
 {
-    /// <summary>Simulates a code change that allows the agent's alarms to be three seconds late.</summary>
+    /// <summary>Simulates a code change that allows the agent's timers to fire three seconds late.</summary>
     private static readonly SafetyConstants WithLateAlarms = SettingsSource.DefaultConstants with
     {
         MaxTimerDelay = TimeSpan.FromSeconds(3),

@@ -17,14 +17,16 @@ namespace HaAgent.Tests.Setup;
 
 /// <summary>Runs one configuration file through validation, a start and a reload, using the agent's own code.</summary>
 /// <remarks>
-/// Each of these methods returns the configuration error, or an empty string. Other exceptions propagate.
+/// <see cref="ValidateAsync"/>, <see cref="StartAsync"/> and <see cref="ReloadAsync"/> return the message of a
+/// configuration error, or an empty string on success. Other exceptions propagate.
 /// </remarks>
 internal sealed class ConfigurationHarness : IDisposable
 {
     private readonly TempDirectory _directory = TempDirectory.Create("config");
     private readonly JsonObject _valid;
 
-    /// <param name="binDirectory">Null selects the installed PostgreSQL.</param>
+    /// <summary>Writes a valid configuration file and loads it.</summary>
+    /// <param name="binDirectory">The value of <c>bin_dir</c>; null selects the installed PostgreSQL.</param>
     public ConfigurationHarness(string? binDirectory = null)
     {
         _valid = Parse(
@@ -51,7 +53,9 @@ internal sealed class ConfigurationHarness : IDisposable
 
     public Dictionary<string, string> Environment { get; }
 
-    /// <summary>The options of an agent that was started with the valid file, after its accepted reloads.</summary>
+    /// <summary>
+    /// The options of the simulated agent: those of the valid file, updated by every accepted reload.
+    /// </summary>
     public AgentOptions Running { get; private set; }
 
     public string DirectoryPath => _directory.Path;

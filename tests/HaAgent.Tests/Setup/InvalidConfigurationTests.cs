@@ -2,7 +2,10 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Tests.Setup;
 
-/// <summary>Validation, a start and a reload all refuse an invalid file, name the setting and show no secret.</summary>
+/// <summary>
+/// Validation, a start and a reload must all refuse an invalid file. The error must name the setting and must not show
+/// a secret.
+/// </summary>
 public sealed class InvalidConfigurationTests : IDisposable
 {
     private const string Secret = "hunter2";

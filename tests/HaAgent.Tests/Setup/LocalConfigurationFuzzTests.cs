@@ -5,7 +5,9 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Tests.Setup;
 
-/// <summary>Any file and environment either work or give a configuration error that shows no secret.</summary>
+/// <summary>
+/// Every configuration file and environment must either work or cause a configuration error that shows no secret.
+/// </summary>
 public sealed class LocalConfigurationFuzzTests : IDisposable
 {
     private static readonly string[] Variables =

@@ -76,7 +76,8 @@ public sealed class StartupDryRunTests : IDisposable
         Assert.StartsWith(expected, Assert.Single(await FindProblemsAsync(change)), StringComparison.Ordinal);
 
     /// <summary>
-    /// The server would still start, so a script that validates before it starts the agent must not fail.
+    /// The server would still start with these settings. They cause only warnings, so that a script that validates
+    /// before starting the agent does not fail.
     /// </summary>
     [Theory]
     [InlineData(

@@ -14,8 +14,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace HaAgent.Tests.Startup;
 
 /// <summary>
-/// The agent has restarted while PostgreSQL is running. etcd is so slow that the HA loop and the REST API start before
-/// the name check can complete.
+/// Tests the check for another agent that uses this node's name. In each test the agent has restarted while PostgreSQL
+/// is running, and etcd is so slow that the HA loop and the REST API start before the check completes.
 /// </summary>
 public sealed class DuplicateNameCheckTests : IDisposable
 {
@@ -80,7 +80,8 @@ public sealed class DuplicateNameCheckTests : IDisposable
         await responding;
     }
 
-    /// <summary>Returns whether the check would make the HA loop exit.</summary>
+    /// <summary>Runs the name check and returns whether it would make the HA loop exit.</summary>
+    /// <param name="port">The port of the API URL in the existing member key.</param>
     /// <param name="publishedPort">The port in this agent's own API URL.</param>
     private async Task<bool> IsTakenAsync(int port, string scheme = "http", int publishedPort = 1)
     {

@@ -19,7 +19,7 @@ public class EtcdV2CheckTests
     {
         Assert.Equal(EtcdV2Check.Verdict.Refuse, EtcdV2Check.Evaluate(Found, ClusterState.Empty));
         Assert.Equal(EtcdV2Check.Verdict.Refuse, EtcdV2Check.Evaluate(Found, Initialized));
-        // The keys may be left over from before a migration.
+        // While the v3 state is unknown, wait: the v2 keys may be left over from before a migration.
         Assert.Equal(EtcdV2Check.Verdict.Wait, EtcdV2Check.Evaluate(Found, cluster: null));
         Assert.Equal(EtcdV2Check.Verdict.Proceed, EtcdV2Check.Evaluate(Found, WithLeader));
         Assert.Equal(EtcdV2Check.Verdict.Proceed, EtcdV2Check.Evaluate(new V2KeysResult.None(), ClusterState.Empty));

@@ -5,6 +5,10 @@ using HaAgent.Startup;
 
 namespace HaAgent.Tests.Startup;
 
+/// <summary>
+/// Tests how a starting agent determines whether an existing member key with its name belongs to this node or to
+/// another agent.
+/// </summary>
 public class NameEvidenceTests
 {
     private static readonly NameEvidence CopiedConfiguration = new()

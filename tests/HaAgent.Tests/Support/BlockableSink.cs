@@ -8,7 +8,7 @@ using Serilog.Formatting;
 
 namespace HaAgent.Tests.Support;
 
-/// <summary>A log sink that records its lines, and that a test can block or make fail.</summary>
+/// <summary>A log sink that records its lines. A test can make writes to the sink block or fail.</summary>
 internal sealed class BlockableSink : ILogEventSink, IDisposable
 {
     private readonly ManualResetEventSlim _unblocked = new(true);

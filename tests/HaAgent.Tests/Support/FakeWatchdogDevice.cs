@@ -19,8 +19,8 @@ internal sealed class FakeWatchdogDevice : IDisposable
     public string Path { get; }
 
     /// <summary>
-    /// Returns the commands since the last call: <c>Ctimeout=24</c> and a line break sets the timeout, <c>1</c> is a
-    /// keepalive, and <c>V</c> stops the device.
+    /// Returns the commands that the device has received since the last call. The line <c>Ctimeout=24</c> sets the
+    /// timeout, <c>1</c> is a keepalive, and <c>V</c> stops the device.
     /// </summary>
     public string ReadCommands() => _pipe.ReadAll();
 

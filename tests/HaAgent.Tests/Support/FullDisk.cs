@@ -2,7 +2,7 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Tests.Support;
 
-/// <summary>A file system without free space. The test is skipped if this user cannot mount one.</summary>
+/// <summary>Mounts a file system that has no free space. The test is skipped if this user cannot mount one.</summary>
 internal static class FullDisk
 {
     public static async Task<SmallVolume> MountAsync(string directory)

@@ -9,7 +9,7 @@ internal sealed class LongTimeoutClock : TimeProvider
 {
     public static readonly TimeSpan MinTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>Shorter timers are delays rather than timeouts, and are not extended.</summary>
+    /// <summary>Timers below this threshold count as delays rather than timeouts, and are not extended.</summary>
     private static readonly TimeSpan TimeoutThreshold = TimeSpan.FromMilliseconds(500);
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>

@@ -8,13 +8,15 @@ using HaAgent.Core.Status;
 
 namespace HaAgent.Tests.Support;
 
-/// <summary>Builds the published status of a healthy node. Each test then changes only what it is about.</summary>
+/// <summary>
+/// Builds the published status of a healthy node. Each test then changes only the fields that matter to it.
+/// </summary>
 internal static class NodeStatusBuilder
 {
     public static readonly NodeName Self = new("n1");
     public static readonly NodeName Other = new("n2");
 
-    /// <summary>A running primary that holds the leader lock.</summary>
+    /// <summary>Returns the status of a running primary that holds the leader lock.</summary>
     public static NodeStatus Primary(TimeProvider clock) =>
         Healthy(clock) with
         {
@@ -24,7 +26,7 @@ internal static class NodeStatusBuilder
             Cluster = Cluster(Self),
         };
 
-    /// <summary>A running replica that streams from the leader.</summary>
+    /// <summary>Returns the status of a running replica that streams from the leader.</summary>
     public static NodeStatus Replica(TimeProvider clock) =>
         Healthy(clock) with
         {
@@ -79,7 +81,7 @@ internal static class NodeStatusBuilder
             Postgres = node.Postgres with { Sql = new SqlReading.Unknown("no answer") },
         };
 
-    /// <summary>The same node shortly after the DCS became unreachable.</summary>
+    /// <summary>Returns the status of the same node shortly after the DCS became unreachable.</summary>
     public static NodeStatus WithDcsUnreachable(this NodeStatus node, TimeProvider clock) =>
         node with
         {

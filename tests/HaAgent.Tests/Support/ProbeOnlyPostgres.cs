@@ -15,7 +15,7 @@ internal sealed class ProbeOnlyPostgres(TimeProvider clock) : IPostgresServer
 
     public bool IsReplica { get; set; }
 
-    /// <summary>Returns a reading that predates the request, which a real probe must never do.</summary>
+    /// <summary>Makes the probe return a reading that predates the request, which a real probe must never do.</summary>
     public bool ReturnsStaleReading { get; set; }
     public int ProbeCount { get; private set; }
     public int MaxConcurrentProbes { get; private set; }

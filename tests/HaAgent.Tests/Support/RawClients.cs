@@ -11,6 +11,7 @@ internal sealed class RawClients(int port) : IDisposable
 
     private readonly List<Socket> _sockets = [];
 
+    /// <summary>Opens a connection and sends the request, if there is one.</summary>
     /// <param name="host">Selects the source address in 127.1.0.0/16.</param>
     public async Task<Socket> ConnectAsync(int host, string request = "")
     {

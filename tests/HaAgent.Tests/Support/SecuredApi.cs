@@ -15,7 +15,7 @@ internal static class SecuredApi
     public const string Password = "authentication: {username: admin, password: pw}";
     public const string PasswordHeader = "Authorization: Basic YWRtaW46cHc=\r\n";
 
-    /// <summary>An address of this host that is not loopback. The test is skipped if there is none.</summary>
+    /// <summary>Returns a non-loopback IPv4 address of this host. The test is skipped if there is none.</summary>
     public static IPAddress GetExternalAddress()
     {
         var address = NetworkInterface
@@ -27,6 +27,7 @@ internal static class SecuredApi
         return address;
     }
 
+    /// <summary>Builds the options of the REST API from YAML fragments.</summary>
     /// <param name="restapi">Keys of the <c>restapi</c> section, in YAML flow style.</param>
     /// <param name="otherSections">Further YAML sections.</param>
     public static RestApiOptions ParseOptions(string restapi = "", string otherSections = "") =>

@@ -41,7 +41,7 @@ internal sealed class TestApiServer : IAsyncDisposable
     public RequestQueue RequestQueue { get; }
     public int Port => _api.Addresses[0].Port;
 
-    /// <summary>The source address of later requests; null for loopback.</summary>
+    /// <summary>The source address of the connections that this helper opens; null for loopback.</summary>
     public System.Net.IPAddress? Source { get; set; }
 
     public static RestApiOptions Options =>
@@ -52,6 +52,10 @@ internal sealed class TestApiServer : IAsyncDisposable
             ConnectAddress = "127.0.0.1:0",
         };
 
+    /// <summary>Starts the API.</summary>
+    /// <param name="status">
+    /// The initial published status; null simulates an agent that has not published one yet.
+    /// </param>
     /// <param name="clock">The clock of the API; null uses the system clock.</param>
     /// <param name="clientTimeout">How long a client may stall; null for the default.</param>
     public static async Task<TestApiServer> StartAsync(
@@ -128,7 +132,7 @@ internal sealed class TestApiServer : IAsyncDisposable
         return await ReadToEndAsync(socket);
     }
 
-    /// <summary>Sends an HTTP/1.0 request, which is the default of load balancers.</summary>
+    /// <summary>Sends a request with HTTP/1.0, the version that load balancers use by default.</summary>
     public Task<RawResponse> SendAsync(string method, string target) =>
         SendRawAsync($"{method} {target} HTTP/1.0\r\n\r\n");
 

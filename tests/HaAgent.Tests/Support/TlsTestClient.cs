@@ -16,7 +16,7 @@ internal sealed class TlsTestClient : IAsyncDisposable
 
     private TlsTestClient(Socket socket, SslStream stream) => (_socket, _stream) = (socket, stream);
 
-    // The handshake is complete.
+    // RemoteCertificate is not null, because the handshake is complete.
     public string ServerSerial => ((X509Certificate2)_stream.RemoteCertificate!).SerialNumber;
 
     public static async Task<TlsTestClient> ConnectAsync(TestApiServer api, X509Certificate2? certificate = null)
@@ -76,7 +76,7 @@ internal sealed class TlsTestClient : IAsyncDisposable
     public async Task<RawResponse> ReadToEndAsync() => RawResponse.Parse(await ReadTextAsync());
 
     /// <summary>
-    /// Reads until the received text ends with <paramref name="end"/>, for a connection that stays open.
+    /// Reads until the received text ends with <paramref name="end"/>. Use this method if the connection stays open.
     /// </summary>
     public async Task<string> ReadUntilAsync(string end)
     {

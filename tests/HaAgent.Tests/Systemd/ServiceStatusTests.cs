@@ -31,7 +31,8 @@ public sealed class ServiceStatusTests : IAsyncDisposable
     public async Task SendsReadyOnce_AndKeepaliveEveryCycle()
     {
         Assert.False(_status.FirstCycle.IsCompleted);
-        // Must be ignored, or an agent that refuses to start would count as started.
+        // A Ready from the .NET host before the first cycle must be ignored. Otherwise systemd would treat an agent
+        // that refuses to start as started.
         NotifyFromHost(ServiceState.Ready);
         _status.OnCycleCompleted("waiting", LoopWait);
         Assert.True(_status.FirstCycle.IsCompleted);

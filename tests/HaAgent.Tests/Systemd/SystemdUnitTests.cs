@@ -4,14 +4,17 @@ using HaAgent.Testing.Processes;
 
 namespace HaAgent.Tests.Systemd;
 
-/// <summary>Checks the shipped systemd unit, including with <c>systemd-analyze</c>.</summary>
+/// <summary>
+/// Checks the settings of the shipped systemd unit, and validates the unit with <c>systemd-analyze</c>.
+/// </summary>
 [System.Runtime.Versioning.UnsupportedOSPlatform("windows")]
 public class SystemdUnitTests
 {
     private const string DropIn = "before-systemd-253.conf";
 
     /// <summary>
-    /// An older systemd logs this for the unit's <c>Type=</c> line before it reads the drop-in that overrides the line.
+    /// systemd before version 253 logs this warning for the unit's <c>Type=</c> line, even if a drop-in overrides the
+    /// line.
     /// </summary>
     private const string UnknownTypeWarning = "Failed to parse service type, ignoring: notify-reload";
 
@@ -59,7 +62,8 @@ public class SystemdUnitTests
     }
 
     /// <summary>
-    /// Returns the warnings of <c>systemd-analyze verify</c> in an otherwise empty root, without their file locations.
+    /// Runs <c>systemd-analyze verify</c> on the unit in an otherwise empty root directory, and returns the warnings
+    /// without their file locations.
     /// </summary>
     private static async Task<IReadOnlyList<string>> VerifyUnitAsync(string? dropIn)
     {

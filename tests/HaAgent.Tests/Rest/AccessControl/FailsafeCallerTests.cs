@@ -109,8 +109,8 @@ public class FailsafeCallerTests
     }
 
     /// <summary>
-    /// Builds a replica for which the leader key and the member key of n2 have expired, so only the failsafe key lists
-    /// n2.
+    /// Builds the status of a replica whose leader is n2. The leader key and the member key of n2 have expired, so only
+    /// the failsafe key lists n2.
     /// </summary>
     private static NodeStatus Replica(string leaderHost) =>
         NodeStatusBuilder

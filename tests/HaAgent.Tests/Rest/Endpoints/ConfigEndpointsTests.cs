@@ -50,7 +50,7 @@ public class ConfigEndpointsTests
     }
 
     /// <summary>
-    /// The members would treat an empty document as data loss in the DCS, and restore the old settings.
+    /// The members would treat an empty document as data loss in the DCS, and would restore the old settings.
     /// </summary>
     [Fact]
     public async Task PatchKeepsDocumentNonEmpty_WhenLastSettingIsRemoved()

@@ -82,7 +82,7 @@ public class RestartEndpointsTests
     [Theory]
     [InlineData("{}", null, 0, false, null)]
     [InlineData("{\"role\":\"replica\"}", PostgresRole.Replica, 0, false, null)]
-    // Any value enables the filter.
+    // Any value of restart_pending, even false, enables that filter.
     [InlineData("{\"role\":\"standby_leader\",\"restart_pending\":false}", PostgresRole.StandbyLeader, 0, true, null)]
     [InlineData("{\"postgres_version\":\"16.4\"}", null, 160004, false, null)]
     [InlineData("{\"postgres_version\":\"9.6.24\",\"timeout\":\"1min\"}", null, 90624, false, 60)]

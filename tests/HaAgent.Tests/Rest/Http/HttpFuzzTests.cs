@@ -113,7 +113,7 @@ public class HttpFuzzTests
             $"{route}{suffix}{version}\r\nHost: a\r\n{string.Concat(headers.Select(line => line + "\r\n"))}\r\n{body}"
     );
 
-    /// <summary>Up to three pipelined requests. A quarter of the inputs is truncated.</summary>
+    /// <summary>Generates up to three pipelined requests. A quarter of the inputs are truncated.</summary>
     private static readonly Gen<string> Input = Gen.Select(
         Request.Array[1, 3].Select(requests => string.Concat(requests)),
         Gen.Int[0, 400],
@@ -144,7 +144,10 @@ public class HttpFuzzTests
     private static Gen<string> MostlyOneOf(params string[] values) =>
         Gen.Frequency((19, Gen.Int[0, values.Length - 1].Select(index => values[index])), (1, Bytes));
 
-    /// <summary>Sends the input and FIN, and reads until the server closes. Throws if the server hangs.</summary>
+    /// <summary>
+    /// Sends the input, half-closes the socket, and returns everything that the server sends before it closes the
+    /// connection. Throws if the server hangs.
+    /// </summary>
     private static string Exchange(int port, string input)
     {
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);

@@ -11,7 +11,10 @@ using HttpListener = HaAgent.Rest.Http.HttpListener;
 
 namespace HaAgent.Tests.Rest.Http;
 
-/// <summary>Tests the listener with request handlers that the test controls.</summary>
+/// <summary>
+/// Tests the listener with request handlers that the test controls. An "action" is a request that changes state, such
+/// as a POST.
+/// </summary>
 public sealed class HttpListenerTests : IDisposable
 {
     private const string Action = "POST /wait HTTP/1.0\r\n\r\n";

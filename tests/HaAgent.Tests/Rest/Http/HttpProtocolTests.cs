@@ -28,7 +28,8 @@ public class HttpProtocolTests
     }
 
     /// <summary>
-    /// Kestrel would reject all of these, and a rejected health check removes a healthy primary from the load balancer.
+    /// Kestrel would reject all of these requests, but the API must accept them. A rejected health check would remove a
+    /// healthy primary from the load balancer.
     /// </summary>
     [Theory]
     [InlineData("GET /primary HTTP/1.1\r\n", 200)]
@@ -77,7 +78,9 @@ public class HttpProtocolTests
         Assert.Equal(3, (responses.StatusLine + responses.Body).Split("HTTP/1.1 200 OK").Length - 1);
     }
 
-    /// <summary>Tools that read a request from standard input close their sending side after it.</summary>
+    /// <summary>
+    /// Tools that read a request from standard input half-close the connection after sending the request.
+    /// </summary>
     [Fact]
     public async Task Responds_WhenClientHasHalfClosed()
     {

@@ -44,7 +44,7 @@ public class SlowClientTests
             Assert.Equal("HTTP/1.0 200 OK\r\n\r\n", response);
         }
 
-        // The oldest connections were evicted at the per-address limit.
+        // Not all connections remain, because the per-address limit evicts the oldest ones.
         Assert.True(api.Api.ConnectionCount >= 400, $"only {api.Api.ConnectionCount} connections are open");
         await Task.WhenAll(responses);
         latencies.Sort();

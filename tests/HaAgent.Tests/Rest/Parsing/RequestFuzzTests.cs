@@ -15,7 +15,9 @@ using HaAgent.Tests.Support;
 
 namespace HaAgent.Tests.Rest.Parsing;
 
-/// <summary>A request that is accepted must yield a record that every member can read and act on.</summary>
+/// <summary>
+/// Tests generated REST requests. An accepted request must produce a DCS record that every member can read and act on.
+/// </summary>
 public class RequestFuzzTests
 {
     private static readonly DateTimeOffset Now = new(2026, 11, 21, 3, 0, 0, TimeSpan.Zero);

@@ -6,6 +6,7 @@ using HaAgent.Tests.Support;
 
 namespace HaAgent.Tests.Rest.PeerClient;
 
+/// <summary>Tests how the <c>cluster_timeline</c> field of <c>GET /patroni</c> is published and parsed.</summary>
 public sealed class ClusterTimelineTests
 {
     [Theory]

@@ -115,7 +115,10 @@ public class PeerStatusTests
         }
     }
 
-    /// <summary>If the socket is reset very early, HttpClient throws a SocketException that is not wrapped.</summary>
+    /// <summary>
+    /// If the connection is reset very early, HttpClient throws a bare SocketException instead of an
+    /// HttpRequestException.
+    /// </summary>
     [Fact]
     public async Task TreatsPeerAsUnreachable_WhenItResetsConnections()
     {
@@ -287,7 +290,7 @@ public class PeerStatusTests
     private static ulong ReadLocation(RawResponse answer) =>
         JsonDocument.Parse(answer.Body).RootElement.GetProperty("xlog").GetProperty("location").GetUInt64();
 
-    /// <summary>Records the requested timeouts, which unlike elapsed times do not depend on machine load.</summary>
+    /// <summary>Records the requested timeouts. Unlike elapsed times, they do not depend on machine load.</summary>
     private sealed class TimerRecordingClock : TimeProvider
     {
         public ConcurrentQueue<TimeSpan> DueTimes { get; } = [];

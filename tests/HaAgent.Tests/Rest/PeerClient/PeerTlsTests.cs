@@ -58,7 +58,8 @@ public sealed class PeerTlsTests : IDisposable
     }
 
     /// <summary>
-    /// During an election the error would come too late, because a replica that lacks commits may be promoted.
+    /// A TLS problem must be reported before an election. A member that cannot be queried during an election may lose
+    /// to a replica that lacks commits.
     /// </summary>
     [Fact]
     public async Task ChecksTlsInAdvance_AndLogsFailures()
@@ -116,7 +117,8 @@ public sealed class PeerTlsTests : IDisposable
     }
 
     /// <summary>
-    /// A certificate can name a URL for its issuer. Downloading from it would delay the response beyond the timeout.
+    /// A certificate can contain a URL for its issuer's certificate. A download from that URL could delay the response
+    /// beyond the timeout.
     /// </summary>
     [Fact]
     public async Task DoesNotDownloadIssuerCertificates()

@@ -5,7 +5,10 @@ using HaAgent.Tests.Support;
 
 namespace HaAgent.Tests.Rest.Status;
 
-/// <summary>Checks the status codes that load balancers route by, for every node situation and endpoint.</summary>
+/// <summary>
+/// Checks the status code of every health check endpoint in every node situation. Load balancers use these codes for
+/// routing.
+/// </summary>
 public class HealthCheckTests
 {
     private static readonly string[] Columns =
@@ -24,7 +27,7 @@ public class HealthCheckTests
         "/readiness",
     ];
 
-    // Codes has one character per entry of Columns: + means 200, and . means 503.
+    // The Codes string has one character per entry of Columns: "+" means 200, and "." means 503.
     private static readonly (
         string Situation,
         string Codes,

@@ -242,7 +242,7 @@ public class StatusDocumentsTests
             (await api.SendAsync("GET", "/patroni")).Body,
             StringComparison.Ordinal
         );
-        // The failsafe list must outlast long outages.
+        // The failsafe member list must stay available during a long outage.
         Assert.Equal(200, (await api.SendAsync("GET", "/failsafe")).Code);
     }
 

@@ -56,7 +56,8 @@ public sealed class RestTlsTests : IDisposable
     }
 
     /// <summary>
-    /// A response without a length ends with the connection, and OpenSSL treats it as truncated without close_notify.
+    /// A response without Content-Length ends when the connection closes. OpenSSL treats such a response as truncated
+    /// unless the server sends close_notify.
     /// </summary>
     [Fact]
     public async Task SendsCloseNotify()
@@ -164,7 +165,8 @@ public sealed class RestTlsTests : IDisposable
     }
 
     /// <summary>
-    /// An invalid record makes OpenSSL throw a non-public exception, and sending close_notify throws another.
+    /// An invalid TLS record causes an exception of a non-public type, and the attempt to send close_notify causes a
+    /// second one. Neither exception may leak the connection.
     /// </summary>
     [Fact]
     public async Task ReleasesConnection_WhenClientSendsInvalidRecord()
@@ -189,7 +191,8 @@ public sealed class RestTlsTests : IDisposable
     }
 
     /// <summary>
-    /// The reload removes the password and the new TLS settings fail. The API must not end up unprotected.
+    /// A reload replaces the password with client certificates, but the new TLS settings are unusable. The API must not
+    /// end up unprotected.
     /// </summary>
     [Fact]
     public async Task KeepsPassword_WhenSwitchToClientCertificatesFails()
@@ -204,7 +207,7 @@ public sealed class RestTlsTests : IDisposable
         await api.Api.ApplyAsync(Options(ClientVerification.Required), TestToken);
         Assert.Equal(401, (await api.SendAsync("POST", "/reload")).Code);
 
-        // The same applies if the server certificate is removed while verify_client stays set.
+        // The API must also stay protected if a reload removes the server certificate while verify_client stays set.
         await File.WriteAllTextAsync(_files.ServerKey, key, TestToken);
         await api.Api.ApplyAsync(Options(ClientVerification.Required), TestToken);
         await api.Api.ApplyAsync(
