@@ -43,7 +43,7 @@ public sealed class CallbackQueueTests : IDisposable
         Enqueue(CallbackKind.OnReload, PostgresRole.Replica, _scripts.BlockingCommand("reload"));
         await _scripts.WaitForLineAsync("reload begins");
         Enqueue(CallbackKind.OnRoleChange, PostgresRole.Primary, _scripts.BlockingCommand("change"));
-        await _scripts.WaitForLineAsync("change begins"); // It runs concurrently with on_reload.
+        await _scripts.WaitForLineAsync("change begins"); // Runs concurrently with on_reload.
 
         Enqueue(CallbackKind.OnReload, PostgresRole.Primary, _scripts.WriteLineCommand("second reload"));
         Enqueue(CallbackKind.OnStart, PostgresRole.Primary, _scripts.WriteLineCommand("start"));
