@@ -18,49 +18,64 @@ internal static class BuildCommandLine
         return new Command("build.sh", "Builds, tests and demonstrates HaAgent. See CONTRIBUTING.md.")
         {
             new HelpOption(),
-            Demo(programs),
-            Test(tiers),
-            Verb("check", "Before a commit: check the format, build, run unit tests and a short simulation.")
-                .Runs(_ => tiers.CheckAsync()),
-            Filtered("integration", "Test the etcd and PostgreSQL clients on real servers.", suites.IntegrationAsync),
-            Filtered("e2e", "Run the end-to-end tests on real clusters.", suites.EndToEndAsync),
-            Filtered("etcd", "Test the etcd client with the etcd of Debian unstable.", suites.NewestEtcdAsync),
-            Postgres(suites),
-            Soak(suites),
-            WithArguments("mutants", "Check that the simulator detects all mutants, or the named ones.", "name")
-                .Runs(result => suites.MutantsAsync(Values(result, "name"))),
-            WithArguments("sim", "Simulate random histories (\"sim 2000\"), or replay one (\"sim --seed 42\").")
-                .Runs(result => programs.SimulateAsync(Values(result, "arguments"))),
-            Bench(programs),
-            Verb("coverage", "Write an HTML coverage report to artifacts/coverage.")
-                .Runs(_ => CoverageReport.WriteAsync(cancellation)),
-            Verb("publish", "Compile the native programs into artifacts/publish.")
-                .Runs(_ => NativePrograms.PublishAsync(idlePriority: false, cancellation)),
-            Verb("decisions", "Regenerate docs/decisions.md.").Runs(_ => suites.WriteDecisionsAsync()),
-            Verb("man", "Regenerate packaging/man/haagentctl.1.").Runs(_ => suites.WriteManualPageAsync()),
-            Verb("format", "Format all C# files.").Runs(_ => Lint.FormatAsync(cancellation)),
-            Verb("clean", "Remove all build output."), // implemented in build.sh
+            CreateDemoVerb(programs),
+            CreateTestVerb(tiers),
+            CreateVerb("check", "Before a commit: check the format, build, run unit tests and a short simulation.")
+                .WithAction(_ => tiers.CheckAsync()),
+            CreateFilteredVerb(
+                "integration",
+                "Test the etcd and PostgreSQL clients on real servers.",
+                suites.IntegrationAsync
+            ),
+            CreateFilteredVerb("e2e", "Run the end-to-end tests on real clusters.", suites.EndToEndAsync),
+            CreateFilteredVerb(
+                "etcd",
+                "Test the etcd client with the etcd of Debian unstable.",
+                suites.NewestEtcdAsync
+            ),
+            CreatePostgresVerb(suites),
+            CreateSoakVerb(suites),
+            CreateVerbWithArguments(
+                    "mutants",
+                    "Check that the simulator detects all mutants, or the named ones.",
+                    "name"
+                )
+                .WithAction(result => suites.MutantsAsync(GetValues(result, "name"))),
+            CreateVerbWithArguments(
+                    "sim",
+                    "Simulate random histories (\"sim 2000\"), or replay one (\"sim --seed 42\")."
+                )
+                .WithAction(result => programs.SimulateAsync(GetValues(result, "arguments"))),
+            CreateBenchVerb(programs),
+            CreateVerb("coverage", "Write an HTML coverage report to artifacts/coverage.")
+                .WithAction(_ => CoverageReport.WriteAsync(cancellation)),
+            CreateVerb("publish", "Compile the native programs into artifacts/publish.")
+                .WithAction(_ => NativePrograms.PublishAsync(idlePriority: false, cancellation)),
+            CreateVerb("decisions", "Regenerate docs/decisions.md.").WithAction(_ => suites.WriteDecisionsAsync()),
+            CreateVerb("man", "Regenerate packaging/man/haagentctl.1.").WithAction(_ => suites.WriteManualPageAsync()),
+            CreateVerb("format", "Format all C# files.").WithAction(_ => Lint.FormatAsync(cancellation)),
+            CreateVerb("clean", "Remove all build output."), // implemented in build.sh
         };
     }
 
-    private static Command Demo(ProgramVerbs programs)
+    private static Command CreateDemoVerb(ProgramVerbs programs)
     {
         var failover = new Option<bool>("--failover")
         {
             Description = "Kill the primary while a client writes, verify the acknowledged rows, and exit.",
         };
-        return Verb("demo", "Run three nodes with etcd and HAProxy on this machine until Ctrl-C.", failover)
-            .Runs(result => programs.DemoAsync(result.GetValue(failover)));
+        return CreateVerb("demo", "Run three nodes with etcd and HAProxy on this machine until Ctrl-C.", failover)
+            .WithAction(result => programs.DemoAsync(result.GetValue(failover)));
     }
 
-    private static Command Test(TierVerbs tiers)
+    private static Command CreateTestVerb(TierVerbs tiers)
     {
         var all = new Option<bool>("--all") { Description = "Run every test and mutant (at most 45 minutes)." };
-        return Verb("test", "Run the quick tier of tests (at most 12 minutes), or all tests with --all.", all)
-            .Runs(result => result.GetValue(all) ? tiers.AllAsync() : tiers.QuickAsync());
+        return CreateVerb("test", "Run the quick tier of tests (at most 12 minutes), or all tests with --all.", all)
+            .WithAction(result => result.GetValue(all) ? tiers.AllAsync() : tiers.QuickAsync());
     }
 
-    private static Command Filtered(string name, string description, Func<TestSelection, Task<int>> run)
+    private static Command CreateFilteredVerb(string name, string description, Func<TestSelection, Task<int>> run)
     {
         var only = new Option<string[]>("--only")
         {
@@ -73,35 +88,45 @@ internal static class BuildCommandLine
             DefaultValueFactory = _ => 1,
             HelpName = "count",
         };
-        return Verb(name, description, only, repeat)
-            .Runs(result => run(new TestSelection(result.GetValue(only) ?? [], result.GetValue(repeat))));
+        return CreateVerb(name, description, only, repeat)
+            .WithAction(result => run(new TestSelection(result.GetValue(only) ?? [], result.GetValue(repeat))));
     }
 
-    private static Command Postgres(SuiteVerbs suites)
+    private static Command CreatePostgresVerb(SuiteVerbs suites)
     {
         var majors = new Argument<int[]>("major") { Description = "The default is every supported version." };
         majors.AcceptOnlyFromAmong([.. PostgresVersions.Supported.Select(major => $"{major}")]);
-        var command = Verb("postgres", "Test with other PostgreSQL versions. micromamba downloads missing ones.");
+        var command = CreateVerb("postgres", "Test with other PostgreSQL versions. micromamba downloads missing ones.");
         command.Add(majors);
-        return command.Runs(result => suites.PostgresAsync(result.GetValue(majors) ?? []));
+        return command.WithAction(result => suites.PostgresAsync(result.GetValue(majors) ?? []));
     }
 
-    private static Command Soak(SuiteVerbs suites)
+    private static Command CreateSoakVerb(SuiteVerbs suites)
     {
-        var soak = Verb("soak", "Run a long measurement on real clusters. The default is \"renewals\".")
-            .Runs(_ => suites.SoakAsync(SoakSuites.Renewals));
-        soak.Add(Fixed("renewals", "Lease renewals on an overloaded agent (10 minutes).", SoakSuites.Renewals));
-        soak.Add(Fixed("guard", "Fencing of frozen and killed agents (90 minutes).", SoakSuites.Guard));
-        soak.Add(Seeded("faults", "Leader faults with synchronous replication. Needs root.", SoakSuites.Faults));
-        soak.Add(Seeded("rejoins", "The time for a failed leader to rejoin. Needs root.", SoakSuites.Rejoins));
-        soak.Add(Fixed("copies", "Creation of a 5 GB replica. Needs 25 GB in /tmp.", SoakSuites.ReplicaCreation));
-        soak.Add(Fixed("switchovers", "Write interruption in each replication mode.", SoakSuites.Switchovers));
+        var soak = CreateVerb("soak", "Run a long measurement on real clusters. The default is \"renewals\".")
+            .WithAction(_ => suites.SoakAsync(SoakSuites.Renewals));
+        soak.Add(
+            CreateFixedVerb("renewals", "Lease renewals on an overloaded agent (10 minutes).", SoakSuites.Renewals)
+        );
+        soak.Add(CreateFixedVerb("guard", "Fencing of frozen and killed agents (90 minutes).", SoakSuites.Guard));
+        soak.Add(
+            CreateSeededVerb("faults", "Leader faults with synchronous replication. Needs root.", SoakSuites.Faults)
+        );
+        soak.Add(
+            CreateSeededVerb("rejoins", "The time for a failed leader to rejoin. Needs root.", SoakSuites.Rejoins)
+        );
+        soak.Add(
+            CreateFixedVerb("copies", "Creation of a 5 GB replica. Needs 25 GB in /tmp.", SoakSuites.ReplicaCreation)
+        );
+        soak.Add(
+            CreateFixedVerb("switchovers", "Write interruption in each replication mode.", SoakSuites.Switchovers)
+        );
         return soak;
 
-        Command Fixed(string name, string description, TestSuite suite) =>
-            Verb(name, description).Runs(_ => suites.SoakAsync(suite));
+        Command CreateFixedVerb(string name, string description, TestSuite suite) =>
+            CreateVerb(name, description).WithAction(_ => suites.SoakAsync(suite));
 
-        Command Seeded(string name, string description, Func<int, int, TestSuite> suite)
+        Command CreateSeededVerb(string name, string description, Func<int, int, TestSuite> suite)
         {
             var count = new Argument<int>("count")
             {
@@ -109,18 +134,18 @@ internal static class BuildCommandLine
                 DefaultValueFactory = _ => 20,
             };
             var seed = new Argument<int?>("seed") { Description = "The default is random.", Arity = new(0, 1) };
-            var command = Verb(name, description);
+            var command = CreateVerb(name, description);
             command.Add(count);
             command.Add(seed);
-            return command.Runs(result =>
+            return command.WithAction(result =>
                 suites.SoakAsync(suite(result.GetValue(count), result.GetValue(seed) ?? Random.Shared.Next(32768)))
             );
         }
     }
 
-    private static Command Bench(ProgramVerbs programs)
+    private static Command CreateBenchVerb(ProgramVerbs programs)
     {
-        var footprint = WithArguments(
+        var footprint = CreateVerbWithArguments(
             "footprint",
             """
             Compare the resource use of an idle cluster with that of Patroni.
@@ -129,35 +154,35 @@ internal static class BuildCommandLine
               --bin DIR    measure the programs in DIR instead of artifacts/publish
             """
         );
-        footprint.Runs(result => programs.BenchAsync(Values(result, "arguments")));
-        var bench = Verb("bench", "Run a benchmark.");
+        footprint.WithAction(result => programs.BenchAsync(GetValues(result, "arguments")));
+        var bench = CreateVerb("bench", "Run a benchmark.");
         bench.Add(footprint);
         return bench;
     }
 
-    private static Command WithArguments(string name, string description, string argument = "arguments")
+    private static Command CreateVerbWithArguments(string name, string description, string argument = "arguments")
     {
-        var command = Verb(name, description);
+        var command = CreateVerb(name, description);
         command.Add(new Argument<string[]>(argument));
         return command;
     }
 
-    private static string[] Values(ParseResult result, string argument) => result.GetValue<string[]>(argument) ?? [];
+    private static string[] GetValues(ParseResult result, string argument) => result.GetValue<string[]>(argument) ?? [];
 
-    private static Command Verb(string name, string description, params Option[] options)
+    private static Command CreateVerb(string name, string description, params Option[] options)
     {
         var command = new Command(name, description);
         Array.ForEach(options, command.Add);
         return command;
     }
 
-    private static Command Runs(this Command command, Func<ParseResult, Task<int>> action)
+    private static Command WithAction(this Command command, Func<ParseResult, Task<int>> action)
     {
         command.SetAction(action);
         return command;
     }
 
-    private static Command Runs(this Command command, Func<ParseResult, Task> action)
+    private static Command WithAction(this Command command, Func<ParseResult, Task> action)
     {
         command.SetAction(action);
         return command;

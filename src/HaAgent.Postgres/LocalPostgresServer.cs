@@ -44,7 +44,7 @@ public sealed class LocalPostgresServer : IPostgresServer
 
     private readonly ServerContext _context;
     private readonly ParameterCatalogCache _catalogs;
-    private readonly ServerMonitor _observer;
+    private readonly ServerMonitor _monitor;
     private readonly PostmasterStarter _starter;
     private readonly ConfigurationApplier _applier;
     private readonly SyncStandbyNamesUpdater _syncStandbyNames;
@@ -63,11 +63,11 @@ public sealed class LocalPostgresServer : IPostgresServer
     {
         _context = context;
         _catalogs = new ParameterCatalogCache(context.Binary, context.DataDirectory);
-        _observer = new ServerMonitor(context);
+        _monitor = new ServerMonitor(context);
         var planner = new FilePlanner(context);
-        _starter = new PostmasterStarter(context, _observer, _catalogs, planner);
+        _starter = new PostmasterStarter(context, _monitor, _catalogs, planner);
         _applier = new ConfigurationApplier(context, _catalogs, planner);
-        _syncStandbyNames = new SyncStandbyNamesUpdater(context, _observer);
+        _syncStandbyNames = new SyncStandbyNamesUpdater(context, _monitor);
         _waiter = new ServerWaiter(context);
         _commands = new ServerCommands(context);
         _directoryManager = new DataDirectoryManager(context);
@@ -147,7 +147,7 @@ public sealed class LocalPostgresServer : IPostgresServer
         }
 
         await server._catalogs.LoadAsync();
-        await server._observer.PollAsync();
+        await server._monitor.PollAsync();
         return server;
     }
 
@@ -158,15 +158,15 @@ public sealed class LocalPostgresServer : IPostgresServer
     public void Configure(PostgresOptions options, JsonObject dynamicConfig) =>
         _context.Configure(options, dynamicConfig);
 
-    public void RequestProbe() => _observer.RequestPoll();
+    public void RequestProbe() => _monitor.RequestPoll();
 
     public Task<PostgresReading> ProbeAsync(Instant deadline, CancellationToken cancellationToken) =>
-        _observer.ProbeAsync(deadline, cancellationToken);
+        _monitor.ProbeAsync(deadline, cancellationToken);
 
     public Task<StepResult> InitializeAsync(CancellationToken cancellationToken) =>
         RunJobAsync(() => _bootstrapper.InitializeAsync(cancellationToken));
 
-    public Task<StepResult> FinishInitializeAsync(CancellationToken cancellationToken) =>
+    public Task<StepResult> CompleteBootstrapAsync(CancellationToken cancellationToken) =>
         RunJobAsync(() => _bootstrapper.FinishInitializeAsync(cancellationToken));
 
     public Task<StartResult> StartAsync(
@@ -238,13 +238,13 @@ public sealed class LocalPostgresServer : IPostgresServer
                     Source = await _remotePrimary.FindAsync(source, cancellationToken),
                 }
                 : plan;
-            return await _replicaCreator.CloneAsync(resolved, cancellationToken);
+            return await _replicaCreator.CreateAsync(resolved, cancellationToken);
         });
 
     public Task<DivergenceFacts> CollectDivergenceFactsAsync(Upstream leader, CancellationToken cancellationToken) =>
         Task.Run(
             async () =>
-                await _divergenceInspector.CompareAsync(
+                await _divergenceInspector.CollectFactsAsync(
                     await _remotePrimary.FindAsync(leader, cancellationToken),
                     cancellationToken
                 ),
@@ -253,7 +253,7 @@ public sealed class LocalPostgresServer : IPostgresServer
 
     public Task<SourceSurvey> SurveySourceAsync(Upstream source, CancellationToken cancellationToken) =>
         Task.Run(
-            () => new SourceSurveyor(_context, _observer).SurveyAsync(source, cancellationToken),
+            () => new SourceSurveyor(_context, _monitor).SurveyAsync(source, cancellationToken),
             CancellationToken.None
         );
 
@@ -327,7 +327,7 @@ public sealed class LocalPostgresServer : IPostgresServer
     public async ValueTask DisposeAsync()
     {
         _divergedWal.Dispose();
-        await _observer.DisposeAsync().ConfigureAwait(false);
+        await _monitor.DisposeAsync().ConfigureAwait(false);
         _context.Dispose();
     }
 
@@ -338,7 +338,7 @@ public sealed class LocalPostgresServer : IPostgresServer
     private async Task<T> RunJobAndPollAsync<T>(Func<Task<T>> job)
     {
         var result = await RunJobAsync(job).ConfigureAwait(false);
-        await _observer.PollAsync().ConfigureAwait(false);
+        await _monitor.PollAsync().ConfigureAwait(false);
         return result;
     }
 
@@ -351,7 +351,7 @@ public sealed class LocalPostgresServer : IPostgresServer
         }
         finally
         {
-            _observer.RequestFreshPoll();
+            _monitor.RequestFreshPoll();
         }
     }
 }

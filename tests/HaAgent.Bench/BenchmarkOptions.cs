@@ -30,7 +30,7 @@ internal sealed record BenchmarkOptions(bool SkipPatroni, TimeSpan IdleTime, str
             {
                 IdleTime = TimeSpan.FromMinutes(minutes),
             },
-            ["--bin", var directory, .. var rest] when Parse(rest) is { } others && HasPrograms(directory) =>
+            ["--bin", var directory, .. var rest] when Parse(rest) is { } others && HasExecutables(directory) =>
                 others with
                 {
                     BinDirectory = Path.GetFullPath(directory),
@@ -38,6 +38,6 @@ internal sealed record BenchmarkOptions(bool SkipPatroni, TimeSpan IdleTime, str
             _ => null,
         };
 
-    private static bool HasPrograms(string directory) =>
+    private static bool HasExecutables(string directory) =>
         File.Exists(Path.Combine(directory, "haagent")) && File.Exists(Path.Combine(directory, "haagentctl"));
 }

@@ -39,7 +39,7 @@ internal sealed partial class EtcdCallCounts
         );
     }
 
-    public EtcdCallCounts Since(EtcdCallCounts before) =>
+    public EtcdCallCounts Subtract(EtcdCallCounts before) =>
         new(
             _byMethod.ToDictionary(
                 method => method.Key,

@@ -93,12 +93,12 @@ internal sealed class FootprintBenchmark(IReadOnlyList<BenchmarkCluster> cluster
         }
     }
 
-    private static BenchmarkResult MeasureSize(string program)
+    private static BenchmarkResult MeasureSize(string executable)
     {
         const double Mebibyte = 1 << 20;
         return new BenchmarkResult(
-            $"Size of {Path.GetFileName(program)}",
-            AgentBinaries.GetProgramFiles(program).Sum(file => new FileInfo(file).Length) / Mebibyte,
+            $"Size of {Path.GetFileName(executable)}",
+            AgentBinaries.GetProgramFiles(executable).Sum(file => new FileInfo(file).Length) / Mebibyte,
             "0.0 MB"
         );
     }

@@ -26,7 +26,7 @@ internal sealed class IdlePeriod
     {
         var now = _before.Keys.ToDictionary(pid => pid, ProcessUsage.Read);
         var duration = Clock.GetElapsedTime(_started);
-        var calls = (await _cluster.ReadEtcdCallsAsync()).Since(_callsBefore);
+        var calls = (await _cluster.ReadEtcdCallsAsync()).Subtract(_callsBefore);
         var leader = BenchmarkCluster.GetAgentPids(_cluster.Leader);
         var guard = leader.Skip(1).ToArray();
         _cluster.Results.AddRange([

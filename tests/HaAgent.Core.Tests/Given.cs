@@ -41,15 +41,15 @@ internal sealed class Given
         NodeName candidate,
         Lsn finalLsn,
         Timeline timeline,
-        Instant downAt,
+        Instant shutDownAt,
         bool released,
         bool forShutdown,
-        ImmutableArray<NodeName> streamed
+        ImmutableArray<NodeName> streamingMembers
     ) =>
         new Switchover(candidate, forShutdown)
             .WithStep(released ? SwitchoverStep.Released : SwitchoverStep.Confirming)
-            .WithShutdown(downAt, finalLsn, timeline)
-            .WithStreamingMembers(streamed);
+            .WithShutdown(shutDownAt, finalLsn, timeline)
+            .WithStreamingMembers(streamingMembers);
 
     /// <summary>Starts with a primary that holds the lock and has just renewed its lease.</summary>
     public static Given Primary(string self = "a") =>
@@ -159,7 +159,7 @@ internal sealed class Given
                     },
                 },
                 State = view.State.With(
-                    new() { RoleEstablished = true, LocalRole = inRecovery ? LocalRole.Replica : LocalRole.Primary }
+                    new() { HasResponded = true, LocalRole = inRecovery ? LocalRole.Replica : LocalRole.Primary }
                 ),
             }
         );
@@ -176,7 +176,12 @@ internal sealed class Given
         );
 
     public Given NotResponding() =>
-        With(view => view with { Postgres = view.Postgres with { Sql = new SqlReading.Unknown("no response in time") } });
+        With(view =>
+            view with
+            {
+                Postgres = view.Postgres with { Sql = new SqlReading.Unknown("no response in time") },
+            }
+        );
 
     public Given StartingUp() =>
         With(view => view with { Postgres = view.Postgres with { Sql = new SqlReading.Rejecting(view.At) } });
@@ -314,8 +319,8 @@ internal sealed class Given
     public Given WithLeaderLost(bool? byExpiry = true, bool early = false, string leader = "a") =>
         WithoutLeader().WithState(s => s.With(new() { Loss = new(Now, new(leader), byExpiry, early) }));
 
-    public Given WithJob(JobSpec spec, PermissionKind? permit = null) =>
-        With(view => view with { Job = new(1, spec, view.At, "", permit, false) });
+    public Given WithJob(JobSpec spec, PermissionKind? permission = null) =>
+        With(view => view with { Job = new(1, spec, view.At, "", permission, false) });
 
     public Given WithRestRequest(OperatorRequest request) =>
         With(view => view with { Requests = [new RequestView(1, request, view.At, false)] });

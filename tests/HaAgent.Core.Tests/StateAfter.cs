@@ -12,16 +12,16 @@ namespace HaAgent.Core.Tests;
 /// <summary>Shortcuts that apply one event and return the resulting <see cref="NodeState"/>.</summary>
 internal static class StateAfter
 {
-    public static NodeState Readings(NodeView view) => view.State.After(new Observed(view));
+    public static NodeState Readings(NodeView view) => view.State.Apply(new Observed(view));
 
     public static NodeState Adoption(NodeView view, Instant? deadline) =>
-        view.State.After(new ServerAdopted(view, deadline));
+        view.State.Apply(new ServerAdopted(view, deadline));
 
     public static NodeState WakeUp(NodeState state, Instant at) =>
-        state.After(new LoopWoken(at, IsShutdownRequested: false, IsNameTaken: false));
+        state.Apply(new LoopWoken(at, IsShutdownRequested: false, IsNameTaken: false));
 
     public static NodeState Job(NodeState state, HaSettings settings, JobSpec job, JobResult result, Instant at) =>
-        state.After(new JobEnded(job, result, settings, at));
+        state.Apply(new JobEnded(job, result, settings, at));
 
     public static NodeState Job(NodeState state, JobSpec job, JobResult result) =>
         Job(state, HaSettings.Default, job, result, Given.Now);
@@ -32,13 +32,13 @@ internal static class StateAfter
         DcsRequest request,
         LeaseResult result,
         Instant at
-    ) => state.After(new LeaseRequestCompleted(request, result, settings.Timing, at));
+    ) => state.Apply(new LeaseRequestCompleted(request, result, settings.Timing, at));
 
     public static NodeState PeerResponse(NodeState state, PeerReading reading) =>
-        state.After(new PeerResponded(reading));
+        state.Apply(new PeerResponded(reading));
 
     public static NodeState RestartStarted(NodeView view, long requestId, TimeSpan? timeout) =>
-        view.State.After(new OperationStarted(Operations.Restart.Create(view, requestId, timeout)));
+        view.State.Apply(new OperationStarted(Operations.Restart.Create(view, requestId, timeout)));
 
     /// <summary>Returns the request ID and the outcome of the last finished restart.</summary>
     public static (long RequestId, RestartOutcome? Outcome) GetLastRestart(this NodeState state) =>

@@ -55,13 +55,13 @@ internal sealed class StateOverrides
     {
         set => Set(nameof(NodeState.Data), nameof(DataEvidence.Record), value);
     }
-    public WalPosition? BehindAt
+    public WalPosition? WalEndIfBehind
     {
-        set => Set(nameof(NodeState.Data), nameof(DataEvidence.BehindAt), value);
+        set => Set(nameof(NodeState.Data), nameof(DataEvidence.WalEndIfBehind), value);
     }
-    public WalStandstill? Standstill
+    public LastWalChange? LastWalChange
     {
-        set => Set(nameof(NodeState.Standstill), value);
+        set => Set(nameof(NodeState.LastWalChange), value);
     }
     public long LeaseId
     {
@@ -91,11 +91,11 @@ internal sealed class StateOverrides
     {
         set => Set(nameof(NodeState.Server), nameof(ServerState.LastPostmaster), value);
     }
-    public bool DirectoryReplaced
+    public bool IsDirectoryReplaced
     {
         set => Set(nameof(NodeState.Server), nameof(ServerState.IsDirectoryReplaced), value);
     }
-    public bool PromoteIssued
+    public bool IsPromotionIssued
     {
         set => Set(nameof(NodeState.Server), nameof(ServerState.IsPromotionIssued), value);
     }
@@ -111,9 +111,9 @@ internal sealed class StateOverrides
     {
         set => Set(nameof(NodeState.Server), nameof(ServerState.WasFencedDuringDcsOutage), value);
     }
-    public bool StoppedByAgent
+    public bool IsStopExpected
     {
-        set => Set(nameof(NodeState.Server), nameof(ServerState.WasStoppedByAgent), value);
+        set => Set(nameof(NodeState.Server), nameof(ServerState.IsStopExpected), value);
     }
     public Operation? Operation
     {
@@ -195,9 +195,9 @@ internal sealed class StateOverrides
     {
         set => Set(nameof(NodeState.Server), nameof(ServerState.CreationBackoff), value);
     }
-    public bool RoleEstablished
+    public bool HasResponded
     {
-        set => Set(nameof(NodeState.Server), nameof(ServerState.HasAnswered), value);
+        set => Set(nameof(NodeState.Server), nameof(ServerState.HasResponded), value);
     }
     public bool HasJoined
     {
@@ -219,9 +219,9 @@ internal sealed class StateOverrides
     {
         set => Set(nameof(NodeState.HasAbandonedBootstrap), value);
     }
-    public DcsVersion AttemptedRequest
+    public DcsVersion AttemptedRequestVersion
     {
-        set => Set(nameof(NodeState.AttemptedRequest), value);
+        set => Set(nameof(NodeState.AttemptedRequestVersion), value);
     }
     public DcsVersion ConnectionsOpenedFor
     {
@@ -235,9 +235,9 @@ internal sealed class StateOverrides
     {
         set => Set(nameof(NodeState.ScheduledRestart), value);
     }
-    public Upstream? FormerRemote
+    public Upstream? FormerRemotePrimary
     {
-        set => Set(nameof(NodeState.FormerRemote), value);
+        set => Set(nameof(NodeState.FormerRemotePrimary), value);
     }
     public bool WasPaused
     {
@@ -247,9 +247,9 @@ internal sealed class StateOverrides
     {
         set => Set(nameof(NodeState.Housekeeping), nameof(HousekeepingState.Checkpoint), value);
     }
-    public WalMovement? Wal
+    public WalProgressSample? WalProgress
     {
-        set => Set(nameof(NodeState.Wal), value);
+        set => Set(nameof(NodeState.WalProgress), value);
     }
     public Instant? StopPlannedSince
     {
@@ -273,7 +273,7 @@ internal sealed class StateOverrides
     }
     public DcsRequest PendingDcsRequest
     {
-        set => Set(nameof(NodeState.Leadership), nameof(LeadershipState.Pending), value);
+        set => Set(nameof(NodeState.Leadership), nameof(LeadershipState.PendingDcsRequest), value);
     }
     public ImmutableArray<string> SlotsToCopy
     {
@@ -287,17 +287,17 @@ internal sealed class StateOverrides
     {
         set => Set(nameof(NodeState.Server), nameof(ServerState.PendingRestart), value);
     }
-    public AppliedConfiguration? Applied
+    public AppliedConfiguration? AppliedConfiguration
     {
-        set => Set(nameof(NodeState.Server), nameof(ServerState.Applied), value);
+        set => Set(nameof(NodeState.Server), nameof(ServerState.AppliedConfiguration), value);
     }
     public long? AppliedReloadCount
     {
         set => Set(nameof(NodeState.Server), nameof(ServerState.AppliedReloadCount), value);
     }
-    public string? MemberWritten
+    public string? LastMemberJson
     {
-        set => Set(nameof(NodeState.Housekeeping), nameof(HousekeepingState.MemberWritten), value);
+        set => Set(nameof(NodeState.Housekeeping), nameof(HousekeepingState.LastMemberJson), value);
     }
     public Instant? MemberWrittenAt
     {
@@ -307,7 +307,7 @@ internal sealed class StateOverrides
     {
         set => Set(nameof(NodeState.Housekeeping), nameof(HousekeepingState.StatusWrittenAt), value);
     }
-    public Instant? SlotsCheckedAt
+    public Instant? SlotsChangedAt
     {
         set => Set(nameof(NodeState.Housekeeping), nameof(HousekeepingState.SlotsChangedAt), value);
     }

@@ -40,13 +40,13 @@ public abstract class DcsContractTests
         TestAsync(async () =>
         {
             var agents = Enumerable.Range(0, 5).Select(i => StartAgent($"n{i}")).ToArray();
-            var answers = await Task.WhenAll(agents.Select(agent => agent.AcquireAsync(Deadline, Cancellation)));
-            Assert.Equal(1, answers.Count(answer => answer.Outcome == LeaseOutcome.Held));
-            Assert.Equal(4, answers.Count(answer => answer.Outcome == LeaseOutcome.NotHeld));
+            var results = await Task.WhenAll(agents.Select(agent => agent.AcquireAsync(Deadline, Cancellation)));
+            Assert.Equal(1, results.Count(result => result.Outcome == LeaseOutcome.Held));
+            Assert.Equal(4, results.Count(result => result.Outcome == LeaseOutcome.NotHeld));
         });
 
     [Fact]
-    public Task DatesLeaseFromSendTimeOfRequest() =>
+    public Task CountsLeaseFromSendTimeOfRequest() =>
         TestAsync(async () =>
         {
             var a = StartAgent("a");
@@ -104,7 +104,7 @@ public abstract class DcsContractTests
         });
 
     [Fact]
-    public Task TakesLockUnconditionally_AfterBootstrap() =>
+    public Task AcquiresLockUnconditionally_AfterBootstrap() =>
         TestAsync(async () =>
         {
             var (a, b) = (StartAgent("a"), StartAgent("b"));

@@ -15,7 +15,7 @@ public class LocalPostgresServerTests
 
         TestServer.AssertSucceeded(await a.Server.InitializeAsync(TestServer.Cancellation));
         await a.StartAsync(asPrimary: true);
-        TestServer.AssertSucceeded(await a.Server.FinishInitializeAsync(TestServer.Cancellation));
+        TestServer.AssertSucceeded(await a.Server.CompleteBootstrapAsync(TestServer.Cancellation));
 
         var sql = await a.ProbeAsync();
         Assert.False(sql.InRecovery);
@@ -32,7 +32,7 @@ public class LocalPostgresServerTests
         Assert.Equal(ControlState.ShutDown, facts!.State);
         Assert.Equal(facts.Checkpoint.Lsn, facts.FinalPosition);
         Assert.True(facts.EndOfCheckpoint > facts.FinalPosition);
-        Assert.True(facts.HasChecksumsOrHints);
+        Assert.True(facts.HasChecksumsOrWalLogHints);
     }
 
     [Fact]

@@ -23,16 +23,16 @@ internal static class Paths
     /// <summary>
     /// Returns the path of the executable that a Release build of a project in <c>tests</c> produces.
     /// </summary>
-    public static string ProgramOf(string project, string? root = null) =>
+    public static string GetExecutable(string project, string? root = null) =>
         Path.Join(root ?? Root, "tests", project, "bin/Release/net10.0", project);
 
-    public static string Relative(string path) => Path.GetRelativePath(Root, path);
+    public static string ToRelative(string path) => Path.GetRelativePath(Root, path);
 
     /// <summary>Returns all files below these directories of the repository, except build output.</summary>
-    public static IEnumerable<string> SourceFiles(params string[] directories) =>
+    public static IEnumerable<string> GetSourceFiles(params string[] directories) =>
         directories
             .SelectMany(name => Directory.EnumerateFiles(Path.Join(Root, name), "*", SearchOption.AllDirectories))
-            .Where(file => !Relative(file).Split('/').Any(part => part is "bin" or "obj"))
+            .Where(file => !ToRelative(file).Split('/').Any(part => part is "bin" or "obj"))
             .Order(StringComparer.Ordinal);
 
     public static void DeleteDirectory(string path)

@@ -49,19 +49,19 @@ internal static class NativePrograms
 
         await File.WriteAllTextAsync(HashFile, hash, cancellation);
         Directory.Move(staging, Paths.Published);
-        Console.WriteLine($"The native programs are in {Paths.Relative(Paths.Published)}.");
+        Console.WriteLine($"The native programs are in {Paths.ToRelative(Paths.Published)}.");
     }
 
     private static string HashSources()
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         var inputs = Paths
-            .SourceFiles("src", "eng/HaAgent.Build/Compilation")
+            .GetSourceFiles("src", "eng/HaAgent.Build/Compilation")
             .Concat(Paths.BuildSettings)
             .Append(Path.Join(Paths.Root, "eng/Version.props"));
         foreach (var file in inputs)
         {
-            hash.AppendData(Encoding.UTF8.GetBytes(Paths.Relative(file)));
+            hash.AppendData(Encoding.UTF8.GetBytes(Paths.ToRelative(file)));
             hash.AppendData(File.ReadAllBytes(file));
         }
 

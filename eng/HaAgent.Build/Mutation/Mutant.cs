@@ -26,13 +26,19 @@ internal sealed record Mutant(string Name, IReadOnlyList<LineEdit> Edits, string
     {
         string[] prefixes = fields.ContainsKey("also-file") ? ["", "also-"] : [""];
         return new Mutant(
-            Field("name"),
-            [.. prefixes.Select(p => new LineEdit(Field(p + "file"), Field(p + "line"), Field(p + "becomes")))],
-            Field("invariants"),
+            GetField("name"),
+            [
+                .. prefixes.Select(p => new LineEdit(
+                    GetField(p + "file"),
+                    GetField(p + "line"),
+                    GetField(p + "becomes")
+                )),
+            ],
+            GetField("invariants"),
             fields.TryGetValue("seed", out var seed) ? int.Parse(seed, CultureInfo.InvariantCulture) : null
         );
 
-        string Field(string key) =>
+        string GetField(string key) =>
             fields.GetValueOrDefault(key)
             ?? throw new BuildException($"An entry of eng/mutants.txt has no \"{key}\": {fields.Values.First()}");
     }

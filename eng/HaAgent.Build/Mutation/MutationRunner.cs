@@ -14,11 +14,11 @@ namespace HaAgent.Build.Mutation;
 /// </summary>
 internal sealed partial class MutationRunner(bool idlePriority, CancellationToken cancellation)
 {
-    private const int Histories = 1000;
+    private const int MaxHistories = 1000;
     private const string Simulator = "HaAgent.Simulation";
 
-    private static readonly string Tree = Path.Join(Paths.Artifacts, "mutants");
-    private static readonly string Project = Path.Join(Tree, "tests", Simulator);
+    private static readonly string SourceCopy = Path.Join(Paths.Artifacts, "mutants");
+    private static readonly string Project = Path.Join(SourceCopy, "tests", Simulator);
 
     /// <summary>Tests the mutants and adds the outcomes to the summary.</summary>
     /// <param name="names">The mutants to test. Empty selects all.</param>
@@ -26,7 +26,7 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
     public async Task RunAsync(IReadOnlyList<string> names, TestSummary summary)
     {
         var stopwatch = Stopwatch.StartNew();
-        var mutants = Select(names);
+        var mutants = SelectMutants(names);
         CopySources();
         await using var dotnet = new DotNet(idlePriority);
         await dotnet.RunAsync(["restore", Project], cancellation);
@@ -39,7 +39,7 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
         summary.Add("mutants", outcomes, stopwatch.Elapsed);
     }
 
-    private static List<Mutant> Select(IReadOnlyList<string> names)
+    private static List<Mutant> SelectMutants(IReadOnlyList<string> names)
     {
         var all = Mutant.ReadAll();
         if (names.Except(all.Select(mutant => mutant.Name)).FirstOrDefault() is { } unknown)
@@ -52,14 +52,14 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
 
     private static void CopySources()
     {
-        Paths.DeleteDirectory(Tree);
+        Paths.DeleteDirectory(SourceCopy);
         var files = Paths
-            .SourceFiles("src", "eng", $"tests/{Simulator}")
+            .GetSourceFiles("src", "eng", $"tests/{Simulator}")
             .Concat(Paths.BuildSettings)
             .Append(Path.Join(Paths.Root, "tests/Directory.Build.props"));
         foreach (var file in files)
         {
-            var copy = Path.Join(Tree, Paths.Relative(file));
+            var copy = Path.Join(SourceCopy, Paths.ToRelative(file));
             Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
             File.Copy(file, copy);
         }
@@ -89,7 +89,7 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
         {
             foreach (var edit in mutant.Edits)
             {
-                var file = Path.Join(Tree, edit.File);
+                var file = Path.Join(SourceCopy, edit.File);
                 File.WriteAllText(file, edit.ApplyTo(File.ReadAllText(file)));
             }
 
@@ -105,7 +105,7 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
             // modification time.
             foreach (var edit in mutant.Edits)
             {
-                File.WriteAllText(Path.Join(Tree, edit.File), File.ReadAllText(Path.Join(Paths.Root, edit.File)));
+                File.WriteAllText(Path.Join(SourceCopy, edit.File), File.ReadAllText(Path.Join(Paths.Root, edit.File)));
             }
         }
     }
@@ -115,10 +115,12 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
     private async Task<int> DetectAsync(Mutant mutant)
     {
         // The recorded seed usually still detects the mutant, which avoids the search.
-        var recorded = mutant.Seed is >= 1 and <= Histories ? await FindSeedAsync(mutant, mutant.Seed.Value, 1) : null;
+        var recorded = mutant.Seed is >= 1 and <= MaxHistories
+            ? await FindSeedAsync(mutant, mutant.Seed.Value, 1)
+            : null;
         return recorded
-            ?? await FindSeedAsync(mutant, first: 1, Histories)
-            ?? throw new BuildException($"None of {Histories} histories violated any of: {mutant.Invariants}.");
+            ?? await FindSeedAsync(mutant, first: 1, MaxHistories)
+            ?? throw new BuildException($"None of {MaxHistories} histories violated any of: {mutant.Invariants}.");
     }
 
     /// <summary>
@@ -127,7 +129,7 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
     /// <exception cref="BuildException">The simulator failed without reporting a violation.</exception>
     private async Task<int?> FindSeedAsync(Mutant mutant, int first, int count)
     {
-        var log = Path.Join(Tree, $"{mutant.Name}.log");
+        var log = Path.Join(SourceCopy, $"{mutant.Name}.log");
         string[] arguments =
         [
             $"{count}",
@@ -140,7 +142,7 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
         ];
         await using var scope = new ProcessScope();
         var exitCode = await scope.RunAsync(
-            new Invocation(Paths.ProgramOf(Simulator, Tree), arguments)
+            new Invocation(Paths.GetExecutable(Simulator, SourceCopy), arguments)
             {
                 LogFile = log,
                 IdlePriority = idlePriority,
@@ -155,7 +157,7 @@ internal sealed partial class MutationRunner(bool idlePriority, CancellationToke
 
         return FailedSeed().Match(await File.ReadAllTextAsync(log, cancellation)) is { Success: true } match
             ? int.Parse(match.Groups["seed"].Value, CultureInfo.InvariantCulture)
-            : throw new BuildException($"The simulator exited with code {exitCode}. See {Paths.Relative(log)}.");
+            : throw new BuildException($"The simulator exited with code {exitCode}. See {Paths.ToRelative(log)}.");
     }
 
     [GeneratedRegex(@"^seed (?<seed>\d+), ", RegexOptions.Multiline)]

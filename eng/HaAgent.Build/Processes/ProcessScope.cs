@@ -86,7 +86,7 @@ internal sealed class ProcessScope : IAsyncDisposable
     }
 
     /// <summary>Returns the process ID and command line of each process that is still running in the scope.</summary>
-    public async Task<IReadOnlyList<string>> FindLeftoversAsync()
+    public async Task<IReadOnlyList<string>> FindLeakedProcessesAsync()
     {
         // A process that was signaled just before its parent exited may need a moment to exit.
         for (var attempt = 0; attempt < 10 && FindProcesses().Count > 0; attempt++)
@@ -145,10 +145,10 @@ internal sealed class ProcessScope : IAsyncDisposable
     private List<int> FindProcesses() =>
         [
             .. ProcessTable
-                .Ids()
+                .GetIds()
                 .Where(id =>
-                    ProcessTable.Environment(id).Contains($"{MarkerVariable}={_id}")
-                    || IsInDirectory(ProcessTable.WorkingDirectory(id))
+                    ProcessTable.ReadEnvironment(id).Contains($"{MarkerVariable}={_id}")
+                    || IsInDirectory(ProcessTable.ReadWorkingDirectory(id))
                 ),
         ];
 

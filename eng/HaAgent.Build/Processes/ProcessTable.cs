@@ -9,7 +9,7 @@ internal static class ProcessTable
     private const int SigKill = 9;
     private const int SigTerm = 15;
 
-    public static IEnumerable<int> Ids() =>
+    public static IEnumerable<int> GetIds() =>
         Directory
             .EnumerateDirectories("/proc")
             .Select(path => Path.GetFileName(path))
@@ -17,18 +17,19 @@ internal static class ProcessTable
             .Select(name => int.Parse(name, CultureInfo.InvariantCulture));
 
     /// <summary>Returns the initial environment of a process, as <c>NAME=value</c> strings.</summary>
-    public static string[] Environment(int id) => Read(() => File.ReadAllText($"/proc/{id}/environ")).Split('\0');
+    public static string[] ReadEnvironment(int id) =>
+        ReadOrEmpty(() => File.ReadAllText($"/proc/{id}/environ")).Split('\0');
 
-    public static string WorkingDirectory(int id) => Read(() => new FileInfo($"/proc/{id}/cwd").LinkTarget);
+    public static string ReadWorkingDirectory(int id) => ReadOrEmpty(() => new FileInfo($"/proc/{id}/cwd").LinkTarget);
 
     public static string Describe(int id) =>
-        $"{id} {Read(() => File.ReadAllText($"/proc/{id}/cmdline")).Replace('\0', ' ').Trim()}";
+        $"{id} {ReadOrEmpty(() => File.ReadAllText($"/proc/{id}/cmdline")).Replace('\0', ' ').Trim()}";
 
     public static void Terminate(int id) => _ = SendSignal(id, SigTerm);
 
     public static void Kill(int id) => _ = SendSignal(id, SigKill);
 
-    private static string Read(Func<string?> read)
+    private static string ReadOrEmpty(Func<string?> read)
     {
         try
         {

@@ -6,27 +6,27 @@ namespace HaAgent.Build.Testing;
 internal static class SoakSuites
 {
     public static TestSuite Renewals { get; } =
-        Only("LeaseRenewalUnderLoadTests.").WithVariable("HAAGENT_SOAK_SECONDS", "600");
+        SelectTests("LeaseRenewalUnderLoadTests.").WithVariable("HAAGENT_SOAK_SECONDS", "600");
 
     // The GuardSoakSize record of the end-to-end tests describes the six numbers.
     public static TestSuite Guard { get; } =
-        Only("GuardSoak.").WithVariable("HAAGENT_GUARD_FIGURES", "200,200,50,20,1800,4");
+        SelectTests("GuardSoak.").WithVariable("HAAGENT_GUARD_FIGURES", "200,200,50,20,1800,4");
 
     public static TestSuite ReplicaCreation { get; } =
-        Only("LargeReplicaSoakTests.").WithArguments("-explicit", "only");
+        SelectTests("LargeReplicaSoakTests.").WithArguments("-explicit", "only");
 
     public static TestSuite Switchovers { get; } =
-        Only("SynchronousSwitchoverSoakTests.").WithArguments("-explicit", "only");
+        SelectTests("SynchronousSwitchoverSoakTests.").WithArguments("-explicit", "only");
 
     public static TestSuite Faults(int count, int seed) =>
-        Only("SynchronousLeaderFaultTests.").WithVariable("HAAGENT_FAULTS", $"{count},{seed}");
+        SelectTests("SynchronousLeaderFaultTests.").WithVariable("HAAGENT_FAULTS", $"{count},{seed}");
 
     public static TestSuite Rejoins(int count, int seed) =>
-        Only("LeaderRejoinSoakTests.")
+        SelectTests("LeaderRejoinSoakTests.")
             .WithArguments("-explicit", "only")
             .WithVariable("HAAGENT_FAULTS", $"{count},{seed}");
 
-    private static TestSuite Only(string name) =>
+    private static TestSuite SelectTests(string name) =>
         Suites.NativeEndToEnd.WithArguments("-method", $"*{name}*") with
         {
             Timeout = TimeSpan.FromHours(3),

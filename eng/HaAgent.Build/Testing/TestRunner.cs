@@ -32,7 +32,7 @@ internal sealed class TestRunner(TestSummary summary, CancellationToken cancella
     /// Returns the cause of a failure that the suite's report does not show, such as a timeout, or null.
     /// </summary>
     /// <param name="reported">The outcomes in the report, or null if the report is missing or incomplete.</param>
-    public static string? FindAbnormalEnd(TestSuite suite, int exitCode, IReadOnlyList<TestOutcome>? reported)
+    public static string? FindUnreportedFailure(TestSuite suite, int exitCode, IReadOnlyList<TestOutcome>? reported)
     {
         if (exitCode == ProcessScope.TimedOut)
         {
@@ -67,13 +67,13 @@ internal sealed class TestRunner(TestSummary summary, CancellationToken cancella
 
         var reported = ReadReport(report);
         List<TestOutcome> outcomes = [.. reported ?? []];
-        if (FindAbnormalEnd(suite, exitCode, reported) is { } cause)
+        if (FindUnreportedFailure(suite, exitCode, reported) is { } cause)
         {
             var output = File.ReadLines(invocation.LogFile!).TakeLast(20);
             outcomes.Add(TestOutcome.Failure(suite.Name, string.Join('\n', output.Prepend(cause))));
         }
 
-        if (await scope.FindLeftoversAsync() is { Count: > 0 } leftovers)
+        if (await scope.FindLeakedProcessesAsync() is { Count: > 0 } leftovers)
         {
             outcomes.Add(TestOutcome.Failure($"{suite.Name} left processes running", string.Join('\n', leftovers)));
         }
@@ -86,7 +86,7 @@ internal sealed class TestRunner(TestSummary summary, CancellationToken cancella
 
         if (outcomes.Any(outcome => outcome.Verdict == TestVerdict.Failed))
         {
-            Console.WriteLine($"  The full output is in {Paths.Relative(results)}.");
+            Console.WriteLine($"  The full output is in {Paths.ToRelative(results)}.");
             Console.WriteLine("  To keep the data directories and all server logs, run with HAAGENT_TEST_KEEP=1.");
         }
 
@@ -94,7 +94,7 @@ internal sealed class TestRunner(TestSummary summary, CancellationToken cancella
     }
 
     private static Invocation CreateInvocation(TestSuite suite, string report, string results) =>
-        new(Paths.ProgramOf(suite.Project), ["-noLogo", "-noColor", "-xml", report, .. suite.Arguments])
+        new(Paths.GetExecutable(suite.Project), ["-noLogo", "-noColor", "-xml", report, .. suite.Arguments])
         {
             Environment = RuntimeSettings.SetItems(suite.Environment).Add("HAAGENT_TEST_LOGS", results),
             LogFile = Path.Join(results, "output.log"),

@@ -13,8 +13,8 @@ internal sealed class TestSummary(TextWriter output)
     /// <summary>Records the outcomes of a suite, and prints its totals and the names of its failed tests.</summary>
     public void Add(string suite, IReadOnlyList<TestOutcome> outcomes, TimeSpan duration)
     {
-        var totals = $"{suite, -38} {Totals(outcomes), 36} {duration.TotalSeconds, 7:0.0} s";
-        var failures = With(TestVerdict.Failed, outcomes).Select(failure => $"  FAILED {failure.Name}");
+        var totals = $"{suite, -38} {FormatTotals(outcomes), 36} {duration.TotalSeconds, 7:0.0} s";
+        var failures = FilterByVerdict(TestVerdict.Failed, outcomes).Select(failure => $"  FAILED {failure.Name}");
         output.WriteLine(string.Join('\n', failures.Prepend(totals)));
         foreach (var outcome in outcomes)
         {
@@ -37,25 +37,25 @@ internal sealed class TestSummary(TextWriter output)
         );
         PrintSection(
             "Skipped:",
-            With(TestVerdict.Skipped, _outcomes).GroupBy(test => test.Details).Select(DescribeSkips)
+            FilterByVerdict(TestVerdict.Skipped, _outcomes).GroupBy(test => test.Details).Select(DescribeSkips)
         );
-        var failures = With(TestVerdict.Failed, _outcomes).ToList();
+        var failures = FilterByVerdict(TestVerdict.Failed, _outcomes).ToList();
         PrintSection("Failed:", failures.Select(DescribeFailure));
 
         output.WriteLine();
-        output.WriteLine(Totals(_outcomes));
+        output.WriteLine(FormatTotals(_outcomes));
         return failures.Count == 0 ? 0 : 1;
     }
 
-    private static IEnumerable<TestOutcome> With(TestVerdict verdict, IEnumerable<TestOutcome> outcomes) =>
+    private static IEnumerable<TestOutcome> FilterByVerdict(TestVerdict verdict, IEnumerable<TestOutcome> outcomes) =>
         outcomes.Where(outcome => outcome.Verdict == verdict);
 
-    private static string Totals(IReadOnlyCollection<TestOutcome> outcomes)
+    private static string FormatTotals(IReadOnlyCollection<TestOutcome> outcomes)
     {
         var (passed, failed) = (Count(TestVerdict.Passed), Count(TestVerdict.Failed));
         return $"{passed} passed, {failed} failed, {Count(TestVerdict.Skipped)} skipped";
 
-        int Count(TestVerdict verdict) => With(verdict, outcomes).Count();
+        int Count(TestVerdict verdict) => FilterByVerdict(verdict, outcomes).Count();
     }
 
     private static string DescribeSkips(IGrouping<string, TestOutcome> tests)

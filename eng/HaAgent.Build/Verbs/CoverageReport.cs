@@ -58,7 +58,7 @@ internal static class CoverageReport
 
         // The summary lists the totals, then each assembly with its classes indented below it.
         var totals = File.ReadLines(Path.Join(report, "Summary.txt")).Where(IsTotal);
-        Console.WriteLine($"\n{string.Join('\n', totals)}\nThe report is {Paths.Relative(report)}/index.html.");
+        Console.WriteLine($"\n{string.Join('\n', totals)}\nThe report is {Paths.ToRelative(report)}/index.html.");
         return exitCode;
     }
 

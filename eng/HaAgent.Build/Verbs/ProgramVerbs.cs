@@ -50,7 +50,7 @@ internal sealed class ProgramVerbs(CancellationToken cancellation)
     private async Task<int> BuildAndRunAsync(string project, string[] arguments)
     {
         await DotNet.BuildAsync($"tests/{project}", cancellation);
-        return await RunAsync(Paths.ProgramOf(project), arguments);
+        return await RunAsync(Paths.GetExecutable(project), arguments);
     }
 
     private async Task<int> RunAsync(string program, string[] arguments)
@@ -58,7 +58,7 @@ internal sealed class ProgramVerbs(CancellationToken cancellation)
         await using var scope = new ProcessScope();
         var invocation = new Invocation(program, arguments) { Environment = NativePrograms.Environment };
         var exitCode = await scope.RunAsync(invocation, cancellation);
-        return await scope.FindLeftoversAsync() is { Count: > 0 } leftovers
+        return await scope.FindLeakedProcessesAsync() is { Count: > 0 } leftovers
             ? throw new BuildException($"These processes were left running:\n{string.Join('\n', leftovers)}")
             : exitCode;
     }

@@ -35,7 +35,7 @@ public static class DcsSections
     /// </exception>
     public static (string Name, JsonObject Section) Choose(JsonObject root) =>
         Find(root)
-        ?? throw ConfigurationException.WithText(
+        ?? throw ConfigurationException.WithMessage(
             "etcd3",
             value: null,
             "Can not find suitable configuration of distributed configuration store\nAvailable implementations: "

@@ -10,7 +10,7 @@ namespace HaAgent.Configuration.Options;
 /// </remarks>
 internal static class KeySpelling
 {
-    private const int ShortestNameWithTwoTypos = 8;
+    private const int MinLengthForTwoTypos = 8;
 
     private static readonly string[] SecurityTerms =
     [
@@ -70,7 +70,7 @@ internal static class KeySpelling
 
     private static bool IsNear(string given, string known)
     {
-        var maxTypos = known.Length < ShortestNameWithTwoTypos ? 1 : 2;
+        var maxTypos = known.Length < MinLengthForTwoTypos ? 1 : 2;
         return Math.Abs(given.Length - known.Length) <= maxTypos && GetEditDistance(given, known) <= maxTypos;
     }
 

@@ -27,7 +27,8 @@ public sealed record RestApiOptions
     public RestTlsOptions? Tls { get; init; }
 
     /// <summary>The URL that is published in the member key.</summary>
-    public string ApiUrl => MemberUrl.WithBrackets($"{(Tls is null ? "http" : "https")}://{ConnectAddress}/patroni")!;
+    public string ApiUrl =>
+        MemberUrl.BracketIpv6Host($"{(Tls is null ? "http" : "https")}://{ConnectAddress}/patroni")!;
 
     /// <summary>The credentials required for requests that change something; null if none are required.</summary>
     public BasicCredentials? Authentication { get; init; }
@@ -63,7 +64,7 @@ public sealed record RestApiOptions
         var listen = ValueParsers.GetText(section["listen"]);
         if (string.IsNullOrEmpty(listen))
         {
-            throw ConfigurationException.WithText(
+            throw ConfigurationException.WithMessage(
                 "restapi.listen",
                 value: null,
                 "Can not find \"restapi.listen\" config"
@@ -71,7 +72,7 @@ public sealed record RestApiOptions
         }
 
         var (host, port) = ValueParsers.ParseHostAndPort(listen, defaultPort: null)
-            ?? throw ConfigurationException.WithText(
+            ?? throw ConfigurationException.WithMessage(
                 "restapi.listen",
                 listen,
                 $"Invalid \"restapi\" config: expected <HOST>:<PORT> for \"listen\", but got \"{ConfigurationException.ToPrintable(listen)}\""

@@ -73,7 +73,7 @@ internal static class PostgresqlValidator
     {
         foreach (var method in ReplicaMethod.Read(section, onError: _ => { }))
         {
-            CheckExecutable(validation, $"postgresql.{method.Name}.command", method.Program, searchPath);
+            CheckExecutable(validation, $"postgresql.{method.Name}.command", method.Invocation, searchPath);
         }
     }
 
@@ -82,7 +82,7 @@ internal static class PostgresqlValidator
         try
         {
             var method = BootstrapMethod.Read(validation.Find("bootstrap") as JsonObject);
-            CheckExecutable(validation, $"bootstrap.{method?.Name}.command", method?.Program, searchPath);
+            CheckExecutable(validation, $"bootstrap.{method?.Name}.command", method?.Invocation, searchPath);
         }
         catch (ConfigurationException)
         {
@@ -93,11 +93,11 @@ internal static class PostgresqlValidator
     private static void CheckExecutable(
         ValidationContext validation,
         string path,
-        MethodCommand? program,
+        MethodCommand? command,
         string searchPath
     )
     {
-        if (program is { Command: [var name, ..] } && !IsExecutable(name, searchPath))
+        if (command is { Command: [var name, ..] } && !IsExecutable(name, searchPath))
         {
             validation.Report(new ConfigurationException(path, name, NotExecutableMessage).Message);
         }
@@ -128,8 +128,8 @@ internal static class PostgresqlValidator
         }
 
         foreach (
-            var error in OperatorCommands.Validate(commands, section + ".", program =>
-                IsExecutable(program, searchPath)
+            var error in OperatorCommands.Validate(commands, section + ".", executable =>
+                IsExecutable(executable, searchPath)
             )
         )
         {
@@ -153,9 +153,9 @@ internal static class PostgresqlValidator
 
         try
         {
-            if (ShellArguments.Split(command) is [var program, ..] && !IsExecutable(program, searchPath))
+            if (ShellArguments.Split(command) is [var executable, ..] && !IsExecutable(executable, searchPath))
             {
-                validation.Report(new ConfigurationException(path, program, NotExecutableMessage).Message);
+                validation.Report(new ConfigurationException(path, executable, NotExecutableMessage).Message);
             }
         }
         catch (FormatException e)

@@ -49,7 +49,7 @@ internal sealed class SettingTypeChecker(JsonObject root)
         var watchdog = checker.GetSection("watchdog");
         watchdog.CheckScalars("mode", "device");
         watchdog.CheckInteger("safety_margin", min: -1, max: 86_400);
-        var restapi = checker.GetSection("restapi", isChecked: true);
+        var restapi = checker.GetSection("restapi", isKnownToBeMap: true);
         restapi.CheckScalars("listen", "connect_address", "keyfile", "keyfile_password");
         restapi.CheckInteger("request_queue_size", 0, int.MaxValue);
         restapi.CheckInteger("thread_pool_size", 0, int.MaxValue);
@@ -59,34 +59,36 @@ internal sealed class SettingTypeChecker(JsonObject root)
 
     private static bool IsAbsent(JsonNode? node) => node is null || ValueParsers.GetText(node) == "";
 
-    private SectionChecker Top => new(root, "", _errors);
+    private SectionChecker RootChecker => new(root, "", _errors);
 
     /// <summary>Returns the checker for a top-level section.</summary>
-    /// <param name="isChecked">Whether <see cref="CheckClient"/> has already checked that the section is a map.</param>
-    private SectionChecker GetSection(string name, bool isChecked = false) =>
-        isChecked ? new SectionChecker(root[name] as JsonObject, name + ".", _errors) : Top.CheckMap(name);
+    /// <param name="isKnownToBeMap">
+    /// Whether <see cref="CheckClient"/> has already checked that the section is a map.
+    /// </param>
+    private SectionChecker GetSection(string name, bool isKnownToBeMap = false) =>
+        isKnownToBeMap ? new SectionChecker(root[name] as JsonObject, name + ".", _errors) : RootChecker.CheckMap(name);
 
     private void CheckName(string key)
     {
-        Top.CheckScalars(key);
+        RootChecker.CheckScalars(key);
         if (ValueParsers.GetText(root[key]) is { } name && (name.Length > MaxNameLength || name.Any(char.IsControl)))
         {
-            Top.AddError(key, "must be one line of at most 255 characters.");
+            RootChecker.AddError(key, "must be one line of at most 255 characters.");
         }
     }
 
     private void CheckIdentity()
     {
         CheckName("name");
-        Top.CheckInteger("thread_pool_size", 0, int.MaxValue);
+        RootChecker.CheckInteger("thread_pool_size", 0, int.MaxValue);
         if (ValueParsers.GetText(root["name"])?.Contains('/', StringComparison.Ordinal) == true)
         {
-            Top.AddError("name", "must not contain a slash, because it is the last part of a DCS key.");
+            RootChecker.AddError("name", "must not contain a slash, because it is the last part of a DCS key.");
         }
 
         if (ValueParsers.GetText(root["scope"]) is { Length: > 0 } scope && scope.All(c => c == '/'))
         {
-            Top.AddError("scope", "must be the name of the cluster, not only slashes.");
+            RootChecker.AddError("scope", "must be the name of the cluster, not only slashes.");
         }
     }
 
@@ -189,7 +191,7 @@ internal sealed class SettingTypeChecker(JsonObject root)
 
         if (root["tags"] is JsonObject all && JsonText.Compact(all).Length > MaxTextLength)
         {
-            Top.AddError("tags", "must be smaller than 64 kB, because they are published in the member key.");
+            RootChecker.AddError("tags", "must be smaller than 64 kB, because they are published in the member key.");
         }
     }
 

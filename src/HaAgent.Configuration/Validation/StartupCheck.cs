@@ -233,7 +233,7 @@ public static class StartupCheck
         var state = await NetworkProbes.ProbePortAsync(restapi.ListenHost, restapi.ListenPort, cancellationToken);
         if (DescribeProblem(state, restapi.ListenPort) is { } restProblem)
         {
-            throw ConfigurationException.WithText(
+            throw ConfigurationException.WithMessage(
                 "restapi.listen",
                 configuration.GetText("restapi.listen"),
                 FormattableString.Invariant(

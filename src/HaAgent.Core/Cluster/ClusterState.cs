@@ -121,7 +121,7 @@ public sealed record ClusterState
             null => Timeline.Unknown,
             { IsEmpty: true } => new Timeline(1),
             { } lines when !lines[^1].ParentTimeline.IsKnown => Timeline.Unknown,
-            { } lines when Timelines.Continues(lines[^1]) => Timelines.Current,
+            { } lines when Timelines.DescribesTimelineAfter(lines[^1]) => Timelines.Current,
             { } lines => new Timeline(lines[^1].ParentTimeline.Value + 1),
         };
 
@@ -229,7 +229,7 @@ public sealed record SyncState(NodeName Leader, int Quorum, ImmutableArray<strin
     public bool IsUnreadable => Leader == NodeName.Unreadable;
 
     /// <summary>Whether both records have the same leader, quorum and standbys. The versions are ignored.</summary>
-    public bool HasContentOf(SyncState other) =>
+    public bool HasSameContentAs(SyncState other) =>
         other is not null && Leader == other.Leader && Quorum == other.Quorum && Voters.SequenceEqual(other.Voters);
 }
 

@@ -19,7 +19,7 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
     /// Whether the rollback happened while the agent was down. The agent may then have missed changes before the
     /// rollback.
     /// </summary>
-    public bool WasMissed { get; init; }
+    public bool WasAgentDown { get; init; }
 
     /// <summary>
     /// The version of <c>/config</c> if the rollback restored an older configuration; otherwise null.
@@ -78,7 +78,7 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
 
         return Create(current, at, evidence) with
         {
-            WasMissed = true,
+            WasAgentDown = true,
             StaleRequest = current.Failover.IsPresent ? current.Failover.Version : null,
         };
     }

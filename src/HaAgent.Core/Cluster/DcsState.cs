@@ -61,7 +61,7 @@ public sealed record DcsState
             HasRolledBack = HasRolledBack || rollback is not null,
         };
 
-    internal DcsState Joined() => this with { HasJoined = true };
+    internal DcsState WithJoined() => this with { HasJoined = true };
 
     /// <summary>Records that the snapshot has no leader key.</summary>
     internal DcsState WithoutLeader(ClusterState cluster, NodeName self, Instant at, TimeSpan ttl)

@@ -32,7 +32,7 @@ public sealed record TimelineNumbers(
     /// Returns whether this record describes the timeline that starts at the last line of <c>/history</c>. The result
     /// is false if a Patroni member was promoted after this record was written.
     /// </summary>
-    public bool Continues(HistoryLine last) =>
+    public bool DescribesTimelineAfter(HistoryLine last) =>
         Current > Parent.Timeline
         && Parent == new WalPosition(last.ParentTimeline, last.SwitchPoint)
         // Also compare the leader, because two members may be promoted at the same LSN.

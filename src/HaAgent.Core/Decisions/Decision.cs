@@ -77,7 +77,7 @@ public abstract record Decision
     public sealed record CancelJob(long JobId, Reason Reason) : Decision(Reason);
 
     /// <summary>Allow or forbid the running job to change the data directory.</summary>
-    public sealed record AnswerPermission(long JobId, bool IsGranted, Reason Reason) : Decision(Reason);
+    public sealed record RespondToPermissionRequest(long JobId, bool IsGranted, Reason Reason) : Decision(Reason);
 
     /// <summary>Try to create the <c>initialize</c> key, whose owner may bootstrap the cluster.</summary>
     public sealed record CreateInitializeKey(Reason Reason) : Decision(Reason);

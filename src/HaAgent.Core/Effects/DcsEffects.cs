@@ -224,7 +224,7 @@ internal sealed class DcsEffects(
     {
         var result = await send(CancellationToken.None);
         var now = Now;
-        Log(view, request, result, now);
+        LogLeaseResult(view, request, result, now);
 
         // A successful renewal does not cancel fencing that is in progress. The renewed lease can be used once fencing
         // has finished.
@@ -266,22 +266,27 @@ internal sealed class DcsEffects(
             GetDeadline(view),
             CancellationToken.None
         );
-        LogRecord("failover", outcome);
+        LogIfNotWritten("failover", outcome);
     }
 
     private async Task WriteFinalRecordsAsync(NodeView view, Decision.ReleaseLock release)
     {
         if (HistoryTask.GetIfDueBeforeRelease(view) is { } missing)
         {
-            var (lines, numbers) = await history.WriteAsync(view, missing, GetDeadline(view), CancellationToken.None);
-            LogRecord("history", lines);
-            LogRecord("timelines", numbers);
+            var (historyOutcome, timelinesOutcome) = await history.WriteAsync(
+                view,
+                missing,
+                GetDeadline(view),
+                CancellationToken.None
+            );
+            LogIfNotWritten("history", historyOutcome);
+            LogIfNotWritten("timelines", timelinesOutcome);
         }
 
         if (release.FinalPosition.IsKnown)
         {
             var status = StatusRecordWriter.WithOptime(view.Cluster?.Status.Raw, release.FinalPosition);
-            LogRecord(
+            LogIfNotWritten(
                 "status",
                 await dcs.WriteAsync(
                     DcsRecord.Status,
@@ -337,7 +342,7 @@ internal sealed class DcsEffects(
     {
         // After an exception, do not wait for the usual backoff: the lease is not renewed while this write is pending.
         var outcome = await loop.Faults.EvaluateAsync($"the {record} record", write, WriteOutcome.Unknown);
-        LogRecord(record, outcome);
+        LogIfNotWritten(record, outcome);
         if (outcome != WriteOutcome.Written)
         {
             // Back off, because the same rule will fire again immediately.
@@ -351,7 +356,7 @@ internal sealed class DcsEffects(
     private static LogLevel GetLevel(WriteOutcome outcome) =>
         outcome == WriteOutcome.Conflict ? LogLevel.Information : LogLevel.Warning;
 
-    private void LogRecord(string record, WriteOutcome outcome)
+    private void LogIfNotWritten(string record, WriteOutcome outcome)
     {
         if (outcome != WriteOutcome.Written)
         {
@@ -359,7 +364,7 @@ internal sealed class DcsEffects(
         }
     }
 
-    private void Log(NodeView view, DcsRequest request, LeaseResult result, Instant now)
+    private void LogLeaseResult(NodeView view, DcsRequest request, LeaseResult result, Instant now)
     {
         switch (result.Outcome)
         {

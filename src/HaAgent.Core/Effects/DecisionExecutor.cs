@@ -41,20 +41,20 @@ internal sealed class DecisionExecutor(
             case Decision.CancelJob cancel:
                 handlers.Jobs.Cancel(cancel.JobId);
                 break;
-            case Decision.AnswerPermission permission:
-                handlers.Jobs.AnswerPermissionRequest(permission.JobId, permission.IsGranted);
+            case Decision.RespondToPermissionRequest permission:
+                handlers.Jobs.RespondToPermissionRequest(permission.JobId, permission.IsGranted);
                 break;
             case Decision.Fence fence:
                 Fence(view, fence);
                 break;
             case Decision.ResolveScheduledRestart schedule:
-                EndSchedule(view, schedule);
+                ResolveScheduledRestart(view, schedule);
                 break;
             case Decision.AdmitRequest admit:
                 handlers.Requests.Admit(view, admit.RequestId);
                 break;
-            case Decision.RejectRequest refuse:
-                handlers.Requests.Refuse(refuse);
+            case Decision.RejectRequest rejection:
+                handlers.Requests.Reject(rejection);
                 break;
             case Decision.Exit exit:
                 Exit(view, exit);
@@ -104,8 +104,8 @@ internal sealed class DecisionExecutor(
             case Decision.ReserveTimeline reserve:
                 dcs.ReserveTimeline(view, reserve.Next);
                 break;
-            case Decision.SetSwitchoverCandidate named:
-                dcs.SetCandidate(view, named.Candidate);
+            case Decision.SetSwitchoverCandidate choice:
+                dcs.SetCandidate(view, choice.Candidate);
                 break;
             case Decision.StartScheduledSwitchover:
                 dcs.StartScheduledSwitchover(view);
@@ -125,7 +125,7 @@ internal sealed class DecisionExecutor(
         handlers.Jobs.Start(start.Job);
     }
 
-    private void EndSchedule(NodeView view, Decision.ResolveScheduledRestart schedule)
+    private void ResolveScheduledRestart(NodeView view, Decision.ResolveScheduledRestart schedule)
     {
         loop.Node.Apply(new RestartScheduled(Plan: null));
         if (schedule.Restart)

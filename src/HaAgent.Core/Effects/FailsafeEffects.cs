@@ -37,7 +37,7 @@ internal sealed class FailsafeEffects(
         if (file.Read() is { } promise)
         {
             node.Apply(new PromiseGiven(promise));
-            background.RunContained(Activity, () => DeleteWhenExpiredAsync(promise));
+            background.RunWithFaultBarrier(Activity, () => DeleteWhenExpiredAsync(promise));
         }
     }
 
@@ -50,7 +50,7 @@ internal sealed class FailsafeEffects(
         if (_saved is { } saved && state.Failsafe.Promise is null)
         {
             _saved = null;
-            background.RunContained(Activity, () => file.DeleteAsync(saved, CancellationToken.None));
+            background.RunWithFaultBarrier(Activity, () => file.DeleteAsync(saved, CancellationToken.None));
         }
     }
 

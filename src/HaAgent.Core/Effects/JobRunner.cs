@@ -44,7 +44,7 @@ internal sealed class JobRunner(
     public event Action<JobSpec>? AboutToBecomeWritable;
 
     /// <summary>Returns the command that the lease guard must accept before the server becomes writable.</summary>
-    public required Func<GuardOrder> GetGuardOrder { get; init; }
+    public required Func<LeaseGuardCommand> GetGuardCommand { get; init; }
 
     public void Start(JobSpec spec)
     {
@@ -72,7 +72,7 @@ internal sealed class JobRunner(
         }
     }
 
-    public void AnswerPermissionRequest(long id, bool granted)
+    public void RespondToPermissionRequest(long id, bool granted)
     {
         if (Current is { } job && job.Id == id)
         {
@@ -186,9 +186,9 @@ internal sealed class JobRunner(
     /// <returns>False if the server must not become writable.</returns>
     private bool TryArmGuard(JobSpec spec)
     {
-        var order = GetGuardOrder();
+        var order = GetGuardCommand();
         if (
-            order is GuardOrder.Arm arm
+            order is LeaseGuardCommand.Arm arm
             && (arm.Deadline <= Instant.Now(loop.Clock) || guard.Latest.MissingSince is not null)
         )
         {

@@ -66,7 +66,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
         }
 
         setPhase("creating users");
-        var finished = await postgres.FinishInitializeAsync(cancellationToken);
+        var finished = await postgres.CompleteBootstrapAsync(cancellationToken);
         if (!finished.Succeeded)
         {
             return new JobResult.Failed(finished.Detail);
@@ -339,7 +339,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
         CancellationToken cancellationToken
     )
     {
-        if (stop.IsDown)
+        if (stop.IsCheckpointComplete)
         {
             return await WaitWhileProgressingAsync(cancellationToken)
                 ? new JobResult.Done()

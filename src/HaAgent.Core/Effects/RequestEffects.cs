@@ -38,7 +38,8 @@ internal sealed class RequestEffects(
         }
     }
 
-    public void Refuse(Decision.RejectRequest refuse) => Find(refuse.RequestId)?.Reject(refuse.Outcome, refuse.Text);
+    public void Reject(Decision.RejectRequest rejection) =>
+        Find(rejection.RequestId)?.Reject(rejection.Outcome, rejection.Text);
 
     /// <summary>Responds to the request that started the job, if any.</summary>
     public void OnJobEnded(JobSpec job, JobResult result)

@@ -42,5 +42,5 @@ public sealed record PeerPollState
             Readings = ImmutableDictionary<NodeName, PeerReading>.Empty,
         };
 
-    internal PeerPollState AfterLeaderSeen() => this with { TlsFailedSince = null };
+    internal PeerPollState WithLeaderSeen() => this with { TlsFailedSince = null };
 }

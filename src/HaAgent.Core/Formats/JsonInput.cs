@@ -47,7 +47,7 @@ public static class JsonInput
         try
         {
             var parsed = JsonElement.Parse(utf8, Options);
-            problem = Check(parsed, path: "", allowDuplicates);
+            problem = FindProblem(parsed, path: "", allowDuplicates);
             root = problem is null ? parsed : default;
         }
         catch (JsonException)
@@ -107,16 +107,16 @@ public static class JsonInput
         return members;
     }
 
-    private static string? Check(JsonElement element, string path, bool allowDuplicates)
+    private static string? FindProblem(JsonElement element, string path, bool allowDuplicates)
     {
         try
         {
             return element.ValueKind switch
             {
-                JsonValueKind.Object => CheckObject(element, path, allowDuplicates),
+                JsonValueKind.Object => FindProblemInObject(element, path, allowDuplicates),
                 JsonValueKind.Array => element
                     .EnumerateArray()
-                    .Select(item => Check(item, path, allowDuplicates))
+                    .Select(item => FindProblem(item, path, allowDuplicates))
                     .FirstOrDefault(problem => problem is not null),
                 JsonValueKind.String when HasNul(element.GetString()) => $"{Describe(path)} holds a NUL character",
                 JsonValueKind.Number when !IsFinite(element) => $"{Describe(path)} holds a number that is too large",
@@ -130,7 +130,7 @@ public static class JsonInput
         }
     }
 
-    private static string? CheckObject(JsonElement members, string path, bool allowDuplicates)
+    private static string? FindProblemInObject(JsonElement members, string path, bool allowDuplicates)
     {
         var names = allowDuplicates ? null : new HashSet<string>(StringComparer.Ordinal);
         foreach (var member in members.EnumerateObject())
@@ -149,7 +149,7 @@ public static class JsonInput
                 return $"{Describe(inner)} is given twice";
             }
 
-            if (Check(member.Value, inner, allowDuplicates) is { } problem)
+            if (FindProblem(member.Value, inner, allowDuplicates) is { } problem)
             {
                 return problem;
             }

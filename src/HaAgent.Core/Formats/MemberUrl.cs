@@ -34,7 +34,7 @@ public static class MemberUrl
         try
         {
             // Uri validates an international host name only on first use, so read IdnHost to force the check.
-            return !Uri.TryCreate(WithBrackets(url), UriKind.Absolute, out var parsed)
+            return !Uri.TryCreate(BracketIpv6Host(url), UriKind.Absolute, out var parsed)
                 || parsed.IdnHost.Length <= PrintableText.MaxNameLength;
         }
         catch (UriFormatException)
@@ -47,7 +47,7 @@ public static class MemberUrl
     /// Returns the URL with its IPv6 host, if any, in brackets. Patroni publishes the address as configured, so URLs
     /// such as <c>http://::1:8008/patroni</c> occur.
     /// </summary>
-    public static string? WithBrackets(string? url)
+    public static string? BracketIpv6Host(string? url)
     {
         const string SchemeEnd = "://";
         if (url is null || url.IndexOf(SchemeEnd, StringComparison.Ordinal) is not (>= 0 and var scheme))

@@ -40,8 +40,8 @@ public static class ShellArguments
             inArgument = true;
             i = c switch
             {
-                '\'' => TakeUntil(command, i, '\'', escapes: false, current),
-                '"' => TakeUntil(command, i, '"', escapes: true, current),
+                '\'' => TakeQuoted(command, i, '\'', escapes: false, current),
+                '"' => TakeQuoted(command, i, '"', escapes: true, current),
                 '\\' => TakeEscaped(command, i, current),
                 _ => Take(c, i, current),
             };
@@ -89,7 +89,7 @@ public static class ShellArguments
         return at + 1;
     }
 
-    private static int TakeUntil(string command, int at, char quote, bool escapes, StringBuilder current)
+    private static int TakeQuoted(string command, int at, char quote, bool escapes, StringBuilder current)
     {
         for (var i = at + 1; i < command.Length; i++)
         {

@@ -56,13 +56,13 @@ public static class TextualForm
         var shortest = value.ToString("E16", CultureInfo.InvariantCulture);
         for (var digits = 0; digits < 17; digits++)
         {
-            var attempt = value.ToString(
+            var candidate = value.ToString(
                 "E" + digits.ToString(CultureInfo.InvariantCulture),
                 CultureInfo.InvariantCulture
             );
-            if (double.Parse(attempt, CultureInfo.InvariantCulture).Equals(value))
+            if (double.Parse(candidate, CultureInfo.InvariantCulture).Equals(value))
             {
-                shortest = attempt;
+                shortest = candidate;
                 break;
             }
         }

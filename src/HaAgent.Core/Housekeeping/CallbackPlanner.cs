@@ -102,7 +102,7 @@ internal static class CallbackPlanner
             return (reported, null);
         }
 
-        if (view.State.Server.WasStoppedByAgent || view.Guard.HasFired)
+        if (view.State.Server.IsStopExpected || view.Guard.HasFired)
         {
             return (reported with { Pid = 0 }, new Callback(CallbackKind.OnStop, reported.Role));
         }

@@ -33,7 +33,7 @@ internal static class ConfigurationTask
                         server.Pid,
                         AsPrimary: false,
                         upstream,
-                        view.Settings.Serial,
+                        view.Settings.ConfigGeneration,
                         WasStarting: true
                     )
                 )
@@ -49,21 +49,27 @@ internal static class ConfigurationTask
         {
             return ApplyIfChanged(
                 view,
-                new AppliedConfiguration(server.Pid, AsPrimary: true, Follow: null, view.Settings.Serial)
+                new AppliedConfiguration(server.Pid, AsPrimary: true, Follow: null, view.Settings.ConfigGeneration)
             );
         }
 
-        var isUpstreamUnknown = view.IsDcsUnavailable() || (view.IsLeaderless() && view.State.Server.Applied is null);
+        var isUpstreamUnknown =
+            view.IsDcsUnavailable() || (view.IsLeaderless() && view.State.Server.AppliedConfiguration is null);
         return isUpstreamUnknown || RepairRules.MustCompareFirst(view)
             ? null
             : ApplyIfChanged(
                 view,
-                new AppliedConfiguration(server.Pid, AsPrimary: false, ChooseUpstream(view), view.Settings.Serial)
+                new AppliedConfiguration(
+                    server.Pid,
+                    AsPrimary: false,
+                    ChooseUpstream(view),
+                    view.Settings.ConfigGeneration
+                )
             );
     }
 
     private static HousekeepingTask.ApplyConfiguration? ApplyIfChanged(NodeView view, AppliedConfiguration wanted) =>
-        wanted == view.State.Server.Applied
+        wanted == view.State.Server.AppliedConfiguration
             ? null
             : new HousekeepingTask.ApplyConfiguration(
                 new ApplyPlan(
@@ -83,7 +89,9 @@ internal static class ConfigurationTask
     private static Upstream? ChooseUpstream(NodeView view)
     {
         var current =
-            view.Settings.Tags.NoStream || view.HasTimelineCollision() ? null : view.State.Server.Applied?.Follow;
+            view.Settings.Tags.NoStream || view.HasTimelineCollision()
+                ? null
+                : view.State.Server.AppliedConfiguration?.Follow;
         var wanted = view.HasOtherLeader() || view.IsStandbyLeader() ? view.GetUpstream() : null;
 
         // A candidate that has just started has no upstream to keep, so it falls back to the wanted one.

@@ -39,10 +39,10 @@ internal sealed class HistoryPublisher(IDcs dcs, IPostgresServer postgres)
             record == HistoryRecordWriter.Write(task.Stored) && !IsUnreadable(view, DcsRecord.History)
                 ? WriteOutcome.Written
                 : await dcs.WriteAsync(DcsRecord.History, record, expected: null, deadline, cancellationToken);
-        return (history, await WriteNumbersAsync(view, task.Timeline, lines, deadline, cancellationToken));
+        return (history, await WriteTimelinesAsync(view, task.Timeline, lines, deadline, cancellationToken));
     }
 
-    private async Task<WriteOutcome> WriteNumbersAsync(
+    private async Task<WriteOutcome> WriteTimelinesAsync(
         NodeView view,
         Timeline timeline,
         ImmutableArray<HistoryLine> lines,

@@ -44,7 +44,7 @@ internal sealed class HousekeepingRunner(
     /// Starts a round unless one is already running. Tasks that are skipped remain due for the next round.
     /// </summary>
     /// <returns>False if a round is already running.</returns>
-    public bool Start(NodeView view, ImmutableArray<HousekeepingTask> tasks)
+    public bool TryStart(NodeView view, ImmutableArray<HousekeepingTask> tasks)
     {
         if (_isRunning)
         {
@@ -222,7 +222,7 @@ internal sealed class HousekeepingRunner(
         CancellationToken cancellationToken
     )
     {
-        var previous = loop.Node.State.Server.Applied;
+        var previous = loop.Node.State.Server.AppliedConfiguration;
         loop.Node.Apply(new ConfigurationStarted());
         var result = await postgres.ApplyAsync(task.Plan, cancellationToken);
         CheckResult(task, new StepResult(result.Succeeded, result.Detail, Duration: default));

@@ -147,7 +147,7 @@ internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlot
         }
         else
         {
-            Report(refused: []);
+            PublishResults(failedSlots: []);
         }
     }
 
@@ -165,11 +165,11 @@ internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlot
         Upstream? leader
     )
     {
-        var (problems, refused) = (new List<string>(), new List<string>());
+        var (problems, failedSlots) = (new List<string>(), new List<string>());
         if (leader is not null)
         {
             var (complete, fetching) = await FetchWalAsync(view, leader, problems);
-            await CompareWithLeaderAsync(view, wanted, leader, complete, problems, refused);
+            await CompareWithLeaderAsync(view, wanted, leader, complete, problems, failedSlots);
 
             // Skip the copies whose WAL is still being fetched. Advancing such a copy would fail, and the copy would be
             // dropped.
@@ -190,7 +190,7 @@ internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlot
         {
             var changed = await postgres.ChangeSlotsAsync(changes, CancellationToken.None);
             problems.Add(changed.Detail);
-            refused.AddRange(
+            failedSlots.AddRange(
                 changes.OfType<SlotChange.CreateLogical>().Where(_ => !changed.Succeeded).Select(slot => slot.Name)
             );
             var created = changes.OfType<SlotChange.CreateLogical>().Where(_ => changed.Succeeded);
@@ -202,7 +202,7 @@ internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlot
             postgres.RequestProbe();
         }
 
-        Report(refused);
+        PublishResults(failedSlots);
         LogProblems(string.Join("; ", problems.Where(problem => problem.Length > 0)));
     }
 
@@ -251,7 +251,7 @@ internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlot
         Upstream leader,
         List<SlotReading> complete,
         List<string> problems,
-        List<string> refused
+        List<string> failedSlots
     )
     {
         var physicalSlot = WantedSlots.FindSlotOnPrimary(view, view.Cluster!)!; // Not null if any slot is wanted.
@@ -259,7 +259,7 @@ internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlot
         if (leaderSlots.Detail.Length > 0)
         {
             problems.Add(leaderSlots.Detail);
-            refused.AddRange(WantedSlots.GetMissing(view).Select(slot => slot.Name));
+            failedSlots.AddRange(WantedSlots.GetMissing(view).Select(slot => slot.Name));
         }
 
         var present = view.Sql()!.Slots.Select(copy => copy.Name); // A round implies a successful probe.
@@ -268,7 +268,7 @@ internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlot
         )
         {
             problems.Add($"{slot.Name} cannot be copied: {slot.UnusableReason}");
-            refused.Add(slot.Name);
+            failedSlots.Add(slot.Name);
         }
 
         var copyable = leaderSlots.Slots.Where(slot => slot.UnusableReason.Length == 0).Select(slot => slot.Name);
@@ -310,11 +310,11 @@ internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlot
         return !sql.InRecovery && view.HasLeaderKey() ? _lackingWal.Select(name => new SlotChange.Drop(name)) : [];
     }
 
-    private void Report(List<string> refused)
+    private void PublishResults(List<string> failedSlots)
     {
-        if (!refused.SequenceEqual(loop.Node.State.Housekeeping.FailedSlots))
+        if (!failedSlots.SequenceEqual(loop.Node.State.Housekeeping.FailedSlots))
         {
-            loop.Node.ApplyAndWake(new SlotCreationFailed([.. refused]));
+            loop.Node.ApplyAndWake(new SlotCreationFailed([.. failedSlots]));
         }
 
         var (verified, usable) = (loop.Node.State.Housekeeping.VerifiedSlots, _verifier.Usable.ToImmutableArray());

@@ -23,7 +23,7 @@ internal static partial class MemberRecordTask
         }
 
         var json = BuildJson(view, identity);
-        var missing =
+        var needsRewrite =
             cluster.FindMember(view.Self) is not { } own
             || IsOverwritten(own)
             || (view.HasLease() && view.State.Leadership.LeaseId != 0 && own.LeaseId != view.State.Leadership.LeaseId);
@@ -31,16 +31,16 @@ internal static partial class MemberRecordTask
         // The DCS client decides which lease the record is attached to. While the key moves to a new lease, the client
         // and the event loop may briefly disagree about the lease ID. Rate-limit the rewrites, or they would repeat in
         // a tight loop.
-        missing &= view.State.Housekeeping.MemberWrittenAt is not { } at || view.At >= at + RewriteInterval;
-        if (json == view.State.Housekeeping.MemberWritten && !missing)
+        needsRewrite &= view.State.Housekeeping.MemberWrittenAt is not { } at || view.At >= at + RewriteInterval;
+        if (json == view.State.Housekeeping.LastMemberJson && !needsRewrite)
         {
             return null;
         }
 
         return
-            missing
+            needsRewrite
             || IsPeriodicWorkDue(view, view.State.Housekeeping.MemberWrittenAt)
-            || HasStateChanged(view.State.Housekeeping.MemberWritten, json)
+            || HasStateChanged(view.State.Housekeeping.LastMemberJson, json)
             ? new HousekeepingTask.WriteMember(json)
             : null;
     }

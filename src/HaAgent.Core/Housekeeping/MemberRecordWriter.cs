@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
-using HaAgent.Core.Cluster;
 using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 using HaAgent.Core.Requests;
@@ -58,10 +57,10 @@ public sealed record MemberRecordFields
     /// <inheritdoc cref="HaSettings.InvalidSettings"/>
     public ImmutableArray<InvalidSetting> InvalidSettings { get; init; } = [];
 
-    /// <inheritdoc cref="Member.ReportsDcsRollback"/>
+    /// <inheritdoc cref="HaAgent.Core.Cluster.Member.ReportsDcsRollback"/>
     public bool ReportsDcsRollback { get; init; }
 
-    /// <inheritdoc cref="Member.ClusterTimeline"/>
+    /// <inheritdoc cref="HaAgent.Core.Cluster.Member.ClusterTimeline"/>
     public Timeline ClusterTimeline { get; init; }
 
     /// <summary>
@@ -71,7 +70,7 @@ public sealed record MemberRecordFields
     /// </summary>
     public int RollbackReports { get; init; }
 
-    /// <inheritdoc cref="Member.IsDataUnverified"/>
+    /// <inheritdoc cref="HaAgent.Core.Cluster.Member.IsDataUnverified"/>
     public bool IsDataUnverified { get; init; }
 }
 

@@ -88,7 +88,7 @@ internal static class NodeProblem
             return $"the data directory could not be rewound to the leader's timeline yet; {SeeLog}";
         }
 
-        return server.RepairFailedAt is not null && PublishedState.MayHoldLostRows(view)
+        return server.RepairFailedAt is not null && PublishedState.MayHaveUnreplicatedRows(view)
             ? $"the timeline of this former primary cannot be compared with the leader's; {SeeLog}"
             : null;
     }
@@ -110,7 +110,7 @@ internal static class NodeProblem
                 + "If that WAL was removed, run haagentctl reinit";
         }
 
-        if (SyncPolicy.AreCommitsDelayed(view) == true)
+        if (SyncPolicy.AreCommitsBlocked(view) == true)
         {
             return "commits are blocked: no synchronous standby is available, and synchronous_mode_strict is on";
         }
@@ -120,9 +120,12 @@ internal static class NodeProblem
             return ReasonText.Render(view.Self, reason, view.At, isPaused: false);
         }
 
-        if (view.Sql()?.Slots.FirstOrDefault(slot => slot.Name == view.State.Housekeeping.OversizedSlot) is { } large)
+        if (
+            view.Sql()?.Slots.FirstOrDefault(slot => slot.Name == view.State.Housekeeping.OversizedSlot) is
+            { } oversized
+        )
         {
-            return $"the replication slot {large.Name} retains more WAL than there is free disk space; "
+            return $"the replication slot {oversized.Name} retains more WAL than there is free disk space; "
                 + "let its consumer catch up, or free some space";
         }
 
@@ -144,11 +147,11 @@ internal static class NodeProblem
             return $"the copy of the logical slot {copy} is not usable; {SeeLog}";
         }
 
-        var refused = view.State.Housekeeping.FailedSlots;
+        var failedSlots = view.State.Housekeeping.FailedSlots;
         var missing = WantedSlots
             .GetLogical(view, sql, cluster)
             .FirstOrDefault(slot =>
-                refused.Contains(slot.Name) && !sql.Slots.Any(present => present.Name == slot.Name)
+                failedSlots.Contains(slot.Name) && !sql.Slots.Any(present => present.Name == slot.Name)
             );
         if (missing is not null)
         {

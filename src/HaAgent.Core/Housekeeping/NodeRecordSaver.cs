@@ -93,7 +93,7 @@ internal sealed partial class NodeRecordSaver(INodeRecordFile file, LoopServices
             DcsRepaired(loop.Logger, leader);
         }
 
-        if (data.BehindAt is { } end && !_wasBehind)
+        if (data.WalEndIfBehind is { } end && !_wasBehind)
         {
             DataRolledBack(loop.Logger, end.Lsn, end.Timeline, data.Record.Reached.Lsn, data.Record.Reached.Timeline);
         }
@@ -103,7 +103,11 @@ internal sealed partial class NodeRecordSaver(INodeRecordFile file, LoopServices
             NewerHistory(loop.Logger);
         }
 
-        (_rollback, _wasBehind, _hadNewerHistory) = (rollback, data.BehindAt is not null, data.Record.HasNewerHistory);
+        (_rollback, _wasBehind, _hadNewerHistory) = (
+            rollback,
+            data.WalEndIfBehind is not null,
+            data.Record.HasNewerHistory
+        );
     }
 
     [LoggerMessage(

@@ -29,11 +29,11 @@ internal sealed class SlotSpaceMonitor(IPostgresServer postgres, LoopServices lo
         {
             _isChecking = true;
             var retained = sql.Position.Value - largest.Restart.Value;
-            loop.Background.RunContained(Activity, () => CheckFreeSpaceAsync(largest.Name, retained));
+            loop.Background.RunWithFaultBarrier(Activity, () => CheckFreeSpaceAsync(largest.Name, retained));
         }
         else
         {
-            Report(tooLarge: null);
+            Report(oversizedSlot: null);
         }
     }
 
@@ -68,11 +68,11 @@ internal sealed class SlotSpaceMonitor(IPostgresServer postgres, LoopServices lo
         }
     }
 
-    private void Report(string? tooLarge)
+    private void Report(string? oversizedSlot)
     {
-        if (tooLarge != loop.Node.State.Housekeeping.OversizedSlot)
+        if (oversizedSlot != loop.Node.State.Housekeeping.OversizedSlot)
         {
-            loop.Node.ApplyAndWake(new SlotsMeasured(tooLarge));
+            loop.Node.ApplyAndWake(new SlotsMeasured(oversizedSlot));
         }
     }
 }

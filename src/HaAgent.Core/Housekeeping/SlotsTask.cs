@@ -123,7 +123,7 @@ internal static class SlotsTask
             if (
                 present.TryGetValue(name, out var slot)
                 && slot is { Active: false, IsLost: false, HasXmin: false }
-                && !consumer.IsUsedHere
+                && !consumer.IsConsumerDownstream
                 && consumer.ConsumedLsn > slot.Restart
             )
             {
@@ -162,7 +162,7 @@ internal static class SlotsTask
             .. from slot in sql.Slots
             where
                 slot is { IsPhysical: true, Active: false, IsLost: false, HasXmin: false, Restart.IsKnown: true }
-                && wanted.GetValueOrDefault(slot.Name) is { IsUsedHere: false }
+                && wanted.GetValueOrDefault(slot.Name) is { IsConsumerDownstream: false }
             let to = SlotPositions.LimitToLocalWal(sql, view.State.Failsafe.SlotPositions.GetValueOrDefault(slot.Name))
             where to > slot.Restart
             select new SlotChange.Advance(slot.Name, to),
@@ -175,7 +175,8 @@ internal static class SlotsTask
     /// forever.
     /// </summary>
     private static bool IsAbandoned(NodeView view, SqlReading.Answered sql, WantedSlot consumer, SlotReading slot) =>
-        !consumer.IsUsedHere && (slot.HasXmin ? view.HasOtherLeader() || !sql.InRecovery : !slot.Restart.IsKnown);
+        !consumer.IsConsumerDownstream
+        && (slot.HasXmin ? view.HasOtherLeader() || !sql.InRecovery : !slot.Restart.IsKnown);
 
     /// <summary>
     /// Returns whether a logical slot must be dropped because it is invalidated, differs from its configuration, or

@@ -56,12 +56,16 @@ internal sealed class SyncReplicationManager(IDcs dcs, IPostgresServer postgres,
 
     private async Task RunStepAsync(NodeView view, SyncPolicy.SyncChange change)
     {
-        var isWritten = await loop.Faults.EvaluateAsync(Activity, () => ApplyAsync(view, change), fallback: false);
+        var isSyncKeyWritten = await loop.Faults.EvaluateAsync(
+            Activity,
+            () => ApplyAsync(view, change),
+            fallback: false
+        );
         await loop.Faults.BackOffAsync(Activity);
 
         // Report the end of the step before requesting the probe: the next step is planned only from a probe that began
         // after this step ended.
-        loop.Node.ApplyAndWake(new SyncStepEnded(isWritten, Instant.Now(loop.Clock)));
+        loop.Node.ApplyAndWake(new SyncStepEnded(isSyncKeyWritten, Instant.Now(loop.Clock)));
         postgres.RequestProbe();
     }
 
@@ -69,20 +73,20 @@ internal sealed class SyncReplicationManager(IDcs dcs, IPostgresServer postgres,
     /// <returns>True if <c>/sync</c> was written.</returns>
     private async Task<bool> ApplyAsync(NodeView view, SyncPolicy.SyncChange change)
     {
-        var isWritten = false;
+        var isSyncKeyWritten = false;
         switch (change)
         {
             case SyncPolicy.SyncChange.WriteSyncKey sync:
                 Log(view, sync);
-                isWritten = await WriteAsync(
+                isSyncKeyWritten = await WriteAsync(
                     view,
                     SyncRecordWriter.Write(view.Self, sync.Quorum, sync.Standbys),
                     sync.ExpectedVersion
                 );
                 break;
-            case SyncPolicy.SyncChange.ClearSyncKey none:
+            case SyncPolicy.SyncChange.ClearSyncKey clear:
                 SyncLog.Disabled(loop.Logger);
-                isWritten = await WriteAsync(view, value: null, none.ExpectedVersion);
+                isSyncKeyWritten = await WriteAsync(view, value: null, clear.ExpectedVersion);
                 break;
             case SyncPolicy.SyncChange.SetStandbyNames names:
                 var result = await postgres.SetSyncStandbyNamesAsync(names.Value, CancellationToken.None);
@@ -100,7 +104,7 @@ internal sealed class SyncReplicationManager(IDcs dcs, IPostgresServer postgres,
                 break;
         }
 
-        return isWritten;
+        return isSyncKeyWritten;
     }
 
     private void Log(NodeView view, SyncPolicy.SyncChange.WriteSyncKey sync)

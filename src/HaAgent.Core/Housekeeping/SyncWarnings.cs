@@ -31,7 +31,7 @@ internal sealed class SyncWarnings(ILogger logger)
 
     public void Update(NodeView view)
     {
-        if (SyncPolicy.AreCommitsDelayed(view) is { } delayed && delayed != _isDelayed)
+        if (SyncPolicy.AreCommitsBlocked(view) is { } delayed && delayed != _isDelayed)
         {
             _isDelayed = delayed;
             if (delayed)

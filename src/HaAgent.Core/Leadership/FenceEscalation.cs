@@ -47,7 +47,7 @@ internal sealed class FenceEscalation(IPostgresServer postgres, ILeaseGuard guar
             LeadershipLog.Fenced(logger, "fast", (Instant.Now(clock) - startedAt).TotalSeconds);
 
             // No client backend can start any more, so the rest of the shutdown does not need the lease guard.
-            guard.TryDisarm(onlyIfNothingRuns: false);
+            guard.TryDisarm(requireNoServerProcesses: false);
             if (await HasExitedByAsync(Instant.Now(clock) + ShutdownCheckpointTimeout, cancellationToken))
             {
                 return;
@@ -61,7 +61,7 @@ internal sealed class FenceEscalation(IPostgresServer postgres, ILeaseGuard guar
             LeadershipLog.Fenced(logger, "immediate", (Instant.Now(clock) - startedAt).TotalSeconds);
 
             // Disarm the lease guard now. On a busy host, its deadline may pass before the loop's next iteration.
-            guard.TryDisarm(onlyIfNothingRuns: true);
+            guard.TryDisarm(requireNoServerProcesses: true);
             return;
         }
 
@@ -70,7 +70,7 @@ internal sealed class FenceEscalation(IPostgresServer postgres, ILeaseGuard guar
         {
             postgres.Kill();
         } while (!await HasExitedByAsync(Instant.Now(clock) + KillInterval, cancellationToken));
-        guard.TryDisarm(onlyIfNothingRuns: true);
+        guard.TryDisarm(requireNoServerProcesses: true);
     }
 
     private Task<bool> HasExitedByAsync(Instant limit, CancellationToken cancellationToken) =>

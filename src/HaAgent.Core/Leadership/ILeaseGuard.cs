@@ -40,9 +40,11 @@ public interface ILeaseGuard
     /// <summary>
     /// Clears the deadline. Called when no client backend exists or can start, or when the cluster is paused.
     /// </summary>
-    /// <param name="onlyIfNothingRuns">Whether to verify first that no backend has outlived the postmaster.</param>
+    /// <param name="requireNoServerProcesses">
+    /// Whether to verify first that no backend has outlived the postmaster.
+    /// </param>
     /// <returns>False if the guard has fired or if that verification finds a process.</returns>
-    bool TryDisarm(bool onlyIfNothingRuns);
+    bool TryDisarm(bool requireNoServerProcesses);
 
     /// <summary>Resets a guard that has fired. Called once no server process is left.</summary>
     void Reset();

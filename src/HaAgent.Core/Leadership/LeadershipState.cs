@@ -35,7 +35,7 @@ public sealed record LeadershipState
     public Instant AbstainUntil { get; private init; }
 
     /// <summary>The request in flight. No other request is sent until it completes.</summary>
-    public DcsRequest Pending { get; private init; }
+    public DcsRequest PendingDcsRequest { get; private init; }
 
     /// <summary>How the lock was obtained, or is being obtained.</summary>
     public LockOrigin Origin { get; private init; }
@@ -56,7 +56,7 @@ public sealed record LeadershipState
     /// existing deadline. That deadline remains safe, because the other members wait for a full <c>ttl</c> after they
     /// detect the rollback.
     /// </summary>
-    internal LeadershipState AfterDcsRollback(Instant at)
+    internal LeadershipState WithDcsRollback(Instant at)
     {
         var deadline =
             HasConfirmedAuthority || Authority is WriteAuthority.Provisional ? Authority.GuardAt : RefusedDeadline;
@@ -78,7 +78,7 @@ public sealed record LeadershipState
     /// This is skipped after an unconfirmed renewal: each failed attempt wakes the loop, and the retry delay must still
     /// apply.
     /// </remarks>
-    internal LeadershipState AfterWakeUp(Instant at) =>
+    internal LeadershipState WithEarlyRenewal(Instant at) =>
         Authority is WriteAuthority.Lease lease && !IsRenewalUnconfirmed && at - lease.Times.SentAt >= EarlyRenewalAge
             ? this with
             {
@@ -97,7 +97,7 @@ public sealed record LeadershipState
     /// Handles the end of a pause for a primary that has no lease. The node gets provisional authority for long enough
     /// to make one attempt to obtain a lease.
     /// </summary>
-    internal LeadershipState AfterPauseEnded(Instant at, TimeSpan timeout) =>
+    internal LeadershipState WithPauseEnded(Instant at, TimeSpan timeout) =>
         WithProvisionalAuthority(at + timeout) with
         {
             RenewAt = at,
@@ -111,12 +111,12 @@ public sealed record LeadershipState
     /// </summary>
     internal LeadershipState WithBootstrapAuthority() => this with { Authority = new WriteAuthority.Bootstrap() };
 
-    internal LeadershipState WithPendingRequest(DcsRequest request) => this with { Pending = request };
+    internal LeadershipState WithPendingRequest(DcsRequest request) => this with { PendingDcsRequest = request };
 
     /// <summary>Applies the result of a request to acquire or renew the leader lock.</summary>
     internal LeadershipState WithLeaseResult(LeaseRequestCompleted completed)
     {
-        var idle = this with { Pending = DcsRequest.None };
+        var idle = this with { PendingDcsRequest = DcsRequest.None };
         var retryAt = completed.At + RetryDelay;
         switch (completed.Result.Outcome)
         {
@@ -166,14 +166,14 @@ public sealed record LeadershipState
     /// <summary>
     /// Revokes write authority before the lock is released, whether or not the release then succeeds.
     /// </summary>
-    internal LeadershipState BeforeRelease() =>
+    internal LeadershipState WithReleaseStarted() =>
         WithoutLock() with
         {
-            Pending = DcsRequest.Releasing,
+            PendingDcsRequest = DcsRequest.Releasing,
             ReclaimUntil = null,
         };
 
-    internal LeadershipState AfterRelease(LockReleased released)
+    internal LeadershipState WithReleaseEnded(LockReleased released)
     {
         // After an unconfirmed release, the key may remain until its lease expires. Abstain at least that long, because
         // the reason for the release may still apply.
@@ -181,7 +181,7 @@ public sealed record LeadershipState
             released.IsConfirmed || released.AbstainFor > released.Ttl ? released.AbstainFor : released.Ttl;
         return this with
         {
-            Pending = DcsRequest.None,
+            PendingDcsRequest = DcsRequest.None,
             AbstainUntil = abstainFor == TimeSpan.MaxValue ? Instant.Never : released.At + abstainFor,
 
             // After a confirmed release there is no retry delay: an operator may immediately fail over to this node.
@@ -211,7 +211,7 @@ public sealed record LeadershipState
     /// Revokes write authority after fencing. A lease that is still valid is kept if the only cause of the fencing was
     /// that the lease was about to expire.
     /// </summary>
-    internal LeadershipState AfterFence(bool mayKeepLease, Instant at) =>
+    internal LeadershipState WithFenceEnded(bool mayKeepLease, Instant at) =>
         mayKeepLease && Authority is WriteAuthority.Lease && !Authority.HasExpired(at)
             ? this
             : WithoutLock() with

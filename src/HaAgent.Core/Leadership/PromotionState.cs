@@ -58,7 +58,7 @@ public sealed record PromotionState
     /// <summary>
     /// Discards the approval of <c>pre_promote</c>, which applies only to the lease that is being released.
     /// </summary>
-    internal PromotionState BeforeLockRelease() =>
+    internal PromotionState WithoutApproval() =>
         Step == PromotionStep.Approved ? WithStep(PromotionStep.NotAttempted) : this;
 }
 

@@ -41,7 +41,7 @@ internal sealed class Cycle(
     public NodeView? LastView { get; private set; }
 
     /// <summary>Whether the last cycle reached the iteration limit without deciding to wait.</summary>
-    public bool IsUnsettled { get; private set; }
+    public bool HasHitIterationLimit { get; private set; }
 
     /// <summary>Runs iterations until the decision is to wait.</summary>
     /// <param name="isTick">
@@ -52,7 +52,7 @@ internal sealed class Cycle(
     {
         _heartbeatDue |= isTick;
         _tickDue |= isTick;
-        IsUnsettled = false;
+        HasHitIterationLimit = false;
         var ruleIds = new List<string>(4);
         for (var iteration = 0; iteration < MaxIterations; iteration++)
         {
@@ -74,7 +74,7 @@ internal sealed class Cycle(
             }
         }
 
-        IsUnsettled = true;
+        HasHitIterationLimit = true;
         LoopLog.DidNotSettle(loop.Logger, MaxIterations, string.Join(" ", ruleIds));
         return Instant.Now(dependencies.Clock) + TimeSpan.FromSeconds(1);
     }
@@ -86,7 +86,7 @@ internal sealed class Cycle(
         if (
             dcs is DcsReading.Available { Cluster: { Config: { } config } cluster }
             && config != _appliedConfig
-            && !loop.Node.State.RejectsConfigOf(cluster, dependencies.Identity.Name, Instant.Now(dependencies.Clock))
+            && !loop.Node.State.IsConfigRolledBack(cluster, dependencies.Identity.Name, Instant.Now(dependencies.Clock))
         )
         {
             loop.Faults.Run("the dynamic configuration", () => Accept(config));
@@ -165,8 +165,8 @@ internal sealed class Cycle(
     {
         // Housekeeping publishes WAL positions, so start it only after a pending lease renewal has completed.
         if (
-            view.State.Leadership.Pending == DcsRequest.None
-            && housekeepers.Runner.Start(
+            view.State.Leadership.PendingDcsRequest == DcsRequest.None
+            && housekeepers.Runner.TryStart(
                 view,
                 HousekeepingPlanner.GetDueTasks(view, dependencies.Identity, loop.Faults)
             )

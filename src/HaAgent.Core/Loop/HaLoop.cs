@@ -18,7 +18,7 @@ namespace HaAgent.Core.Loop;
 public sealed class HaLoop : IDisposable
 {
     /// <summary>A probe starts this long before each tick, so that the tick has a fresh reading.</summary>
-    private static readonly TimeSpan ProbeLead = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan ProbeLeadTime = TimeSpan.FromMilliseconds(200);
 
     /// <summary>The shortest sleep, unless the loop is woken.</summary>
     private static readonly TimeSpan MinimumSleep = TimeSpan.FromMilliseconds(5);
@@ -27,7 +27,7 @@ public sealed class HaLoop : IDisposable
     /// The delay after a cycle that reached the iteration limit. Such a cycle wakes the loop again, and without a delay
     /// would starve timers and responses.
     /// </summary>
-    private static readonly TimeSpan UnsettledBackoff = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan IterationLimitBackoff = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
     /// How often to probe a replica whose upstream server has changed. Polling is needed because PostgreSQL sends no
@@ -51,9 +51,9 @@ public sealed class HaLoop : IDisposable
     private readonly LoopMeter _meter = new();
     private readonly ILogger _logger;
     private Instant _nextTick;
-    private GuardOrder? _lastOrder;
+    private LeaseGuardCommand? _lastGuardCommand;
     private bool _shutdownRequested;
-    private bool _nameIsTaken;
+    private bool _isNameTaken;
 
     public HaLoop(HaLoopDependencies dependencies)
     {
@@ -121,7 +121,7 @@ public sealed class HaLoop : IDisposable
     /// </summary>
     public void ExitOnDuplicateName()
     {
-        Volatile.Write(ref _nameIsTaken, true);
+        Volatile.Write(ref _isNameTaken, true);
         _wake.Set();
     }
 
@@ -168,7 +168,7 @@ public sealed class HaLoop : IDisposable
             loop
         )
         {
-            GetGuardOrder = GetOrderToBecomeWritable,
+            GetGuardCommand = GetGuardCommandForPrimary,
         };
         var failsafe = new FailsafeEffects(
             _dependencies.Peers,
@@ -184,7 +184,7 @@ public sealed class HaLoop : IDisposable
                 _dependencies.Dcs,
                 history,
                 renewalMeter,
-                () => GetOrderToBecomeWritable().ApplyTo(_dependencies.Guard),
+                () => GetGuardCommandForPrimary().ApplyTo(_dependencies.Guard),
                 loop
             ),
             new RequestEffects(_dependencies.Dcs, _dependencies.Settings, _dependencies.Requests, failsafe, jobs, loop),
@@ -246,7 +246,7 @@ public sealed class HaLoop : IDisposable
             Reschedule(now);
         }
 
-        _node.Apply(new LoopWoken(now, Volatile.Read(ref _shutdownRequested), Volatile.Read(ref _nameIsTaken)));
+        _node.Apply(new LoopWoken(now, Volatile.Read(ref _shutdownRequested), Volatile.Read(ref _isNameTaken)));
         var until = _cycle.Run(isTick, _nextTick);
         UpdateGuard();
         ApplyLoweredLoopWait();
@@ -262,9 +262,9 @@ public sealed class HaLoop : IDisposable
 
     private async Task SleepAsync(Instant? until)
     {
-        if (_cycle.IsUnsettled)
+        if (_cycle.HasHitIterationLimit)
         {
-            await new WakeUp().SleepAsync(_dependencies.AlarmClock, Now + UnsettledBackoff);
+            await new WakeUp().SleepAsync(_dependencies.AlarmClock, Now + IterationLimitBackoff);
         }
 
         var next = until is { } early ? Instant.Min(early, _nextTick) : _nextTick;
@@ -285,7 +285,7 @@ public sealed class HaLoop : IDisposable
 
         // This cycle has already handled everything that was due. Do not spin on a deadline that has passed.
         next = Instant.Max(next, Now + MinimumSleep);
-        var probeAt = _nextTick - ProbeLead;
+        var probeAt = _nextTick - ProbeLeadTime;
         if (Now < probeAt && probeAt < next)
         {
             if (await _wake.SleepAsync(_dependencies.AlarmClock, probeAt))
@@ -316,18 +316,20 @@ public sealed class HaLoop : IDisposable
         }
 
         var renewal =
-            state.Leadership.Pending == DcsRequest.None ? IfUpcoming(state.Leadership.RenewAt) : Instant.Never;
+            state.Leadership.PendingDcsRequest == DcsRequest.None
+                ? IfUpcoming(state.Leadership.RenewAt)
+                : Instant.Never;
         var fence = Instant.Min(
             IfUpcoming(state.Leadership.Authority.FenceAt),
             IfUpcoming(state.Leadership.Authority.Until)
         );
-        var unguarded = lastView.Guard.MissingSince is { } since
+        var guardStartTimeout = lastView.Guard.MissingSince is { } since
             ? IfUpcoming(since + NodeViewExtensions.GuardStartTimeout)
             : Instant.Never;
         var failsafe = FailsafePolicy.GetNextRequestTime(lastView with { State = state }) is { } requestAt
             ? IfUpcoming(requestAt)
             : Instant.Never;
-        return Instant.Min(Instant.Min(renewal, failsafe), Instant.Min(fence, unguarded));
+        return Instant.Min(Instant.Min(renewal, failsafe), Instant.Min(fence, guardStartTimeout));
 
         // The last iteration handled all deadlines up to the time of its view. A later deadline is still unhandled,
         // even if it has passed by now.
@@ -377,9 +379,9 @@ public sealed class HaLoop : IDisposable
         _dependencies.Postgres.RequestProbe();
     }
 
-    private GuardOrder GetOrderToBecomeWritable()
+    private LeaseGuardCommand GetGuardCommandForPrimary()
     {
-        _lastOrder = null; // the next cycle must send its command again
+        _lastGuardCommand = null; // the next cycle must send its command again
         return GuardPolicy.GetCommandForPrimary(_cycle.BuildView());
     }
 
@@ -398,9 +400,13 @@ public sealed class HaLoop : IDisposable
 
         // If the snapshot shows the lock as lost, the snapshot is newer than the renewal's response. Do not extend the
         // deadline then.
-        if (!view.HasOtherLeader() && !view.IsLeaderless() && GuardPolicy.GetCommand(view) is GuardOrder.Arm order)
+        if (
+            !view.HasOtherLeader()
+            && !view.IsLeaderless()
+            && GuardPolicy.GetCommand(view) is LeaseGuardCommand.Arm command
+        )
         {
-            _lastOrder = order.ApplyTo(_dependencies.Guard) ? order : null;
+            _lastGuardCommand = command.ApplyTo(_dependencies.Guard) ? command : null;
         }
     }
 
@@ -412,15 +418,16 @@ public sealed class HaLoop : IDisposable
             return;
         }
 
-        var order = GuardPolicy.GetCommand(view);
-        if (order == _lastOrder)
+        var command = GuardPolicy.GetCommand(view);
+        if (command == _lastGuardCommand)
         {
             return;
         }
 
         // A rejected command is sent again in the next cycle. If the guard has fired meanwhile, that cycle starts
         // immediately.
-        _lastOrder = order.ApplyTo(_dependencies.Guard) && order is not GuardOrder.Reset ? order : null;
+        _lastGuardCommand =
+            command.ApplyTo(_dependencies.Guard) && command is not LeaseGuardCommand.Reset ? command : null;
         if (_dependencies.Guard.Latest.HasFired != view.Guard.HasFired)
         {
             _wake.Set();

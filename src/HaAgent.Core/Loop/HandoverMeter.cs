@@ -59,7 +59,7 @@ internal sealed class HandoverMeter
             case HandoverPhase.Promote when !view.IsRunning():
                 _current = null; // the leader change was aborted
                 break;
-            case HandoverPhase.Release when view.State.Leadership.Pending == DcsRequest.None:
+            case HandoverPhase.Release when view.State.Leadership.PendingDcsRequest == DcsRequest.None:
             case HandoverPhase.Promote when view.Sql() is { InRecovery: false }:
                 Last = _phases.Add(new HandoverPhaseTiming(phase, view.At - _since));
                 _current = null;

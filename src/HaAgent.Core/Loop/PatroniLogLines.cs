@@ -54,8 +54,8 @@ internal sealed class PatroniLogLines(ILogger logger)
     /// <summary>Logs that this node yields to another candidate, once per election and candidate.</summary>
     private void LogYield(NodeView view, Reason reason)
     {
-        var (peer, mine, theirs) = (reason.Facts.Node, reason.Facts.LocalLsn, reason.Facts.OtherLsn);
-        if (reason.Id == ReasonId.PeerIsAhead && theirs > mine)
+        var (peer, localLsn, peerLsn) = (reason.Facts.Node, reason.Facts.LocalLsn, reason.Facts.OtherLsn);
+        if (reason.Id == ReasonId.PeerIsAhead && peerLsn > localLsn)
         {
             LoopLog.PeerIsAhead(logger, peer);
         }

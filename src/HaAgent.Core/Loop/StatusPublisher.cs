@@ -58,7 +58,7 @@ internal sealed class StatusPublisher(
 
                 // Use the last snapshot during a DCS outage, because the new leader may still be accepting writes.
                 IsUnsafeForReads = PublishedState.IsUnsafeForReads(view with { Dcs = _lastSnapshot ?? view.Dcs }),
-                AreCommitsDelayed = SyncPolicy.AreCommitsDelayed(view) == true,
+                AreCommitsDelayed = SyncPolicy.AreCommitsBlocked(view) == true,
                 Settings = view.Settings,
                 Cluster = view.Cluster,
                 LastCluster = _lastSnapshot?.Cluster,

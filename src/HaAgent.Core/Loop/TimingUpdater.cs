@@ -34,8 +34,8 @@ internal sealed class TimingUpdater(HaLoopDependencies dependencies, NodeContext
         // Once the DCS client has a shorter ttl, it may move the leader key to a shorter lease, and the response may be
         // lost. So shorten the write authority and the guard's deadline first, and configure the client last.
         var timingEvent = new TimingConfigured(timing, view.At);
-        var updated = view with { State = view.State.After(timingEvent) };
-        if (GuardPolicy.GetCommand(updated) is GuardOrder.Arm arm && !arm.ApplyTo(dependencies.Guard))
+        var updated = view with { State = view.State.Apply(timingEvent) };
+        if (GuardPolicy.GetCommand(updated) is LeaseGuardCommand.Arm arm && !arm.ApplyTo(dependencies.Guard))
         {
             return view; // the guard has fired; the next iteration handles that
         }

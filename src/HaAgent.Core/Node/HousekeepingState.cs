@@ -47,7 +47,7 @@ public sealed record HousekeepingState
     public Instant? SlotsChangedAt { get; private init; }
 
     /// <summary>The JSON that this node last wrote to its member key; null if the key must be written again.</summary>
-    public string? MemberWritten { get; private init; }
+    public string? LastMemberJson { get; private init; }
 
     public Instant? MemberWrittenAt { get; private init; }
 
@@ -63,7 +63,7 @@ public sealed record HousekeepingState
     /// </summary>
     public DcsVersion ConnectionsOpenedFor { get; private init; }
 
-    internal HousekeepingState WithCallbackState(CallbackState? role) => this with { Callbacks = role };
+    internal HousekeepingState WithCallbackState(CallbackState? state) => this with { Callbacks = state };
 
     internal HousekeepingState WithCheckpoint(CheckpointState state) => this with { Checkpoint = state };
 
@@ -89,7 +89,7 @@ public sealed record HousekeepingState
     internal HousekeepingState WithMemberWritten(string? json, Instant at) =>
         this with
         {
-            MemberWritten = json,
+            LastMemberJson = json,
             MemberWrittenAt = at,
         };
 
@@ -106,12 +106,12 @@ public sealed record HousekeepingState
     /// <summary>
     /// Forces a rewrite of the member key, because the key may have an old value or be attached to an old lease.
     /// </summary>
-    internal HousekeepingState WithMemberKeyOutdated() => this with { MemberWritten = null };
+    internal HousekeepingState WithMemberKeyOutdated() => this with { LastMemberJson = null };
 
     /// <summary>
     /// Forces a new lease and a rewrite of the member key, because the current lease is no longer renewed.
     /// </summary>
-    internal HousekeepingState WithLeaseAbandoned() => this with { MemberWritten = null, SessionRenewedAt = null };
+    internal HousekeepingState WithLeaseAbandoned() => this with { LastMemberJson = null, SessionRenewedAt = null };
 }
 
 /// <summary>The progress of the checkpoint after a promotion.</summary>

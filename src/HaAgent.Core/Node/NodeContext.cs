@@ -27,7 +27,7 @@ internal sealed class NodeContext(NodeIdentity identity, WakeUp wake)
     /// </summary>
     public void Apply(NodeEvent nodeEvent)
     {
-        State = State.After(nodeEvent);
+        State = State.Apply(nodeEvent);
         EventApplied?.Invoke(nodeEvent, State);
     }
 

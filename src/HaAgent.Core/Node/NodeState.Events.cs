@@ -12,17 +12,17 @@ public sealed partial record NodeState
 {
     /// <summary>Returns the state after an event. This is a pure function.</summary>
     /// <exception cref="ArgumentException">The event type is unknown.</exception>
-    public NodeState After(NodeEvent nodeEvent)
+    public NodeState Apply(NodeEvent nodeEvent)
     {
-        var state = ApplyEvent(nodeEvent);
-        return state.Operation?.After(nodeEvent, state) switch
+        var state = DispatchEvent(nodeEvent);
+        return state.Operation?.Apply(nodeEvent, state) switch
         {
             { IsFinished: true } ended => state with { Operation = null, LastOperation = ended },
             var operation => state with { Operation = operation },
         };
     }
 
-    private NodeState ApplyEvent(NodeEvent nodeEvent) =>
+    private NodeState DispatchEvent(NodeEvent nodeEvent) =>
         ApplyLoopEvent(nodeEvent)
         ?? ApplyLeadershipEvent(nodeEvent)
         ?? ApplyPeerEvent(nodeEvent)
@@ -33,11 +33,11 @@ public sealed partial record NodeState
     private NodeState? ApplyLoopEvent(NodeEvent nodeEvent) =>
         nodeEvent switch
         {
-            Observed observed => AfterReadings(observed.View with { State = this }),
-            ServerAdopted adopted => AfterAdoption(adopted.View with { State = this }, adopted.Deadline),
+            Observed observed => ApplyReadings(observed.View with { State = this }),
+            ServerAdopted adopted => ApplyStartupReading(adopted.View with { State = this }, adopted.Deadline),
             LoopWoken woken => this with
             {
-                Leadership = Leadership.AfterWakeUp(woken.At),
+                Leadership = Leadership.WithEarlyRenewal(woken.At),
                 IsShutdownRequested = IsShutdownRequested || woken.IsShutdownRequested,
                 IsNameTaken = woken.IsNameTaken,
             },
@@ -46,7 +46,7 @@ public sealed partial record NodeState
             OperationStarted started => this with
             {
                 Operation = started.Operation,
-                Server = started.Operation.IsOperatorRequested ? Server.WithoutBackoff() : Server,
+                Server = started.Operation.IsOperatorRequested ? Server.WithoutAnyBackoff() : Server,
             },
             RestartScheduled scheduled => this with { ScheduledRestart = scheduled.Plan },
             _ => null,
@@ -58,25 +58,25 @@ public sealed partial record NodeState
             LockAttemptStarted attempt => this with { Leadership = Leadership.WithOrigin(attempt.Origin) },
             LeaseRequestSent sent => this with { Leadership = Leadership.WithPendingRequest(sent.Request) },
             RecordWriteCompleted => this with { Leadership = Leadership.WithPendingRequest(DcsRequest.None) },
-            LeaseRequestCompleted completed => AfterLeaseRequest(completed),
+            LeaseRequestCompleted completed => ApplyLeaseResult(completed),
             TimelineReservationCompleted completed => this with
             {
                 Promotion = Promotion.WithReservationResult(completed),
             },
             LockReleaseStarted => this with
             {
-                Leadership = Leadership.BeforeRelease(),
-                Promotion = Promotion.BeforeLockRelease(),
+                Leadership = Leadership.WithReleaseStarted(),
+                Promotion = Promotion.WithoutApproval(),
             },
             LockReleased { IsConfirmed: true } released => this with
             {
-                Leadership = Leadership.AfterRelease(released),
-                Server = Server.WithoutStartBackoff(),
+                Leadership = Leadership.WithReleaseEnded(released),
+                Server = Server.WithoutStartAndCreationBackoff(),
                 Promotion = Promotion.WithStep(PromotionStep.NotAttempted),
             },
             LockReleased released => this with
             {
-                Leadership = Leadership.AfterRelease(released),
+                Leadership = Leadership.WithReleaseEnded(released),
                 Housekeeping = Housekeeping.WithLeaseAbandoned(),
             },
             BootstrapClaimed => this with { Leadership = Leadership.WithBootstrapAuthority() },
@@ -95,7 +95,7 @@ public sealed partial record NodeState
             _ => null,
         };
 
-    private NodeState AfterLeaseRequest(LeaseRequestCompleted completed)
+    private NodeState ApplyLeaseResult(LeaseRequestCompleted completed)
     {
         if (completed.Result.Outcome != LeaseOutcome.Held)
         {
@@ -106,7 +106,7 @@ public sealed partial record NodeState
         {
             Leadership = Leadership.WithLeaseResult(completed),
             Failsafe = Leadership.HasConfirmedAuthority ? Failsafe : Failsafe.WithNewAuthority(),
-            Server = Server.AsLeader(),
+            Server = Server.WithLockHeld(),
 
             // A newly acquired lock voids the reserved timeline ID, because another leader may have used the ID in the
             // meantime.
@@ -129,7 +129,7 @@ public sealed partial record NodeState
             SlotPositionsReceived slots => this with { Failsafe = Failsafe.Apply(slots) },
             PromiseGiven given => this with { Failsafe = Failsafe.WithPromise(given.Promise) },
             FailsafeListWriteStarted => this with { Failsafe = Failsafe.WithListWriteStarted() },
-            FailsafeListWriteEnded listed => this with { Failsafe = Failsafe.WithListWritten(listed.Members) },
+            FailsafeListWriteEnded ended => this with { Failsafe = Failsafe.WithListWritten(ended.Members) },
             PeerPollStarted started => this with { Peers = Peers.WithPollStarted(started.At) },
             PeerResponded response => this with { Peers = Peers.WithReading(response.Reading) },
             PeerPollEnded => this with { Peers = Peers.WithPollEnded() },
@@ -139,36 +139,36 @@ public sealed partial record NodeState
     private NodeState? ApplyServerEvent(NodeEvent nodeEvent) =>
         nodeEvent switch
         {
-            JobEnded ended => AfterJob(ended),
+            JobEnded ended => ApplyJobResult(ended),
             AboutToBecomeWritable { Job: var job } => this with
             {
-                Server = Server.BeforeBecomingWritable(byPromotion: job is JobSpec.Promote),
+                Server = Server.WithPrimaryRole(byPromotion: job is JobSpec.Promote),
                 Housekeeping = job is JobSpec.Promote ? Housekeeping.WithCheckpoint(CheckpointState.Due) : Housekeeping,
             },
             FenceStarted { IsStartTimeout: true } started => this with
             {
                 Server = Server
-                    .AfterStartFailed(asPrimary: true, "the start took longer than primary_start_timeout", started.At)
-                    .FenceStarted(),
+                    .WithStartFailed(asPrimary: true, "the start took longer than primary_start_timeout", started.At)
+                    .WithFenceStarted(),
             },
-            FenceStarted => this with { Server = Server.FenceStarted() },
+            FenceStarted => this with { Server = Server.WithFenceStarted() },
             FenceEnded ended => this with
             {
-                Server = Server.FenceEnded(ended.DuringDcsOutage),
+                Server = Server.WithFenceEnded(ended.DuringDcsOutage),
                 Divergence = Divergence.WithCheckDueUnlessDiverged(),
-                Leadership = Leadership.AfterFence(ended.MayKeepLease, ended.At),
+                Leadership = Leadership.WithFenceEnded(ended.MayKeepLease, ended.At),
             },
             SyncStepStarted started => this with { Replication = Replication.WithStepStarted(started) },
             SyncStepEnded ended => this with { Replication = Replication.WithStepEnded(ended) },
-            ConfigurationStarted => this with { Server = Server.ConfigurationStarted() },
-            ConfigurationApplied applied => this with { Server = Server.Configured(applied) },
+            ConfigurationStarted => this with { Server = Server.WithConfigurationPossiblyStale() },
+            ConfigurationApplied applied => this with { Server = Server.WithConfigurationResult(applied) },
             _ => null,
         };
 
     private NodeState? ApplyHousekeepingEvent(NodeEvent nodeEvent) =>
         nodeEvent switch
         {
-            MemberRecordWritten written => AfterMemberKeyWrite(written),
+            MemberRecordWritten written => ApplyMemberKeyWrite(written),
             SessionRenewed renewed => this with { Housekeeping = Housekeeping.WithSessionRenewed(renewed.At) },
             StatusWritten written => this with { Housekeeping = Housekeeping.WithStatusWritten(written.At) },
             StandbysCounted counted => this with
@@ -200,7 +200,7 @@ public sealed partial record NodeState
             _ => null,
         };
 
-    private NodeState AfterMemberKeyWrite(MemberRecordWritten written)
+    private NodeState ApplyMemberKeyWrite(MemberRecordWritten written)
     {
         var isCurrent = written.IsWritten && Leadership.DcsTiming == written.DcsTiming;
         return this with { Housekeeping = Housekeeping.WithMemberWritten(isCurrent ? written.Json : null, written.At) };

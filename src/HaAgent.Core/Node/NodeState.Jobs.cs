@@ -9,63 +9,74 @@ namespace HaAgent.Core.Node;
 /// <summary>Updates the state when a job ends.</summary>
 public sealed partial record NodeState
 {
-    private NodeState AfterJob(JobEnded ended) =>
+    private NodeState ApplyJobResult(JobEnded ended) =>
         ended.Job switch
         {
-            JobSpec.BaseBackup => AfterBaseBackup(ended),
-            JobSpec.StartPrimary => AfterStart(asPrimary: true, ended.Result, ended.At),
-            JobSpec.StartReplica => AfterStart(asPrimary: false, ended.Result, ended.At),
+            JobSpec.BaseBackup => ApplyBaseBackupResult(ended),
+            JobSpec.StartPrimary => ApplyStartResult(asPrimary: true, ended.Result, ended.At),
+            JobSpec.StartReplica => ApplyStartResult(asPrimary: false, ended.Result, ended.At),
             JobSpec.PrePromote or JobSpec.ReceiveRemainingWal or JobSpec.CheckPromotion or JobSpec.Promote =>
-                AfterPromotionJob(ended),
-            JobSpec.CheckDivergence or JobSpec.Rewind or JobSpec.Discard => AfterRepairJob(ended),
+                ApplyPromotionJobResult(ended),
+            JobSpec.CheckDivergence or JobSpec.Rewind or JobSpec.Discard => ApplyRepairJobResult(ended),
             JobSpec.StopForHandover stop when ended.Result is JobResult.ShutDown => this with
             {
-                Server = Server.Stopped(),
-                AttemptedRequest = stop.Request,
+                Server = Server.WithServerStopped(),
+                AttemptedRequestVersion = stop.Request,
                 Divergence = Divergence.WithCheckDue(),
                 Peers = Peers.WithoutReadings(),
             },
-            JobSpec.StopForHandover stop => this with { Server = Server.Stopped(), AttemptedRequest = stop.Request },
+            JobSpec.StopForHandover stop => this with
+            {
+                Server = Server.WithServerStopped(),
+                AttemptedRequestVersion = stop.Request,
+            },
 
             // Clear the list even after a failure. The next query of the leader's slots shows which are still missing.
             JobSpec.CopySlots => this with
             {
-                Server = ended.Result is JobResult.Done ? Server.Stopped() : Server.Stopped().RepairFailed(ended.At),
+                Server =
+                    ended.Result is JobResult.Done
+                        ? Server.WithServerStopped()
+                        : Server.WithServerStopped().WithRepairFailed(ended.At),
                 Housekeeping = Housekeeping.WithSlotsToCopy([]),
             },
 
             // This server will follow the remote primary, whose history may differ, so check for divergence.
-            JobSpec.StopForDemotion => this with { Server = Server.Stopped(), Divergence = Divergence.WithCheckDue() },
-            JobSpec.Stop or JobSpec.StopForRestart => this with { Server = Server.Stopped() },
+            JobSpec.StopForDemotion => this with
+            {
+                Server = Server.WithServerStopped(),
+                Divergence = Divergence.WithCheckDue(),
+            },
+            JobSpec.Stop or JobSpec.StopForRestart => this with { Server = Server.WithServerStopped() },
             _ => this,
         };
 
-    private NodeState AfterBaseBackup(JobEnded ended) =>
+    private NodeState ApplyBaseBackupResult(JobEnded ended) =>
         ended.Result switch
         {
             JobResult.Started { Outcome: not StartOutcome.Failed } => this with
             {
-                Divergence = Divergence.AfterReplicaCreated(),
-                Server = Server.AfterReplicaCreated(),
+                Divergence = Divergence.WithReplicaCreated(),
+                Server = Server.WithReplicaCreated(),
             },
 
             // A failed bootstrap is cleaned up immediately, without a backoff.
             _ when Operation is { CreatesCluster: true } => this,
-            JobResult.Started failed => AfterStartFailure(asPrimary: false, failed.Detail, ended.At)
-                .AfterRepairFailure(ended.At),
+            JobResult.Started failed => RecordStartFailure(asPrimary: false, failed.Detail, ended.At)
+                .RecordRepairFailure(ended.At),
             JobResult.Failed => this with
             {
-                Server = Server.ReplicaCreationFailed(
+                Server = Server.WithReplicaCreationFailed(
                     ended.At,
                     Dcs.LastWithLeader?.LeaderName ?? NodeName.None,
                     ended.Duration,
                     ended.Settings.LoopWait
                 ),
             },
-            _ => AfterRepairFailure(ended.At), // The job was canceled.
+            _ => RecordRepairFailure(ended.At), // The job was canceled.
         };
 
-    private NodeState AfterPromotionJob(JobEnded ended) =>
+    private NodeState ApplyPromotionJobResult(JobEnded ended) =>
         (ended.Job, ended.Result) switch
         {
             (JobSpec.PrePromote, JobResult.Done) => this with
@@ -81,68 +92,68 @@ public sealed partial record NodeState
             // These two jobs may have pointed the server at another host, so its configuration must be applied again.
             (JobSpec.ReceiveRemainingWal, var result) => this with
             {
-                FormerRemote = result is JobResult.Canceled ? FormerRemote : null,
-                Server = Server.ConfigurationStarted(),
+                FormerRemotePrimary = result is JobResult.Canceled ? FormerRemotePrimary : null,
+                Server = Server.WithConfigurationPossiblyStale(),
             },
-            (JobSpec.CheckPromotion, _) => this with { Server = Server.ConfigurationStarted() },
+            (JobSpec.CheckPromotion, _) => this with { Server = Server.WithConfigurationPossiblyStale() },
 
             (JobSpec.Promote, not JobResult.Done) => this with
             {
-                Server = Server.PromotionFailed(),
+                Server = Server.WithPromotionFailed(),
                 Promotion = Promotion.WithStep(PromotionStep.Failed),
                 Housekeeping = Housekeeping.WithCheckpoint(CheckpointState.NotNeeded),
             },
             _ => this,
         };
 
-    private NodeState AfterRepairJob(JobEnded ended) =>
+    private NodeState ApplyRepairJobResult(JobEnded ended) =>
         (ended.Job, ended.Result) switch
         {
-            (JobSpec.CheckDivergence check, JobResult.DivergenceChecked result) => AfterComparison(
+            (JobSpec.CheckDivergence check, JobResult.DivergenceChecked result) => ApplyDivergenceCheckResult(
                 check.Leader.Name,
                 result.Facts,
                 ended.At
             ),
-            (JobSpec.Rewind, JobResult.Rewound result) => AfterRewind(ended.Settings, result.Outcome, ended.At),
+            (JobSpec.Rewind, JobResult.Rewound result) => ApplyRewindResult(ended.Settings, result.Outcome, ended.At),
             (JobSpec.Discard discard, JobResult.Done) => this with
             {
-                Divergence = Divergence.AfterDirectoryRemoved(),
+                Divergence = Divergence.WithDirectoryRemoved(),
                 Server = Server.WithoutRepairBackoff(),
                 HasAbandonedBootstrap = discard.Reason == DiscardReason.CreationFailed,
                 AbandonedInitializeVersion = DcsVersion.Absent,
             },
-            _ => AfterRepairFailure(ended.At),
+            _ => RecordRepairFailure(ended.At),
         };
 
-    private NodeState AfterRepairFailure(Instant at) => this with { Server = Server.RepairFailed(at) };
+    private NodeState RecordRepairFailure(Instant at) => this with { Server = Server.WithRepairFailed(at) };
 
-    private NodeState AfterStart(bool asPrimary, JobResult result, Instant at) =>
+    private NodeState ApplyStartResult(bool asPrimary, JobResult result, Instant at) =>
         result switch
         {
             JobResult.Started { Outcome: StartOutcome.Running or StartOutcome.StillStarting } => this with
             {
-                Server = Server.Started(asPrimary, at),
+                Server = Server.WithServerStarted(asPrimary, at),
                 Divergence = asPrimary ? Divergence.WithoutDivergence() : Divergence,
-                Replication = Replication.Started(),
+                Replication = Replication.WithServerStarted(),
             },
             JobResult.Started { Outcome: StartOutcome.DeadlinePassed } => this,
-            JobResult.Started failed => AfterStartFailure(asPrimary, failed.Detail, at),
-            JobResult.Failed failed => AfterStartFailure(asPrimary, failed.Detail, at),
+            JobResult.Started failed => RecordStartFailure(asPrimary, failed.Detail, at),
+            JobResult.Failed failed => RecordStartFailure(asPrimary, failed.Detail, at),
             _ => this,
         };
 
-    private NodeState AfterStartFailure(bool asPrimary, string detail, Instant at) =>
+    private NodeState RecordStartFailure(bool asPrimary, string detail, Instant at) =>
         this with
         {
-            Server = Server.AfterStartFailed(asPrimary, detail, at),
+            Server = Server.WithStartFailed(asPrimary, detail, at),
         };
 
-    private NodeState AfterComparison(NodeName leader, DivergenceFacts facts, Instant at)
+    private NodeState ApplyDivergenceCheckResult(NodeName leader, DivergenceFacts facts, Instant at)
     {
         var hasTimelineCollision = DivergenceDetector.HasTimelineCollision(facts, Divergence.LastPrimaryTimeline);
         if (!hasTimelineCollision && DivergenceDetector.HasDiverged(facts) is null)
         {
-            return AfterRepairFailure(at);
+            return RecordRepairFailure(at);
         }
 
         var checkedLeader = new CheckedLeader(
@@ -152,43 +163,43 @@ public sealed partial record NodeState
         );
         return this with
         {
-            Divergence = Divergence.AfterCheck(
+            Divergence = Divergence.WithCheckResult(
                 checkedLeader,
                 hasTimelineCollision ? null : DivergenceDetector.HasDiverged(facts)
             ),
             Server = Server.WithoutRepairBackoff(),
-            Data = GetDataAfterComparison(facts, hasTimelineCollision),
+            Data = RecordNewerHistory(facts, hasTimelineCollision),
         };
     }
 
-    private NodeState AfterRewind(HaSettings settings, RewindOutcome outcome, Instant at) =>
+    private NodeState ApplyRewindResult(HaSettings settings, RewindOutcome outcome, Instant at) =>
         outcome switch
         {
             RewindOutcome.Done => this with
             {
-                Divergence = Divergence.AfterRewind(isChanged: true),
+                Divergence = Divergence.WithRewindCompleted(wasDataChanged: true),
                 Server = Server.WithoutRepairBackoff(),
-                Data = Data.Rewound(),
+                Data = Data.WithRewindCompleted(),
             },
 
             // The divergence check and pg_rewind disagree, so run the check again.
-            RewindOutcome.NotNeeded when Divergence.State == RewindState.Needed => AfterRepairFailure(at) with
+            RewindOutcome.NotNeeded when Divergence.State == RewindState.Needed => RecordRepairFailure(at) with
             {
                 Divergence = Divergence.WithCheckDue(),
             },
             RewindOutcome.NotNeeded => this with
             {
-                Divergence = Divergence.AfterRewind(isChanged: false),
+                Divergence = Divergence.WithRewindCompleted(wasDataChanged: false),
                 Server = Server.WithoutRepairBackoff(),
             },
-            RewindOutcome.NotStarted => AfterRepairFailure(at),
+            RewindOutcome.NotStarted => RecordRepairFailure(at),
             _ => this with
             {
-                Divergence = Divergence.AfterRepairFailed(),
+                Divergence = Divergence.WithRepairFailed(),
                 Server =
                     settings.RemoveDataDirectoryOnRewindFailure || settings.RemoveDataDirectoryOnDivergedTimelines
                         ? Server.WithoutRepairBackoff()
-                        : Server.RepairFailed(at),
+                        : Server.WithRepairFailed(at),
             },
         };
 }

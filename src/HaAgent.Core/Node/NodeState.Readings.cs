@@ -12,19 +12,19 @@ public sealed partial record NodeState
     /// <summary>
     /// Returns the state after all readings. The state in <paramref name="view"/> must be this instance.
     /// </summary>
-    private NodeState AfterReadings(NodeView view)
+    private NodeState ApplyReadings(NodeView view)
     {
-        var state = AfterDirectory(view)
-            .AfterServer(view)
-            .AfterTimeline(view)
-            .AfterStreaming(view)
-            .AfterStandbys(view)
-            .AfterWalMovement(view);
-        state = state.AfterPause(view with { State = state }).AfterRemote(view);
-        state = state.AfterDcsRollback(view with { State = state });
-        state = state.AfterLockOrigin(view with { State = state });
-        state = state.AfterData(view with { State = state });
-        state = state.AfterSnapshot(view with { State = state }).AfterInitializeKey(view.Cluster);
+        var state = ApplyDirectoryReading(view)
+            .ApplyServerReading(view)
+            .TrackTimeline(view)
+            .TrackStreamingFailure(view)
+            .TrackStandbyProgress(view)
+            .TrackWalProgress(view);
+        state = state.TrackPause(view with { State = state }).TrackRemotePrimary(view);
+        state = state.TrackDcsRollback(view with { State = state });
+        state = state.TrackLockOrigin(view with { State = state });
+        state = state.TrackDataRollback(view with { State = state });
+        state = state.ApplyDcsSnapshot(view with { State = state }).TrackAbandonedInitializeKey(view.Cluster);
         state = state with
         {
             Dcs = state.Dcs.WithObservation(
@@ -34,7 +34,7 @@ public sealed partial record NodeState
             ),
         };
         state = state with { StopPlannedSince = IsStopPlanned(view) ? StopPlannedSince ?? view.At : null };
-        return state.AfterAuthorityCheck(view with { State = state });
+        return state.RevokeLostAuthority(view with { State = state });
     }
 
     private bool IsStopPlanned(NodeView view)
@@ -47,7 +47,7 @@ public sealed partial record NodeState
     /// <summary>Initializes the state from the server that the agent finds at startup.</summary>
     /// <param name="view">The first readings.</param>
     /// <param name="deadline">The lease guard deadline inherited from the previous agent process, or null.</param>
-    private NodeState AfterAdoption(NodeView view, Instant? deadline)
+    private NodeState ApplyStartupReading(NodeView view, Instant? deadline)
     {
         if (!view.IsRunning())
         {
@@ -55,7 +55,7 @@ public sealed partial record NodeState
             // interrupted. So check existing data for divergence.
             return this with
             {
-                Server = Server.FoundStopped(),
+                Server = Server.WithStoppedServerFound(),
                 Divergence = view.Directory() is null ? Divergence.WithoutDivergence() : Divergence.WithCheckDue(),
             };
         }
@@ -64,7 +64,9 @@ public sealed partial record NodeState
         // is a deadline, a server that looks like a standby may therefore still complete its promotion.
         var state = this with
         {
-            Server = Server.FoundRunning(mayBePromoting: deadline is not null && view.Postgres.InRecovery != false),
+            Server = Server.WithRunningServerFound(
+                mayBePromoting: deadline is not null && view.Postgres.InRecovery != false
+            ),
         };
         if (!(view with { State = state }).MayBeWritable())
         {
@@ -78,14 +80,14 @@ public sealed partial record NodeState
     }
 
     /// <summary>Detects a data directory that is damaged, or that was replaced since the server last ran.</summary>
-    private NodeState AfterDirectory(NodeView view)
+    private NodeState ApplyDirectoryReading(NodeView view)
     {
-        var lineage =
-            view.Directory() is { IsDamaged: true } && !view.IsRunning() ? Divergence.AfterRepairFailed() : Divergence;
+        var divergence =
+            view.Directory() is { IsDamaged: true } && !view.IsRunning() ? Divergence.WithRepairFailed() : Divergence;
         var identity = view.Directory()?.Identity ?? default;
         if (view.Postgres.Process is ServerProcess.Running { Pid: var pid })
         {
-            return this with { Server = Server.WithPostmaster(pid, identity), Divergence = lineage };
+            return this with { Server = Server.WithPostmaster(pid, identity), Divergence = divergence };
         }
 
         if (identity.IsKnown && Server.LastPostmaster.Directory.IsKnown && identity != Server.LastPostmaster.Directory)
@@ -93,24 +95,24 @@ public sealed partial record NodeState
             return this with
             {
                 Server = Server.WithReplacedDirectory(identity, isReplacedByAgent: IsReplacingDirectory(view)),
-                Divergence = lineage.WithCheckDue(),
+                Divergence = divergence.WithCheckDue(),
             };
         }
 
         return this with
         {
-            Divergence = lineage,
+            Divergence = divergence,
         };
     }
 
     private static bool IsReplacingDirectory(NodeView view) =>
         view.Job is { Spec: JobSpec.BaseBackup or JobSpec.Bootstrap or JobSpec.Discard };
 
-    private NodeState AfterServer(NodeView view)
+    private NodeState ApplyServerReading(NodeView view)
     {
         if (!view.IsRunning())
         {
-            var server = view.Job is null ? Server.AfterPrimaryExit(view.At, minUptime: view.Settings.Ttl) : Server;
+            var server = view.Job is null ? Server.WithPrimaryExited(view.At, minUptime: view.Settings.Ttl) : Server;
             return this with
             {
                 Server = server.WithoutPostmaster(view.Settings.ReloadCount),
@@ -133,7 +135,7 @@ public sealed partial record NodeState
             return view.IsStartingUp() ? this with { Server = Server.WithStartupInProgress(view.At) } : this;
         }
 
-        var state = this with { Server = Server.AfterQuerySucceeded(sql.InRecovery) };
+        var state = this with { Server = Server.WithQuerySucceeded(sql.InRecovery) };
         return sql.InRecovery
             ? state
             : state with
@@ -144,7 +146,7 @@ public sealed partial record NodeState
     }
 
     /// <summary>Records which timeline the server writes or streams.</summary>
-    private NodeState AfterTimeline(NodeView view)
+    private NodeState TrackTimeline(NodeView view)
     {
         switch (view.Sql())
         {
@@ -196,21 +198,21 @@ public sealed partial record NodeState
     /// local WAL. Comparing timeline IDs does not help, because a standby that is not streaming may report an outdated
     /// timeline.
     /// </remarks>
-    private NodeState AfterStreaming(NodeView view)
+    private NodeState TrackStreamingFailure(NodeView view)
     {
-        var timeout = view.Settings.LoopWait + view.Settings.RetryTimeout;
+        var recheckInterval = view.Settings.LoopWait + view.Settings.RetryTimeout;
         var shouldStream = view.IsReplica() && view.HasOtherLeader() && !view.Settings.Tags.NoStream;
         var leaderLsn = shouldStream && view.Cluster is { } cluster ? cluster.Status.Optime : Lsn.Unknown;
         return this with
         {
-            Divergence = IsReplicationStuck(view)
-                ? Divergence.WithStall(view.At, view.Sql()?.Replayed ?? Lsn.Unknown, timeout)
-                : Divergence.WithoutStall(),
+            Divergence = IsFailingToStream(view)
+                ? Divergence.WithStreamingFailure(view.At, view.Sql()?.Replayed ?? Lsn.Unknown, recheckInterval)
+                : Divergence.WithoutStreamingFailure(),
             ReplicationStall = ReplicationStall.Update(ReplicationStall, view.At, view.Position(), leaderLsn),
         };
     }
 
-    private bool IsReplicationStuck(NodeView view)
+    private bool IsFailingToStream(NodeView view)
     {
         if (view.Job is not null || view.Sql() is not { InRecovery: true } sql || view.GetRunningPrimary() is null)
         {
@@ -230,20 +232,28 @@ public sealed partial record NodeState
     /// The remote primary does not publish its timeline. Arriving WAL is therefore the only sign that the server at the
     /// remote address has changed since the last divergence check.
     /// </remarks>
-    private NodeState AfterWalMovement(NodeView view)
+    private NodeState TrackWalProgress(NodeView view)
     {
-        var wal =
+        var sample =
             view.IsRunning() && !view.IsPrimary()
-                ? WalMovement.Update(Wal, view.Sql()?.QueriedAt ?? view.At, view.Position(), view.Settings.LoopWait)
+                ? WalProgressSample.Update(
+                    WalProgress,
+                    view.Sql()?.QueriedAt ?? view.At,
+                    view.Position(),
+                    view.Settings.LoopWait
+                )
                 : null;
-        var hasNewWal = wal is { HasMoved: true } && wal != Wal;
-        var followsRemote = view.Settings.Standby is not null && hasNewWal && view.Sql() is { IsStreaming: true };
-        var standstill = view.Sql() is { InRecovery: true } sql ? WalStandstill.Update(Standstill, sql) : Standstill;
+        var hasNewWal = sample is { HasAdvanced: true } && sample != WalProgress;
+        var isReceivingFromRemote =
+            view.Settings.Standby is not null && hasNewWal && view.Sql() is { IsStreaming: true };
+        var lastWalChange = view.Sql() is { InRecovery: true } sql
+            ? LastWalChange.Update(LastWalChange, sql)
+            : LastWalChange;
         return this with
         {
-            Wal = wal,
-            Standstill = view.IsRunning() && !view.IsPrimary() ? standstill : null,
-            Divergence = followsRemote ? Divergence.WithRecheck() : Divergence,
+            WalProgress = sample,
+            LastWalChange = view.IsRunning() && !view.IsPrimary() ? lastWalChange : null,
+            Divergence = isReceivingFromRemote ? Divergence.WithRecheck() : Divergence,
         };
     }
 
@@ -252,18 +262,18 @@ public sealed partial record NodeState
     /// different timeline with the same ID: the replica receives WAL, fails to replay it, and disconnects again.
     /// </summary>
     private bool IsStreamingWithoutReplay(SqlReading.Answered sql) =>
-        Divergence.NotStreamingSince is not null && !sql.ReplayPaused && IsReplayStalled(sql);
+        Divergence.NotStreamingSince is not null && !sql.ReplayPaused && HasReplayMadeNoProgress(sql);
 
-    private bool IsReplayStalled(SqlReading.Answered sql) =>
-        sql.Replayed == Divergence.StalledAtLsn && sql.Replayed < sql.LatestEnd;
+    private bool HasReplayMadeNoProgress(SqlReading.Answered sql) =>
+        sql.Replayed == Divergence.LastReplayedLsn && sql.Replayed < sql.LatestEnd;
 
     /// <summary>Tracks how much WAL each standby has confirmed.</summary>
-    private NodeState AfterStandbys(NodeView view) =>
+    private NodeState TrackStandbyProgress(NodeView view) =>
         view.Sql() switch
         {
             { } sql when view.Settings.Sync.IsOn => this with
             {
-                Replication = WithDistrusted(Replication.WithProbe(sql), view, sql),
+                Replication = UpdateDistrustedStandbys(Replication.WithProbe(sql), view, sql),
             },
             null when view.IsRunning() => this,
             _ => this with { Replication = Replication.Reset() },
@@ -273,7 +283,7 @@ public sealed partial record NodeState
     /// Returns <paramref name="progress"/> with an updated set of distrusted standbys: the names whose acknowledgements
     /// the primary must not count.
     /// </summary>
-    private StandbyProgress WithDistrusted(StandbyProgress progress, NodeView view, SqlReading.Answered sql)
+    private StandbyProgress UpdateDistrustedStandbys(StandbyProgress progress, NodeView view, SqlReading.Answered sql)
     {
         if (sql.InRecovery)
         {
@@ -283,14 +293,14 @@ public sealed partial record NodeState
         var members = ((view.Cluster ?? Dcs.Last)?.Members ?? []).RemoveAll(member => member.Name == view.Self);
         var names = members.Select(member => member.Name.Value).Concat(progress.ParsedNames.Names);
         var distrusted = progress.Distrusted.Update(sql, names, members, view.Settings);
-        return progress.WithDistrusted(distrusted, view.Cluster?.Sync, view.Self);
+        return progress.WithDistrustedStandbys(distrusted, view.Cluster?.Sync, view.Self);
     }
 
     /// <summary>
     /// Tracks the initialize key of this node's failed bootstrap, so that the rules can delete the key. If the key's
     /// version changes, the key belongs to another node and must not be deleted.
     /// </summary>
-    private NodeState AfterInitializeKey(ClusterState? cluster)
+    private NodeState TrackAbandonedInitializeKey(ClusterState? cluster)
     {
         if (!HasAbandonedBootstrap || cluster is null)
         {
@@ -314,13 +324,13 @@ public sealed partial record NodeState
     /// Tracks the remote primary of a standby cluster. A change of the remote primary invalidates the result of the
     /// last divergence check.
     /// </summary>
-    private NodeState AfterRemote(NodeView view)
+    private NodeState TrackRemotePrimary(NodeView view)
     {
         var remote = view.GetRemotePrimary();
-        if (remote?.ConnUrl == Remote?.ConnUrl)
+        if (remote?.ConnUrl == RemotePrimary?.ConnUrl)
         {
             var hasPrimary = view.IsLeaderRunningPrimary() || view.IsPrimary();
-            return FormerRemote is not null && hasPrimary ? this with { FormerRemote = null } : this;
+            return FormerRemotePrimary is not null && hasPrimary ? this with { FormerRemotePrimary = null } : this;
         }
 
         var needsCheck =
@@ -328,8 +338,9 @@ public sealed partial record NodeState
             && (remote is not null || Divergence.State is RewindState.Needed or RewindState.Failed);
         return this with
         {
-            Remote = remote,
-            FormerRemote = remote is null && Remote is { HasAddress: true } && !view.IsPrimary() ? Remote : null,
+            RemotePrimary = remote,
+            FormerRemotePrimary =
+                remote is null && RemotePrimary is { HasAddress: true } && !view.IsPrimary() ? RemotePrimary : null,
             Divergence = needsCheck ? Divergence.WithCheckDue() : Divergence,
         };
     }
@@ -338,7 +349,7 @@ public sealed partial record NodeState
     /// Handles the start and the end of a pause. When a pause ends, a server that is not writable is checked for
     /// divergence, and a primary without a valid lease gets one attempt to obtain a lease.
     /// </summary>
-    private NodeState AfterPause(NodeView view)
+    private NodeState TrackPause(NodeView view)
     {
         if (view.IsPaused() == WasPaused)
         {
@@ -363,11 +374,11 @@ public sealed partial record NodeState
 
         return state with
         {
-            Leadership = Leadership.AfterPauseEnded(view.At, view.Settings.RetryTimeout),
+            Leadership = Leadership.WithPauseEnded(view.At, view.Settings.RetryTimeout),
         };
     }
 
-    private NodeState AfterSnapshot(NodeView view)
+    private NodeState ApplyDcsSnapshot(NodeView view)
     {
         if (view.Dcs is not DcsReading.Available { Cluster: var cluster, AsOf: var asOf })
         {
@@ -376,7 +387,7 @@ public sealed partial record NodeState
 
         var state = this with
         {
-            Dcs = cluster.HasValidInitialize || view.HasLease() ? Dcs.Joined() : Dcs,
+            Dcs = cluster.HasValidInitialize || view.HasLease() ? Dcs.WithJoined() : Dcs,
             Failsafe = Failsafe.WithSnapshot(
                 cluster,
                 view.Self,
@@ -391,7 +402,7 @@ public sealed partial record NodeState
             return state with { Dcs = dcsState, Peers = dcsState.Loss == Dcs.Loss ? Peers : Peers.WithoutReadings() };
         }
 
-        state = state with { Dcs = state.Dcs.WithLeader(cluster, view.At), Peers = Peers.AfterLeaderSeen() };
+        state = state with { Dcs = state.Dcs.WithLeader(cluster, view.At), Peers = Peers.WithLeaderSeen() };
         var (leaderTimeline, localTimeline) = (cluster.LeaderMember?.Timeline ?? Timeline.Unknown, view.Timeline());
         var canCompare = leaderTimeline.IsKnown && (localTimeline.IsKnown || IsStartupOverdue(view));
         if (cluster.LeaderName == view.Self || !canCompare)
@@ -399,10 +410,15 @@ public sealed partial record NodeState
             return state;
         }
 
-        var isPrimary = cluster.LeaderMember is { IsPrimaryByRole: true };
+        var isLeaderPrimary = cluster.LeaderMember is { IsPrimaryByRole: true };
         return state with
         {
-            Divergence = Divergence.WithLeaderTimeline(cluster.LeaderName, leaderTimeline, localTimeline, isPrimary),
+            Divergence = Divergence.WithLeaderTimeline(
+                cluster.LeaderName,
+                leaderTimeline,
+                localTimeline,
+                isLeaderPrimary
+            ),
         };
     }
 
@@ -422,7 +438,7 @@ public sealed partial record NodeState
     /// Revokes write authority if the lease guard has fired, or if the server is not writable and the authority is no
     /// longer valid.
     /// </summary>
-    private NodeState AfterAuthorityCheck(NodeView view)
+    private NodeState RevokeLostAuthority(NodeView view)
     {
         // If the guard has fired, it has killed the server, whatever the DCS shows. The server's last WAL may not have
         // been replicated, so a divergence check is due.

@@ -15,7 +15,7 @@ public sealed partial record NodeState
     /// configuration in use.
     /// </summary>
     /// <remarks>The HA loop calls this method before it applies the snapshot to the state.</remarks>
-    internal bool RejectsConfigOf(ClusterState cluster, NodeName self, Instant at) =>
+    internal bool IsConfigRolledBack(ClusterState cluster, NodeName self, Instant at) =>
         (DetectRollback(cluster, self, at) ?? Dcs.Rollback)?.StaleConfig == cluster.ConfigVersion;
 
     private DcsRollback? DetectRollback(ClusterState cluster, NodeName self, Instant at)
@@ -33,13 +33,13 @@ public sealed partial record NodeState
         return rollback with
         {
             WasLeader = earlier?.WasLeader ?? Dcs.LastWithLeader?.LeaderName == self,
-            WasMissed = rollback.WasMissed || earlier?.WasMissed == true,
+            WasAgentDown = rollback.WasAgentDown || earlier?.WasAgentDown == true,
             StaleConfig = rollback.StaleConfig ?? earlier?.StaleConfig,
             StaleRequest = rollback.StaleRequest ?? earlier?.StaleRequest,
         };
     }
 
-    private NodeState AfterDcsRollback(NodeView view)
+    private NodeState TrackDcsRollback(NodeView view)
     {
         if (view.Cluster is not { } cluster)
         {
@@ -54,7 +54,7 @@ public sealed partial record NodeState
         var leadership = Leadership.WithOrigin(LockOrigin.Inherited);
         if (view.MayBeWritable() && !Server.IsBeingFenced)
         {
-            leadership = leadership.AfterDcsRollback(view.At);
+            leadership = leadership.WithDcsRollback(view.At);
         }
         else if (view.Settings.Standby is not null && rollback.WasLeader)
         {
@@ -66,7 +66,7 @@ public sealed partial record NodeState
         {
             Dcs = Dcs.WithSnapshot(cluster, rollback),
             Leadership = leadership,
-            Replication = Replication.DcsRolledBack(),
+            Replication = Replication.WithDcsRollback(),
             Housekeeping = Housekeeping.WithMemberKeyOutdated(),
         };
     }
@@ -94,7 +94,7 @@ public sealed partial record NodeState
             && leader.Role is PostgresRole.Primary or PostgresRole.StandbyLeader;
     }
 
-    private NodeState AfterLockOrigin(NodeView view)
+    private NodeState TrackLockOrigin(NodeView view)
     {
         if (view.HasOtherLeader())
         {
@@ -110,7 +110,7 @@ public sealed partial record NodeState
             : this;
     }
 
-    private NodeState AfterData(NodeView view)
+    private NodeState TrackDataRollback(NodeView view)
     {
         if (view.Directory() is not { IsUnfinished: false } directory || view.HasSystemIdMismatch())
         {
@@ -119,17 +119,17 @@ public sealed partial record NodeState
 
         if (directory.SystemIdentifier != Data.Record.SystemIdentifier)
         {
-            return view.Cluster is { } currentCluster ? WithFirstRecord(view, directory, currentCluster) : this;
+            return view.Cluster is { } currentCluster ? CreateNodeRecord(view, directory, currentCluster) : this;
         }
 
-        var data = Data.WithCopy(directory.CopyId);
+        var data = Data.WithCopyId(directory.CopyId);
         if (view.Cluster is { } cluster && view.Settings.Standby is null)
         {
             data = data.WithReportedPosition(GetFlushedFromStatus(view, directory, cluster.Status), view.At);
         }
 
-        data = WithMeasuredWalEnd(data, view, directory);
-        return this with { Data = view.Cluster is { } current ? WithClusterFacts(data, view, current) : data };
+        data = ApplyMeasuredWalEnd(data, view, directory);
+        return this with { Data = view.Cluster is { } current ? ApplyClusterState(data, view, current) : data };
     }
 
     /// <summary>
@@ -137,7 +137,7 @@ public sealed partial record NodeState
     /// leader is trusted, as in Patroni. The data of a stopped standby is marked as unverified, because it may be a
     /// backup that was restored on a new host.
     /// </summary>
-    private NodeState WithFirstRecord(NodeView view, DataDirectory.Initialized directory, ClusterState cluster)
+    private NodeState CreateNodeRecord(NodeView view, DataDirectory.Initialized directory, ClusterState cluster)
     {
         var record = new NodeRecord
         {
@@ -154,7 +154,7 @@ public sealed partial record NodeState
             Data = DataEvidence.From(record),
             Dcs = isAnotherCluster ? Dcs.WithSnapshot(cluster, rollback: null) : Dcs,
         };
-        return state.AfterData(view with { State = state });
+        return state.TrackDataRollback(view with { State = state });
     }
 
     /// <summary>
@@ -179,7 +179,7 @@ public sealed partial record NodeState
             : default;
     }
 
-    private static DataEvidence WithMeasuredWalEnd(
+    private static DataEvidence ApplyMeasuredWalEnd(
         DataEvidence data,
         NodeView view,
         DataDirectory.Initialized directory
@@ -200,16 +200,21 @@ public sealed partial record NodeState
         return data.WithWalEnd(end, view.At, isFlushed ? end.Lsn : Lsn.Unknown);
     }
 
-    private DataEvidence WithClusterFacts(DataEvidence data, NodeView view, ClusterState cluster)
+    private DataEvidence ApplyClusterState(DataEvidence data, NodeView view, ClusterState cluster)
     {
         var record = data.Record;
         if (Dcs.Rollback is null && cluster.HasValidInitialize && !cluster.Sync.IsUnreadable)
         {
-            var sync = record.Sync.HasContentOf(cluster.Sync) ? record.Sync : cluster.Sync with { Version = default };
+            var sync = record.Sync.HasSameContentAs(cluster.Sync)
+                ? record.Sync
+                : cluster.Sync with
+                {
+                    Version = default,
+                };
             record = record with { Dcs = cluster.Mark, Sync = sync };
         }
 
-        var isLeading = view.HasLease() && view.Sql() is { InRecovery: false } && data.BehindAt is null;
+        var isLeading = view.HasLease() && view.Sql() is { InRecovery: false } && data.WalEndIfBehind is null;
         var isCaughtUp = HasCaughtUp(view, cluster);
         data = data.With(
             record with
@@ -247,7 +252,7 @@ public sealed partial record NodeState
     {
         var isListed = !sync.Voters.IsEmpty && sync.Lists(view.Self);
         var mayBeListed = isListed || view.Cluster is { Sync.IsUnreadable: true };
-        return view.MustRespectSyncKey() && (mayBeListed || data.BehindAt is not null);
+        return view.MustRespectSyncKey() && (mayBeListed || data.WalEndIfBehind is not null);
     }
 
     /// <summary>
@@ -276,7 +281,7 @@ public sealed partial record NodeState
     /// <param name="hasTimelineCollision">
     /// Whether the leader's history has a different timeline with the same ID as the local one.
     /// </param>
-    private DataEvidence GetDataAfterComparison(DivergenceFacts facts, bool hasTimelineCollision)
+    private DataEvidence RecordNewerHistory(DivergenceFacts facts, bool hasTimelineCollision)
     {
         var record = Data.Record;
         if (!hasTimelineCollision && DivergenceDetector.HasDiverged(facts) == false)
@@ -287,7 +292,7 @@ public sealed partial record NodeState
         // An operator who turns a cluster into a standby cluster has decided to discard the cluster's own timeline.
         // That does not apply if a DCS rollback may have brought back the standby_cluster setting.
         var isDiscardedByOperator =
-            Remote is not null && !Dcs.HasRolledBack && facts.Local.Timeline == record.ClusterTimeline;
+            RemotePrimary is not null && !Dcs.HasRolledBack && facts.Local.Timeline == record.ClusterTimeline;
         var isNewer = (hasTimelineCollision || facts.Local.Timeline > facts.LeaderTimeline) && !isDiscardedByOperator;
         return Data.With(record with { HasNewerHistory = record.HasNewerHistory || isNewer });
     }

@@ -10,7 +10,7 @@ using HaAgent.Core.Server;
 namespace HaAgent.Core.Node;
 
 /// <summary>
-/// What a node remembers between iterations of the HA loop. The state is immutable; <see cref="After"/> returns a new
+/// What a node remembers between iterations of the HA loop. The state is immutable; <see cref="Apply"/> returns a new
 /// state for each event.
 /// </summary>
 public sealed partial record NodeState
@@ -29,13 +29,13 @@ public sealed partial record NodeState
     /// <summary>
     /// Whether WAL is arriving. Null unless the local server is a replica that has reported its position.
     /// </summary>
-    public WalMovement? Wal { get; private init; }
+    public WalProgressSample? WalProgress { get; private init; }
 
     /// <summary>
     /// The replica's WAL position, and when that position was first seen. Null unless the local server is a replica
     /// that has responded to a probe.
     /// </summary>
-    public WalStandstill? Standstill { get; private init; }
+    public LastWalChange? LastWalChange { get; private init; }
 
     /// <summary>
     /// Set while the local server is a replica that should be streaming and is behind the leader; otherwise null.
@@ -56,7 +56,7 @@ public sealed partial record NodeState
     /// The version of the <c>/failover</c> key for which a switchover was last attempted. The same request is not
     /// attempted twice.
     /// </summary>
-    public DcsVersion AttemptedRequest { get; private init; }
+    public DcsVersion AttemptedRequestVersion { get; private init; }
 
     /// <summary>
     /// Whether this agent has removed a data directory that it failed to create. If that was a bootstrap, the
@@ -77,13 +77,13 @@ public sealed partial record NodeState
     public bool WasPaused { get; private init; }
 
     /// <summary>The remote primary, or null if this is not a standby cluster.</summary>
-    public Upstream? Remote { get; private init; }
+    public Upstream? RemotePrimary { get; private init; }
 
     /// <summary>
     /// The former remote primary, if this cluster has just stopped being a standby cluster. That server may have
     /// commits that have not arrived yet. Null if there is nothing left to receive.
     /// </summary>
-    public Upstream? FormerRemote { get; private init; }
+    public Upstream? FormerRemotePrimary { get; private init; }
 
     /// <summary>Whether SIGTERM or SIGINT has been received, or the agent has decided to exit.</summary>
     public bool IsShutdownRequested { get; private init; }

@@ -201,12 +201,12 @@ internal static class NodeViewExtensions
     /// scheduled for later, or if a DCS rollback has brought it back.
     /// </summary>
     public static FailoverRequest? GetFailoverRequest(this NodeView view) =>
-        view.Cluster is { Failover: { IsPresent: true, IsScheduled: false } request } && !view.HasStaleRequest()
+        view.Cluster is { Failover: { IsPresent: true, IsScheduled: false } request } && !view.HasRolledBackRequest()
             ? request
             : null;
 
     /// <summary>Returns whether a rollback of the DCS has brought back the request in <c>/failover</c>.</summary>
-    public static bool HasStaleRequest(this NodeView view) =>
+    public static bool HasRolledBackRequest(this NodeView view) =>
         view.State.Dcs.Rollback?.StaleRequest is { } stale && view.Cluster?.Failover.Version == stale;
 
     public static bool IsRequestedCandidate(this NodeView view) =>
@@ -321,8 +321,8 @@ internal static class NodeViewExtensions
             return true;
         }
 
-        var hasLocalPrimary = view.GetRemotePrimary() is null && view.IsLeaderRunningPrimary();
-        return hasLocalPrimary
+        var isLeaderPrimary = view.GetRemotePrimary() is null && view.IsLeaderRunningPrimary();
+        return isLeaderPrimary
             && view.Cluster?.LeaderMember?.Timeline is { IsKnown: true } leaderTimeline
             && view.GetDirectoryTimeline() > leaderTimeline;
     }

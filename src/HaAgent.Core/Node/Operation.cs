@@ -47,5 +47,5 @@ public abstract record Operation
     /// The node's state, in which the event has been applied to everything but this operation.
     /// </param>
     /// <returns>The updated operation, or null if it has ended without a result to keep.</returns>
-    internal abstract Operation? After(NodeEvent nodeEvent, NodeState state);
+    internal abstract Operation? Apply(NodeEvent nodeEvent, NodeState state);
 }

@@ -8,12 +8,12 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Core.Node;
 
 /// <summary>A physical replication slot that this node should have.</summary>
-/// <param name="IsUsedHere">
+/// <param name="IsConsumerDownstream">
 /// Whether the slot's consumer streams, or should stream, from this node. PostgreSQL then advances the slot, so the
 /// agent leaves it alone.
 /// </param>
 /// <param name="ConsumedLsn">The LSN before which the consumer needs no WAL from this node.</param>
-internal sealed record WantedSlot(bool IsUsedHere, Lsn ConsumedLsn);
+internal sealed record WantedSlot(bool IsConsumerDownstream, Lsn ConsumedLsn);
 
 /// <summary>
 /// Determines which replication slots this node should have: one for each member, and the permanent slots of the
@@ -48,7 +48,7 @@ internal static class WantedSlots
         foreach (var slot in GetPermanent(view, sql).Where(slot => slot.IsPhysical))
         {
             var position = SlotPositions.LimitToLocalWal(sql, cluster.Status.Slots.GetValueOrDefault(slot.Name));
-            wanted.TryAdd(slot.Name, new WantedSlot(IsUsedHere: IsDefaultUpstream(view, sql), position));
+            wanted.TryAdd(slot.Name, new WantedSlot(IsConsumerDownstream: IsDefaultUpstream(view, sql), position));
         }
 
         wanted.Remove(view.Self.ToSlotName());

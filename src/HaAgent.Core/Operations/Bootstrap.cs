@@ -30,7 +30,7 @@ public sealed record Bootstrap : Operation
         return view.Sql() is { InRecovery: false } ? PostgresRole.Primary : PostgresRole.Uninitialized;
     }
 
-    internal override Operation? After(NodeEvent nodeEvent, NodeState state) =>
+    internal override Operation? Apply(NodeEvent nodeEvent, NodeState state) =>
         nodeEvent switch
         {
             JobEnded { Job: JobSpec.Bootstrap or JobSpec.BaseBackup } ended => HasSucceeded(ended)

@@ -104,6 +104,6 @@ internal static class JobDecisions
             return "starting after demotion";
         }
 
-        return view.State.Server.WasStoppedByAgent ? "starting PostgreSQL as a standby" : "restarting after failure";
+        return view.State.Server.IsStopExpected ? "starting PostgreSQL as a standby" : "restarting after failure";
     }
 }

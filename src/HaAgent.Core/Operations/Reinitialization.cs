@@ -43,7 +43,7 @@ public sealed record Reinitialization(bool FromLeader) : Operation
         return RequestAdmission.CheckBusy(view, force) ?? new AdmissionResult.Admitted();
     }
 
-    internal override Operation? After(NodeEvent nodeEvent, NodeState state) =>
+    internal override Operation? Apply(NodeEvent nodeEvent, NodeState state) =>
         nodeEvent switch
         {
             Observed { View: var view } => MustAbort(view with { State = state }) ? null : this,

@@ -15,7 +15,7 @@ internal static class RequestAdmission
             OperatorRequest.Reload => new AdmissionResult.Admitted(),
             OperatorRequest.ScheduleRestart => EvaluateScheduleRestart(view),
             OperatorRequest.CancelRestart => EvaluateCancelRestart(view),
-            OperatorRequest.Failsafe promise => FailsafePromiseCheck.Evaluate(view, promise.Leader),
+            OperatorRequest.Failsafe failsafe => FailsafePromiseCheck.Evaluate(view, failsafe.Leader),
 
             // The remaining requests need a current reading of the DCS.
             _ when view.IsDcsUnavailable() => new AdmissionResult.Rejected(

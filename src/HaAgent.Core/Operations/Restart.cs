@@ -90,17 +90,17 @@ public sealed record Restart(long RequestId, bool AsPrimary, TimeSpan? Timeout) 
         return matchesRole && matchesVersion && matchesPendingRestart;
     }
 
-    internal override Operation? After(NodeEvent nodeEvent, NodeState state) =>
+    internal override Operation? Apply(NodeEvent nodeEvent, NodeState state) =>
         nodeEvent switch
         {
-            Observed { View: { Job: null } view } => AfterObservation(view with { State = state }),
+            Observed { View: { Job: null } view } => ApplyReadings(view with { State = state }),
             JobEnded { Job: JobSpec.StopForRestart, Result: JobResult.Done } => this with { IsStopped = true },
             JobEnded { Job: JobSpec.StopForRestart } => WithOutcome(RestartOutcome.Failed),
-            JobEnded { Job: JobSpec.StartPrimary or JobSpec.StartReplica } ended => AfterStart(ended),
+            JobEnded { Job: JobSpec.StartPrimary or JobSpec.StartReplica } ended => ApplyStartResult(ended),
             _ => this,
         };
 
-    private Restart AfterObservation(NodeView view)
+    private Restart ApplyReadings(NodeView view)
     {
         var isInterrupted = view.State.Server.IsBeingFenced || view.State.IsShutdownRequested || view.Guard.HasFired;
         var cannotStart = IsStopped && !view.IsRunning() && !view.MayBeStarted();
@@ -119,7 +119,7 @@ public sealed record Restart(long RequestId, bool AsPrimary, TimeSpan? Timeout) 
             };
     }
 
-    private Restart AfterStart(JobEnded ended)
+    private Restart ApplyStartResult(JobEnded ended)
     {
         var isExpectedRole = AsPrimary == (ended.Job is JobSpec.StartPrimary);
         return (ended.Result as JobResult.Started)?.Outcome switch

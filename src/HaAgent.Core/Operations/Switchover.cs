@@ -53,7 +53,7 @@ public sealed record Switchover(NodeName Candidate, bool ForShutdown) : Operatio
     public override PostgresRole? GetPublishedRole(NodeView view) =>
         Step == SwitchoverStep.Confirming ? PostgresRole.Primary : null;
 
-    internal override Operation? After(NodeEvent nodeEvent, NodeState state) =>
+    internal override Operation? Apply(NodeEvent nodeEvent, NodeState state) =>
         nodeEvent switch
         {
             JobEnded { Job: JobSpec.StopForHandover, Result: JobResult.ShutDown down, At: var at } => this with
@@ -75,16 +75,16 @@ public sealed record Switchover(NodeName Candidate, bool ForShutdown) : Operatio
                 Job: JobSpec.StartPrimary,
                 Result: JobResult.Started { Outcome: not StartOutcome.DeadlinePassed } or JobResult.Failed
             } => null,
-            LockReleaseStarted when Step != SwitchoverStep.Stopping => AfterRelease(),
+            LockReleaseStarted when Step != SwitchoverStep.Stopping => ApplyLockRelease(),
 
             // The server is becoming an ordinary primary again. End the operation, so that the earlier shutdown does
             // not exempt the server from fencing.
             AboutToBecomeWritable => null,
-            Observed { View: var view } => AfterObservation(view with { State = state }),
+            Observed { View: var view } => ApplyReadings(view with { State = state }),
             _ => this,
         };
 
-    private Switchover? AfterObservation(NodeView view)
+    private Switchover? ApplyReadings(NodeView view)
     {
         if (Step == SwitchoverStep.Stopping)
         {
@@ -97,14 +97,14 @@ public sealed record Switchover(NodeName Candidate, bool ForShutdown) : Operatio
             return null;
         }
 
-        return view.State.Leadership.Authority is WriteAuthority.None ? AfterRelease() : this;
+        return view.State.Leadership.Authority is WriteAuthority.None ? ApplyLockRelease() : this;
     }
 
     /// <summary>
     /// Records that the lock was released. If the shutdown was not clean, the operation ends here and the usual rules
     /// repair the server.
     /// </summary>
-    private Switchover? AfterRelease() =>
+    private Switchover? ApplyLockRelease() =>
         Step == SwitchoverStep.StopFailed ? null : this with { Step = SwitchoverStep.Released };
 }
 

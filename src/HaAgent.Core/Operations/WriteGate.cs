@@ -34,13 +34,13 @@ internal static class WriteGate
         }
 
         var stoppedAt = (view.Postgres.Process as ServerProcess.None)?.Since ?? default;
-        var precedingStep = ReleaseOnObjection(view, Eligibility.CheckData(view) ?? CheckRollback(view))
+        var precedingStep = ReleaseLockIfIneligible(view, Eligibility.CheckData(view) ?? CheckRollback(view))
             ?? (IsPlannedRestart(view, stoppedAt) ? null : PollMembers(view, since: stoppedAt))
-            ?? ReleaseOnObjection(
+            ?? ReleaseLockIfIneligible(
                 view,
                 Eligibility.CheckOtherPrimaries(view) ?? CheckTimeline(view) ?? CheckMembers(view, end)
             );
-        return precedingStep ?? RecoverFirstIfUnproven(view, end);
+        return precedingStep ?? StartAsStandbyIfUnproven(view, end);
     }
 
     /// <summary>Checks a replica whose node holds the lock.</summary>
@@ -53,14 +53,14 @@ internal static class WriteGate
         return origin switch
         {
             LockOrigin.ManualFailover => PollMembers(view, since: default)
-                ?? ReleaseOnObjection(view, Eligibility.CheckOtherPrimaries(view)),
-            LockOrigin.Inherited => ReleaseOnObjection(view, Eligibility.CheckData(view) ?? CheckRollback(view))
+                ?? ReleaseLockIfIneligible(view, Eligibility.CheckOtherPrimaries(view)),
+            LockOrigin.Inherited => ReleaseLockIfIneligible(view, Eligibility.CheckData(view) ?? CheckRollback(view))
                 ?? PollMembers(view, since: default)
-                ?? ReleaseOnObjection(view, Eligibility.CheckOtherPrimaries(view) ?? CheckUnelectedReplica(view)),
+                ?? ReleaseLockIfIneligible(view, Eligibility.CheckOtherPrimaries(view) ?? CheckUnelectedReplica(view)),
 
             // The election or the previous leader has just compared this node with the other members, so no further
             // poll is needed.
-            _ => ReleaseOnObjection(view, Eligibility.CheckData(view) ?? Eligibility.CheckOtherPrimaries(view)),
+            _ => ReleaseLockIfIneligible(view, Eligibility.CheckData(view) ?? Eligibility.CheckOtherPrimaries(view)),
         };
     }
 
@@ -76,9 +76,9 @@ internal static class WriteGate
         return isRestart && hasJustShutDown && view.State.Leadership.Origin == LockOrigin.Incumbent;
     }
 
-    private static ReleaseLock? ReleaseOnObjection(NodeView view, Reason? objection)
+    private static ReleaseLock? ReleaseLockIfIneligible(NodeView view, Reason? ineligibility)
     {
-        if (objection is not { } reason)
+        if (ineligibility is not { } reason)
         {
             return null;
         }
@@ -122,7 +122,7 @@ internal static class WriteGate
         ];
 
     private static Reason? CheckRollback(NodeView view) =>
-        view.State.Leadership.Origin == LockOrigin.Inherited && Eligibility.IsDcsInDoubt(view)
+        view.State.Leadership.Origin == LockOrigin.Inherited && Eligibility.IsDcsRollbackSuspected(view)
             ? ReasonId.LockFromRollback
             : null;
 
@@ -141,19 +141,19 @@ internal static class WriteGate
     /// </summary>
     private static Reason? CheckMembers(NodeView view, WalPosition local)
     {
-        foreach (var (name, answer) in Eligibility.GetFreshResponses(view))
+        foreach (var (name, response) in Eligibility.GetFreshResponses(view))
         {
             var isComparable = view.IsRunning()
-                ? !AbandonedBranch.Contains(view, name, answer.Timeline, answer.Position)
-                : answer.Timeline == local.Timeline;
-            var isAhead = local.Lsn.IsKnown && answer.Position > local.Lsn;
-            if (isComparable && isAhead && !Eligibility.IsDiverged(answer))
+                ? !AbandonedBranch.Contains(view, name, response.Timeline, response.Position)
+                : response.Timeline == local.Timeline;
+            var isAhead = local.Lsn.IsKnown && response.Position > local.Lsn;
+            if (isComparable && isAhead && !Eligibility.IsDiverged(response))
             {
                 var facts = new Facts
                 {
                     Node = name,
                     LocalLsn = local.Lsn,
-                    OtherLsn = answer.Position,
+                    OtherLsn = response.Position,
                 };
                 return new Reason(ReasonId.PeerHasMoreWal, facts);
             }
@@ -193,7 +193,7 @@ internal static class WriteGate
     /// member could stream from it and acknowledge commits that the member never received. On a new timeline, the
     /// member's divergence is detected.
     /// </remarks>
-    private static StartJob? RecoverFirstIfUnproven(NodeView view, WalPosition end)
+    private static StartJob? StartAsStandbyIfUnproven(NodeView view, WalPosition end)
     {
         if (
             view.IsPaused()

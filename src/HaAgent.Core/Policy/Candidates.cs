@@ -145,7 +145,7 @@ internal static class Candidates
     /// Returns the <paramref name="peers"/> that can take over: they are healthy and, if <paramref name="target"/> is
     /// known, have reached that LSN.
     /// </summary>
-    public static ImmutableArray<NodeName> GetAbleToTakeOver(
+    public static ImmutableArray<NodeName> GetPeersAbleToTakeOver(
         NodeView view,
         ImmutableArray<PeerAddress> peers,
         Lsn target

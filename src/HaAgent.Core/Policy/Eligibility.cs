@@ -29,7 +29,7 @@ internal static class Eligibility
         view.IsRequestedCandidate() && view.GetFailoverRequest() is { IsSwitchover: false };
 
     /// <summary>Returns whether this node has detected a rollback of the DCS, or another member reports one.</summary>
-    public static bool IsDcsInDoubt(NodeView view) =>
+    public static bool IsDcsRollbackSuspected(NodeView view) =>
         view.State.Dcs.Rollback is not null
         || (view.Cluster?.Members.Any(member => member.ReportsDcsRollback && member.Name != view.Self) ?? false);
 
@@ -145,7 +145,7 @@ internal static class Eligibility
     /// <summary>Checks that the local WAL reaches the highest position that this node has ever recorded.</summary>
     public static Reason? CheckPosition(NodeView view)
     {
-        if (view.State.Data is not { BehindAt: { } end, Record.Reached: var reached })
+        if (view.State.Data is not { WalEndIfBehind: { } end, Record.Reached: var reached })
         {
             return null;
         }
@@ -233,7 +233,9 @@ internal static class Eligibility
         }
 
         var isInherited = view.HasLeaderKey() && view.State.Leadership.Origin == LockOrigin.Inherited;
-        return (isInherited || IsDcsInDoubt(view)) && !response.Tags.NoFailover ? response.Timeline : Timeline.Unknown;
+        return (isInherited || IsDcsRollbackSuspected(view)) && !response.Tags.NoFailover
+            ? response.Timeline
+            : Timeline.Unknown;
     }
 
     /// <summary>
@@ -308,8 +310,8 @@ internal static class Eligibility
     {
         var idleTime = TimeSpan.FromTicks(Math.Min(MaxWalIdleTime.Ticks, view.Settings.Ttl.Ticks / 4));
         return view.Sql() is { IsStreaming: true } sql
-            && view.State.Standstill is { } standstill
-            && sql.QueriedAt < standstill.Since + idleTime;
+            && view.State.LastWalChange is { } lastChange
+            && sql.QueriedAt < lastChange.Since + idleTime;
     }
 
     /// <summary>
@@ -330,7 +332,8 @@ internal static class Eligibility
             return false;
         }
 
-        var isLocalStreaming = view.Sql() is { IsStreaming: true } && view.State.Server.Applied?.Follow?.Name == leader;
+        var isLocalStreaming =
+            view.Sql() is { IsStreaming: true } && view.State.Server.AppliedConfiguration?.Follow?.Name == leader;
         return isLocalStreaming
             || GetFreshResponses(view)
                 .Any(peer => peer.Answer is { IsStreaming: true, Tags.ReplicateFrom.IsNone: true });

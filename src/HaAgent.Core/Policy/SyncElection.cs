@@ -19,7 +19,9 @@ internal static class SyncElection
     /// The guarantee also holds in a cluster that has just become a standby cluster, until its leader deletes the key.
     /// </remarks>
     public static bool IsSyncKeyBinding(NodeView view) =>
-        view.MustRespectSyncKey() && view.Cluster is { Sync.IsActive: true } && !Eligibility.IsDcsInDoubt(view);
+        view.MustRespectSyncKey()
+        && view.Cluster is { Sync.IsActive: true }
+        && !Eligibility.IsDcsRollbackSuspected(view);
 
     /// <summary>Returns whether this node cannot be elected because it is not a synchronous standby.</summary>
     public static bool MayLackCommits(NodeView view) => MayLackCommits(view, view.Self);
@@ -85,7 +87,7 @@ internal static class SyncElection
     /// </remarks>
     public static int CountMissingVotes(NodeView view)
     {
-        if (Eligibility.IsDcsInDoubt(view))
+        if (Eligibility.IsDcsRollbackSuspected(view))
         {
             return view.Settings.Sync.IsOn ? CountMissingVotesAfterRollback(view) : 0;
         }
@@ -118,16 +120,16 @@ internal static class SyncElection
     {
         var (remembered, rollback) = (view.State.Data.Record.Sync, view.State.Dcs.Rollback);
         var missing = CountMissingVotes(view, remembered);
-        if (rollback is { WasLeader: true, WasMissed: false } && remembered.Leader == view.Self)
+        if (rollback is { WasLeader: true, WasAgentDown: false } && remembered.Leader == view.Self)
         {
             return missing;
         }
 
         var hadOtherMembers = remembered.IsActive && (remembered.Leader != view.Self || !remembered.Voters.IsEmpty);
-        var isAlone = rollback is not { WasMissed: false } && hadOtherMembers && !GetVoters(view).Any();
+        var lacksAnyVote = rollback is not { WasAgentDown: false } && hadOtherMembers && !GetVoters(view).Any();
         return Math.Max(
             Math.Max(missing, CountMissingVotes(view, view.Cluster?.Sync ?? SyncState.Off)),
-            isAlone ? 1 : 0
+            lacksAnyVote ? 1 : 0
         );
     }
 
@@ -186,14 +188,14 @@ internal static class SyncElection
             view.State.Dcs.Loss?.Leader == view.Self
             && view.Timeline().IsKnown
             && view.State.Divergence.LastPrimaryTimeline == view.Timeline();
-        return !HasAnotherMemberLedSince(view) && (sync.Leader == view.Self || wasLastPrimary);
+        return !MayHaveHadLaterLeader(view) && (sync.Leader == view.Self || wasLastPrimary);
     }
 
     /// <summary>
     /// Returns whether the DCS shows a newer timeline than the local one. A timeline that is only reserved also counts,
     /// because the leader that reserved it may have died before it could update <c>/sync</c>.
     /// </summary>
-    private static bool HasAnotherMemberLedSince(NodeView view) =>
+    private static bool MayHaveHadLaterLeader(NodeView view) =>
         view.Cluster is { } cluster
         && view.Sql()?.Timeline is { } localTimeline
         && (cluster.Timelines.Highest > localTimeline || cluster.ClusterTimeline > localTimeline);

@@ -69,7 +69,7 @@ internal static class SyncPolicy
         }
 
         if (
-            state.MustEmptySync
+            state.MustEmptySyncKey
             || cluster.Sync.IsUnreadable
             || view.State.Dcs.Rollback?.StaleSync == cluster.Sync.Version
         )
@@ -151,7 +151,7 @@ internal static class SyncPolicy
     /// <summary>
     /// Returns whether commits are blocked because strict mode has no standby; null if this cannot be determined now.
     /// </summary>
-    public static bool? AreCommitsDelayed(NodeView view)
+    public static bool? AreCommitsBlocked(NodeView view)
     {
         if (view.Settings.Sync is not { IsOn: true, IsStrict: true })
         {
@@ -169,7 +169,7 @@ internal static class SyncPolicy
     /// configuration.
     /// </summary>
     public static bool IsReadyForSyncCommits(NodeView view) =>
-        view.State.Replication.CommitsWait || string.IsNullOrEmpty(GetInitialStandbyNames(view));
+        view.State.Replication.CommitsWaitForStandbys || string.IsNullOrEmpty(GetInitialStandbyNames(view));
 
     /// <summary>
     /// Returns how soon the leader of a synchronous cluster probes its server again, or null for the normal interval.

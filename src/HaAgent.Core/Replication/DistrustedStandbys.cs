@@ -67,7 +67,7 @@ public sealed record DistrustedStandbys
 
     private static bool IsContradicted(SqlReading.Answered sql, string name, ImmutableArray<Member> members) =>
         !StandbyTrust.GetSenders(sql, name).IsEmpty
-        && members.Any(member => Comparer.Equals(GetName(member), name) && StandbyTrust.DeniesStreaming(member));
+        && members.Any(member => Comparer.Equals(GetName(member), name) && StandbyTrust.ReportsNotStreaming(member));
 
     private static string GetName(Member member) => member.Name.Value;
 }

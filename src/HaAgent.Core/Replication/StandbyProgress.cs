@@ -9,7 +9,9 @@ namespace HaAgent.Core.Replication;
 /// Tracks which value of <c>synchronous_standby_names</c> is in effect, and which standbys have caught up under that
 /// value.
 /// </summary>
-/// <remarks>If the local server is a standby, only the parameter and <see cref="CommitsWait"/> are tracked.</remarks>
+/// <remarks>
+/// If the local server is a standby, only the parameter and <see cref="CommitsWaitForStandbys"/> are tracked.
+/// </remarks>
 public sealed record StandbyProgress
 {
     /// <summary>
@@ -22,12 +24,12 @@ public sealed record StandbyProgress
     internal static StandbyProgress None { get; } = new();
 
     /// <summary>The last observed value of <c>synchronous_standby_names</c>; null before the first probe.</summary>
-    public string? Names { get; private init; }
+    public string? StandbyNames { get; private init; }
 
-    /// <summary>The parsed form of <see cref="Names"/>.</summary>
+    /// <summary>The parsed form of <see cref="StandbyNames"/>.</summary>
     public SyncStandbyList ParsedNames { get; private init; } = SyncStandbyList.Off;
 
-    /// <summary>The time of the first probe that showed <see cref="Names"/>.</summary>
+    /// <summary>The time of the first probe that showed <see cref="StandbyNames"/>.</summary>
     public Instant NamesSince { get; private init; }
 
     /// <summary>
@@ -37,8 +39,8 @@ public sealed record StandbyProgress
     public string? NamesWritten { get; private init; }
 
     /// <summary>
-    /// Whether all server processes have reloaded <see cref="Names"/>. Until then, a commit may complete under a mix of
-    /// the old and new values.
+    /// Whether all server processes have reloaded <see cref="StandbyNames"/>. Until then, a commit may complete under a
+    /// mix of the old and new values.
     /// </summary>
     public bool IsReloadComplete { get; private init; }
 
@@ -46,7 +48,7 @@ public sealed record StandbyProgress
     /// Whether commits wait for standbys at all. They start to wait only after the checkpointer has reloaded a
     /// non-empty value, which a checkpoint can delay for minutes. They keep waiting until the value becomes empty.
     /// </summary>
-    public bool CommitsWait { get; private init; }
+    public bool CommitsWaitForStandbys { get; private init; }
 
     /// <summary>
     /// An LSN after every commit that was acknowledged under an earlier value; unknown until it is measured.
@@ -83,7 +85,7 @@ public sealed record StandbyProgress
     /// Whether a distrusted connection may have acknowledged commits. <c>/sync</c> must then list no standby until the
     /// standbys have caught up again.
     /// </summary>
-    public bool MustEmptySync { get; private init; }
+    public bool MustEmptySyncKey { get; private init; }
 
     private static ImmutableHashSet<string> NoNames { get; } =
         ImmutableHashSet<string>.Empty.WithComparer(StringComparer.OrdinalIgnoreCase);
@@ -125,7 +127,7 @@ public sealed record StandbyProgress
         {
             ProbedAt = sql.QueriedAt,
             WasPrimary = !sql.InRecovery,
-            CommitsWait = CommitsWait && sql.SynchronousStandbyNames.Length > 0,
+            CommitsWaitForStandbys = CommitsWaitForStandbys && sql.SynchronousStandbyNames.Length > 0,
             StreamedAt = StreamedAt.SetItems(
                 GetStreamingNames(confirmed, sql).Select(name => KeyValuePair.Create(name, sql.QueriedAt))
             ),
@@ -135,11 +137,11 @@ public sealed record StandbyProgress
                 StringComparer.OrdinalIgnoreCase
             ),
         };
-        if (sql.SynchronousStandbyNames != Names)
+        if (sql.SynchronousStandbyNames != StandbyNames)
         {
             return next with
             {
-                Names = sql.SynchronousStandbyNames,
+                StandbyNames = sql.SynchronousStandbyNames,
                 ParsedNames = SyncStandbyNamesSyntax.Parse(sql.SynchronousStandbyNames) ?? SyncStandbyList.Off,
                 NamesSince = sql.QueriedAt,
                 IsReloadComplete = false,
@@ -153,8 +155,12 @@ public sealed record StandbyProgress
             return next;
         }
 
-        next = next with { IsReloadComplete = true, CommitsWait = next.CommitsWait || sql.IsCheckpointerIdle };
-        if (sql.InRecovery || (!next.CommitsWait && Names.Length > 0))
+        next = next with
+        {
+            IsReloadComplete = true,
+            CommitsWaitForStandbys = next.CommitsWaitForStandbys || sql.IsCheckpointerIdle,
+        };
+        if (sql.InRecovery || (!next.CommitsWaitForStandbys && StandbyNames.Length > 0))
         {
             return next with { CatchUpLsn = default, CaughtUp = NoNames };
         }
@@ -171,17 +177,18 @@ public sealed record StandbyProgress
 
     /// <summary>Records the distrusted standbys and discards any progress that depended on them.</summary>
     /// <param name="sync">The current <c>/sync</c>; null while the DCS is unavailable.</param>
-    internal StandbyProgress WithDistrusted(DistrustedStandbys distrusted, SyncState? sync, NodeName self)
+    internal StandbyProgress WithDistrustedStandbys(DistrustedStandbys distrusted, SyncState? sync, NodeName self)
     {
         var voters = sync is { IsActive: true } ? sync.Voters.Add(sync.Leader.Value).Remove(self.Value) : [];
-        var hasAcknowledged = ParsedNames.Names.Any(distrusted.Names.Contains);
+        var mayHaveAcknowledged = ParsedNames.Names.Any(distrusted.Names.Contains);
         var isEmptied = sync is not null && voters.IsEmpty && !IsStepInProgress && OverwrittenVersion != sync.Version;
         var progress = this with
         {
             Distrusted = distrusted,
-            MustEmptySync = !isEmptied && (MustEmptySync || hasAcknowledged || voters.Any(distrusted.Names.Contains)),
+            MustEmptySyncKey =
+                !isEmptied && (MustEmptySyncKey || mayHaveAcknowledged || voters.Any(distrusted.Names.Contains)),
         };
-        return hasAcknowledged ? progress with { CatchUpLsn = default, CaughtUp = NoNames } : progress;
+        return mayHaveAcknowledged ? progress with { CatchUpLsn = default, CaughtUp = NoNames } : progress;
     }
 
     /// <summary>
@@ -214,26 +221,26 @@ public sealed record StandbyProgress
             IsStepInProgress = IsStepInProgress,
             OverwrittenVersion = IsStepInProgress ? OverwrittenVersion : null,
             StreamedAt = StreamedAt,
-            MustEmptySync = MustEmptySync,
+            MustEmptySyncKey = MustEmptySyncKey,
         };
 
     /// <summary>
     /// Records a server start. The checkpointer loads the configuration at startup, so commits wait for standbys from
     /// the beginning.
     /// </summary>
-    internal StandbyProgress Started() => this with { CommitsWait = true };
+    internal StandbyProgress WithServerStarted() => this with { CommitsWaitForStandbys = true };
 
     /// <summary>
     /// Records a DCS rollback, after which the overwritten version of <c>/sync</c> may be current again.
     /// </summary>
-    internal StandbyProgress DcsRolledBack() => this with { OverwrittenVersion = null };
+    internal StandbyProgress WithDcsRollback() => this with { OverwrittenVersion = null };
 
     internal StandbyProgress WithStepStarted(SyncStepStarted started) =>
         this with
         {
             IsStepInProgress = true,
             OverwrittenVersion = started.Overwrites,
-            NamesWritten = started.Names ?? NamesWritten,
+            NamesWritten = started.StandbyNames ?? NamesWritten,
         };
 
     internal StandbyProgress WithStepEnded(SyncStepEnded ended) =>
@@ -249,8 +256,8 @@ public sealed record StandbyProgress
 /// <param name="Overwrites">
 /// The version of <c>/sync</c> that the step replaces; null if the step sets <c>synchronous_standby_names</c>.
 /// </param>
-/// <param name="Names">The value that the step sets on a primary; otherwise null.</param>
-public sealed record SyncStepStarted(DcsVersion? Overwrites, string? Names = null) : NodeEvent;
+/// <param name="StandbyNames">The value that the step sets on a primary; otherwise null.</param>
+public sealed record SyncStepStarted(DcsVersion? Overwrites, string? StandbyNames = null) : NodeEvent;
 
 /// <summary>A step of the synchronous replication plan has succeeded or failed.</summary>
 /// <param name="IsWritten">

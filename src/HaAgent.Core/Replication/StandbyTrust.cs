@@ -54,7 +54,7 @@ internal static class StandbyTrust
     /// Older versions of Patroni publish no replication state, so the state of a running member is used only if it runs
     /// HaAgent, which <c>SupportsShortTiming</c> indicates.
     /// </remarks>
-    public static bool DeniesStreaming(Member member) =>
+    public static bool ReportsNotStreaming(Member member) =>
         member
             is { State: PostgresState.Stopped or PostgresState.Crashed or PostgresState.StartFailed }
                 or { SupportsShortTiming: true, IsRunning: true, Position.IsKnown: true, IsStreaming: false };

@@ -27,7 +27,7 @@ internal static class SyncCandidates
         Func<string, bool> hasStalled
     )
     {
-        var eligible = WithoutLaggards(GetEligible(sql, cluster, self), settings.MaximumLag, sql.Position)
+        var eligible = ExcludeLaggingStandbys(GetEligible(sql, cluster, self), settings.MaximumLag, sql.Position)
             .OrderByDescending(candidate => candidate.Member.Tags.SyncPriority)
             // Prefer the standbys that are already synchronous.
             .ThenByDescending(candidate => candidate.Sender.SyncState)
@@ -106,7 +106,7 @@ internal static class SyncCandidates
         return false;
     }
 
-    private static IEnumerable<SyncCandidate> WithoutLaggards(
+    private static IEnumerable<SyncCandidate> ExcludeLaggingStandbys(
         IEnumerable<SyncCandidate> candidates,
         ByteCount? maximumLag,
         Lsn primaryLsn

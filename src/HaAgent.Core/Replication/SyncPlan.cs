@@ -129,8 +129,8 @@ public static class SyncPlan
 
         // In mode "on", other members may assume that every standby in /sync has every commit. A quorum left over
         // from mode "quorum" must therefore be removed first.
-        var mustLowerFirst = state.RequiresAllStandbys && state.Election.Quorum > 0;
-        if (commit != state.Commit && !mustLowerFirst && QuorumsOverlap(state.Election, duringReload))
+        var mustClearQuorumFirst = state.RequiresAllStandbys && state.Election.Quorum > 0;
+        if (commit != state.Commit && !mustClearQuorumFirst && QuorumsOverlap(state.Election, duringReload))
         {
             return new SyncStep.SetCommitQuorum(commit);
         }
@@ -195,15 +195,15 @@ public static class SyncPlan
             // The quorum must cover new commits, under both the current and the next parameter value, as well as old
             // commits. Old commits are covered if at most a quorum of voters lacks them, or if every set that can elect
             // a leader now could also do so before.
-            var later = Math.Max(
+            var quorumForNewCommits = Math.Max(
                 (voters | state.Commit.Standbys).Count - state.Commit.Confirmations,
                 (voters | duringReload.Standbys).Count - duringReload.Confirmations
             );
-            var earlier = Math.Min(
+            var quorumForOldCommits = Math.Min(
                 (voters - GetCaughtUpMembers(state)).Count,
                 state.Election.Quorum + (voters - state.Election.Voters).Count
             );
-            var quorum = Math.Max(Math.Max(later, earlier), voters.Count - needed);
+            var quorum = Math.Max(Math.Max(quorumForNewCommits, quorumForOldCommits), voters.Count - needed);
             if (quorum < voters.Count)
             {
                 return new SyncElectionQuorum(voters, quorum);

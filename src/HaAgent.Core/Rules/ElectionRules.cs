@@ -241,7 +241,7 @@ internal static class ElectionRules
         var wasAskedToStepDown = request.IsSwitchover && request.Leader == view.Self;
         if (
             wasAskedToStepDown
-            && !Candidates.GetAbleToTakeOver(view, Candidates.GetSwitchoverTargets(view), view.Position()).IsEmpty
+            && !Candidates.GetPeersAbleToTakeOver(view, Candidates.GetSwitchoverTargets(view), view.Position()).IsEmpty
         )
         {
             return new Wait(
@@ -448,7 +448,7 @@ internal static class ElectionRules
             return null;
         }
 
-        if (view.State.Wal is not { } wal || view.Sql() is not { IsStreaming: true })
+        if (view.State.WalProgress is not { } wal || view.Sql() is not { IsStreaming: true })
         {
             return null;
         }
@@ -460,7 +460,7 @@ internal static class ElectionRules
             return Instant.Max(observationEnd, backoffEnd);
         }
 
-        return wal.HasMoved && view.At < backoffEnd ? backoffEnd : null;
+        return wal.HasAdvanced && view.At < backoffEnd ? backoffEnd : null;
     }
 
     /// <summary>

@@ -29,7 +29,7 @@ internal static class FencingRules
         Rule.Automatic(
             "F25",
             "Fence a primary that has less WAL than this node is known to have had.",
-            FenceIfDataWentBack
+            FenceIfWalPositionRegressed
         ),
         Rule.Automatic("F30", "Fence the primary if another member holds the leader lock.", FenceIfAnotherMemberLeads),
         Rule.Automatic("F40", "Fence the primary if its leader key has disappeared.", FenceIfLeaderKeyGone),
@@ -72,7 +72,7 @@ internal static class FencingRules
         );
     }
 
-    private static Decision? FenceIfDataWentBack(NodeView view)
+    private static Decision? FenceIfWalPositionRegressed(NodeView view)
     {
         if (!IsSubjectToFencing(view) || view.Sql() is not { InRecovery: false })
         {

@@ -79,7 +79,7 @@ internal static class HandoverRules
     /// the archiver.
     /// </summary>
     public static bool IsWaitingForArchiver(NodeView view) =>
-        view.Job is { Spec: JobSpec.Stop { IsDown: true } }
+        view.Job is { Spec: JobSpec.Stop { IsCheckpointComplete: true } }
         && view.State.Operation is Switchover { Step: SwitchoverStep.Confirming };
 
     private static Decision? WaitForServerExit(NodeView view)
@@ -90,7 +90,7 @@ internal static class HandoverRules
         }
 
         return new StartJob(
-            new JobSpec.Stop("waiting for PostgreSQL to exit", IsDown: true),
+            new JobSpec.Stop("waiting for PostgreSQL to exit", IsCheckpointComplete: true),
             ReasonId.WaitingForServerExit
         );
     }
@@ -133,7 +133,7 @@ internal static class HandoverRules
         // If the agent is exiting, the server will not be restarted, so its WAL senders may finish. Otherwise stop the
         // server immediately, so that it can be started as primary again.
         return IsAgentExiting(view, handover)
-            ? new StartJob(new JobSpec.Stop("shutdown", IsDown: true), ReasonId.WaitingForServerExit)
+            ? new StartJob(new JobSpec.Stop("shutdown", IsCheckpointComplete: true), ReasonId.WaitingForServerExit)
             : new StartJob(
                 new JobSpec.Stop("switchover: demote", Immediate: true),
                 ReasonId.HandoverStoppingImmediately
@@ -204,7 +204,7 @@ internal static class HandoverRules
     private static bool IsConfirmed(NodeView view, Switchover handover) =>
         handover.FinalPosition.IsKnown
         && Candidates
-            .GetAbleToTakeOver(view, GetCandidates(view, handover), handover.FinalPosition)
+            .GetPeersAbleToTakeOver(view, GetCandidates(view, handover), handover.FinalPosition)
             .Any(name => IsValidConfirmation(view, handover, name));
 
     private static bool IsValidConfirmation(NodeView view, Switchover handover, NodeName candidate)

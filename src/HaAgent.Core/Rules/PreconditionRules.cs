@@ -283,7 +283,7 @@ internal static class PreconditionRules
             return new WriteConfig(cluster.ConfigVersion, ReasonId.ReplacingRolledBackConfig);
         }
 
-        return isActiveLeader && view.HasStaleRequest()
+        return isActiveLeader && view.HasRolledBackRequest()
             ? SwitchoverRules.ClearRequest(view, ReasonId.RequestFromRollback)
             : null;
     }

@@ -145,7 +145,7 @@ internal static class PromotionRules
 
     private static Decision? ReceiveRemainingWal(NodeView view)
     {
-        if (!MayPromote(view) || view.State.FormerRemote is not { } remote)
+        if (!MayPromote(view) || view.State.FormerRemotePrimary is not { } remote)
         {
             return null;
         }

@@ -54,7 +54,7 @@ internal static class RenewalRules
     }
 
     private static Decision? WaitForPendingRequest(NodeView view) =>
-        view.State.Leadership.Pending != DcsRequest.None ? new Wait(ReasonId.DcsRequestPending) : null;
+        view.State.Leadership.PendingDcsRequest != DcsRequest.None ? new Wait(ReasonId.DcsRequestPending) : null;
 
     private static Decision? ReleaseAfterGuardFired(NodeView view)
     {

@@ -283,7 +283,7 @@ internal static class RepairRules
     /// </remarks>
     private static bool EndsBeforeSwitchPoint(NodeView view)
     {
-        if (view.State.Data.BehindAt is not null)
+        if (view.State.Data.WalEndIfBehind is not null)
         {
             return true;
         }

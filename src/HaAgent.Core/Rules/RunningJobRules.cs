@@ -39,7 +39,7 @@ internal static class RunningJobRules
         var isGranted = MayChangeDataDirectory(view, job);
         var reasonId = isGranted ? ReasonId.PermissionGranted : ReasonId.PermissionDenied;
         var primary = view.GetRunningPrimary()?.Name ?? view.LeaderName();
-        return new AnswerPermission(job.Id, isGranted, new Reason(reasonId, new Facts { Node = primary }));
+        return new RespondToPermissionRequest(job.Id, isGranted, new Reason(reasonId, new Facts { Node = primary }));
     }
 
     private static Decision? CancelObsoleteJob(NodeView view)

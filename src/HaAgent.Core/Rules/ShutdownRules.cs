@@ -41,7 +41,12 @@ internal static class ShutdownRules
             return null;
         }
 
-        var job = new JobSpec.StopForHandover(NodeName.None, ForShutdown: true, Manual: false, DcsVersion.Absent);
+        var job = new JobSpec.StopForHandover(
+            NodeName.None,
+            ForShutdown: true,
+            IsManualFailover: false,
+            DcsVersion.Absent
+        );
         return new StartJob(job, ReasonId.ShutdownStoppingPrimary)
         {
             NewOperation = new Switchover(NodeName.None, ForShutdown: true),

@@ -82,7 +82,7 @@ internal static class StartingServerRules
             return poll;
         }
 
-        return Candidates.GetAbleToTakeOver(view, candidates, Lsn.Unknown).IsEmpty
+        return Candidates.GetPeersAbleToTakeOver(view, candidates, Lsn.Unknown).IsEmpty
             ? new Wait(WithStartDeadline(view, ReasonId.StartTimedOutWithoutCandidate))
             : new Fence(view.At, WithStartDeadline(view, ReasonId.StartTimedOut));
     }

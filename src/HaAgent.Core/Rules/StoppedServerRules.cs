@@ -101,7 +101,7 @@ internal static class StoppedServerRules
             return poll;
         }
 
-        return Candidates.GetAbleToTakeOver(view, candidates, Lsn.Unknown).IsEmpty
+        return Candidates.GetPeersAbleToTakeOver(view, candidates, Lsn.Unknown).IsEmpty
             ? null
             : new ReleaseLock(Lsn.Unknown, view.Settings.Ttl, ReasonId.FailoverAfterCrash);
     }
@@ -119,7 +119,7 @@ internal static class StoppedServerRules
             return JobDecisions.StartPrimary(view, timeout, JobSpec.Restart, ReasonId.RestartStarting);
         }
 
-        var label = view.State.Server.WasStoppedByAgent ? JobSpec.StartAsPrimary : "starting primary after failure";
+        var label = view.State.Server.IsStopExpected ? JobSpec.StartAsPrimary : "starting primary after failure";
         var reason = new Reason(ReasonId.RestartAfterCrash, new Facts { Text = label });
         return JobDecisions.StartPrimary(view, timeout, label, reason);
     }

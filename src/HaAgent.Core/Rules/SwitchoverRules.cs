@@ -199,7 +199,7 @@ internal static class SwitchoverRules
         var job = new JobSpec.StopForHandover(
             request.Candidate,
             ForShutdown: false,
-            Manual: !request.IsSwitchover,
+            IsManualFailover: !request.IsSwitchover,
             request.Version,
             JobDecisions.GetStopTimeout(view)
         );
@@ -244,7 +244,7 @@ internal static class SwitchoverRules
             return ReasonId.RequestNamesSelf;
         }
 
-        return request.Version == view.State.AttemptedRequest ? ReasonId.RequestAlreadyAttempted : null;
+        return request.Version == view.State.AttemptedRequestVersion ? ReasonId.RequestAlreadyAttempted : null;
     }
 
     private static ImmutableArray<PeerAddress> GetCandidates(NodeView view, FailoverRequest request) =>
@@ -255,7 +255,7 @@ internal static class SwitchoverRules
     private static NodeName[] GetHealthyCandidates(NodeView view, FailoverRequest request) =>
         [
             .. Candidates
-                .GetAbleToTakeOver(view, GetCandidates(view, request), Lsn.Unknown)
+                .GetPeersAbleToTakeOver(view, GetCandidates(view, request), Lsn.Unknown)
                 .Where(name => IsOnLocalTimeline(view, name)),
         ];
 

@@ -2,7 +2,7 @@ namespace HaAgent.Core.Server;
 
 /// <summary>The configuration that was last applied to the running server.</summary>
 /// <param name="Follow">The server that a standby streams from; null for none.</param>
-/// <param name="SettingsSerial">A counter that increases with each change of the effective settings.</param>
+/// <param name="SettingsVersion">A counter that increases with each change of the effective settings.</param>
 /// <param name="WasStarting">
 /// Whether the server was not yet accepting connections. The parameters that are pending a restart are then unknown.
 /// </param>
@@ -10,7 +10,7 @@ public sealed record AppliedConfiguration(
     int Pid,
     bool AsPrimary,
     Upstream? Follow,
-    long SettingsSerial,
+    long SettingsVersion,
     bool WasStarting = false
 )
 {

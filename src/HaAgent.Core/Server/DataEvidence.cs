@@ -15,13 +15,13 @@ public sealed record DataEvidence
     public NodeRecord Record { get; private init; } = new();
 
     /// <summary>Where the local WAL ends, if it ends before <see cref="NodeRecord.Reached"/>; otherwise null.</summary>
-    public WalPosition? BehindAt { get; private init; }
+    public WalPosition? WalEndIfBehind { get; private init; }
 
     /// <summary>
     /// When a position from the DCS last advanced <see cref="NodeRecord.Reached"/>. A probe from before that time
     /// cannot prove that WAL is missing.
     /// </summary>
-    private Instant RaisedAt { get; init; }
+    private Instant ReachedAdvancedAt { get; init; }
 
     internal static DataEvidence From(NodeRecord record) => new() { Record = record };
 
@@ -31,7 +31,7 @@ public sealed record DataEvidence
     /// Records which copy of the data is in the data directory. A different copy, such as a restored backup, starts out
     /// unverified.
     /// </summary>
-    internal DataEvidence WithCopy(string copyId)
+    internal DataEvidence WithCopyId(string copyId)
     {
         if (copyId.Length == 0 || copyId == Record.CopyId)
         {
@@ -48,7 +48,12 @@ public sealed record DataEvidence
     internal DataEvidence WithReportedPosition(WalPosition flushed, Instant at)
     {
         var reached = WalPosition.Max(Record.Reached, flushed);
-        return reached == Record.Reached ? this : With(Record with { Reached = reached }) with { RaisedAt = at };
+        return reached == Record.Reached
+            ? this
+            : With(Record with { Reached = reached }) with
+            {
+                ReachedAdvancedAt = at,
+            };
     }
 
     /// <summary>Compares the end of the local WAL with the record.</summary>
@@ -69,15 +74,15 @@ public sealed record DataEvidence
             var reached = durable.IsRecordEnd
                 ? WalPosition.Max(Record.Reached, end with { Lsn = durable })
                 : Record.Reached;
-            return With(Record with { Reached = reached }) with { BehindAt = null };
+            return With(Record with { Reached = reached }) with { WalEndIfBehind = null };
         }
 
-        var isProven = BehindAt is not null || measuredAt >= RaisedAt;
-        return isProven ? With(Record with { IsUnverified = true }) with { BehindAt = end } : this;
+        var isProven = WalEndIfBehind is not null || measuredAt >= ReachedAdvancedAt;
+        return isProven ? With(Record with { IsUnverified = true }) with { WalEndIfBehind = end } : this;
     }
 
     /// <summary>Forgets the recorded position, because it is on a timeline that the cluster has abandoned.</summary>
-    internal DataEvidence WithoutPosition() => With(Record with { Reached = default }) with { BehindAt = null };
+    internal DataEvidence WithoutPosition() => With(Record with { Reached = default }) with { WalEndIfBehind = null };
 
-    internal DataEvidence Rewound() => With(Record with { IsUnverified = true }).WithoutPosition();
+    internal DataEvidence WithRewindCompleted() => With(Record with { IsUnverified = true }).WithoutPosition();
 }

@@ -51,7 +51,7 @@ public sealed record DivergenceState
     public Instant? NotStreamingSince { get; private init; }
 
     /// <summary>The replay LSN at the last probe that found the replica failing to stream.</summary>
-    public Lsn StalledAtLsn { get; private init; }
+    public Lsn LastReplayedLsn { get; private init; }
 
     /// <summary>Records that there is no sign of divergence, or that the data directory is new.</summary>
     internal DivergenceState WithoutDivergence() => this with { State = RewindState.Idle };
@@ -64,7 +64,7 @@ public sealed record DivergenceState
         State is RewindState.Idle or RewindState.Done ? WithCheckDue() : this;
 
     /// <summary>Records that the data directory is unusable, because a rewind failed or was interrupted.</summary>
-    internal DivergenceState AfterRepairFailed() =>
+    internal DivergenceState WithRepairFailed() =>
         this with
         {
             State = RewindState.Failed,
@@ -73,7 +73,7 @@ public sealed record DivergenceState
         };
 
     /// <summary>Records that the data directory was copied from another member.</summary>
-    internal DivergenceState AfterReplicaCreated() =>
+    internal DivergenceState WithReplicaCreated() =>
         this with
         {
             State = RewindState.Idle,
@@ -82,7 +82,7 @@ public sealed record DivergenceState
         };
 
     /// <summary>Records that the data directory was removed.</summary>
-    internal DivergenceState AfterDirectoryRemoved() => this with { State = RewindState.Idle, LastCheck = default };
+    internal DivergenceState WithDirectoryRemoved() => this with { State = RewindState.Idle, LastCheck = default };
 
     /// <summary>Records that the server is primary on the given timeline.</summary>
     internal DivergenceState WithPrimaryTimeline(Timeline timeline) =>
@@ -96,20 +96,21 @@ public sealed record DivergenceState
     /// Records that the server is streaming. An earlier failed rewind may then have had a cause other than divergence,
     /// so the divergence check is repeated.
     /// </summary>
-    /// <param name="shared">
+    /// <param name="reachedTimeline">
     /// The leader and its timeline if the server has reached that timeline; otherwise null.
     /// </param>
     /// <remarks>
     /// PostgreSQL also reports "streaming" during attempts that fail. A proven divergence therefore stands until the
     /// server follows a leader or timeline other than the one it was checked against.
     /// </remarks>
-    internal DivergenceState WithStreaming((NodeName Leader, Timeline Number)? shared)
+    internal DivergenceState WithStreaming((NodeName Leader, Timeline Number)? reachedTimeline)
     {
-        var shouldRecheck = !IsProven || (shared is { } current && current != (LastCheck.Leader, LastCheck.Published));
+        var shouldRecheck =
+            !IsProven || (reachedTimeline is { } current && current != (LastCheck.Leader, LastCheck.Published));
         return (shouldRecheck ? WithRecheck() : this) with
         {
             LastPrimaryTimeline = default,
-            MayHaveUnreplicatedWal = MayHaveUnreplicatedWal && shared is null,
+            MayHaveUnreplicatedWal = MayHaveUnreplicatedWal && reachedTimeline is null,
         };
     }
 
@@ -122,24 +123,34 @@ public sealed record DivergenceState
 
     /// <summary>Records that the replica is not streaming although the primary is running.</summary>
     /// <param name="recheckInterval">How long the failure must last before the divergence check is repeated.</param>
-    internal DivergenceState WithStall(Instant at, Lsn replayed, TimeSpan recheckInterval)
+    internal DivergenceState WithStreamingFailure(Instant at, Lsn replayed, TimeSpan recheckInterval)
     {
         var since = NotStreamingSince ?? at;
         var isCheckDue = at - since >= recheckInterval && State is RewindState.Idle or RewindState.Done;
         return this with
         {
             NotStreamingSince = isCheckDue ? at : since,
-            StalledAtLsn = replayed,
+            LastReplayedLsn = replayed,
             State = isCheckDue ? RewindState.CheckDue : State,
         };
     }
 
-    internal DivergenceState WithoutStall() => this with { NotStreamingSince = null, StalledAtLsn = default };
+    internal DivergenceState WithoutStreamingFailure() =>
+        this with
+        {
+            NotStreamingSince = null,
+            LastReplayedLsn = default,
+        };
 
     /// <summary>
     /// Compares the leader's published timeline with the local one, and schedules a check if one is needed.
     /// </summary>
-    internal DivergenceState WithLeaderTimeline(NodeName leader, Timeline published, Timeline local, bool isPrimary)
+    internal DivergenceState WithLeaderTimeline(
+        NodeName leader,
+        Timeline published,
+        Timeline local,
+        bool isLeaderPrimary
+    )
     {
         // An earlier check does not apply to another leader or another timeline. Equal IDs are not enough either,
         // because each server may have started its own timeline with that ID. The exception is timeline 1, which no
@@ -156,12 +167,14 @@ public sealed record DivergenceState
         }
 
         var next = this with { LastCheck = check };
-        return !isChecked && State is RewindState.Idle or RewindState.Done && isPrimary ? next.WithCheckDue() : next;
+        return !isChecked && State is RewindState.Idle or RewindState.Done && isLeaderPrimary
+            ? next.WithCheckDue()
+            : next;
     }
 
     /// <summary>Records the result of a conclusive divergence check.</summary>
     /// <param name="hasDiverged">Whether the server has diverged; null for a timeline ID collision.</param>
-    internal DivergenceState AfterCheck(CheckedLeader check, bool? hasDiverged) =>
+    internal DivergenceState WithCheckResult(CheckedLeader check, bool? hasDiverged) =>
         hasDiverged switch
         {
             null => this with { LastCheck = check, State = RewindState.Failed, HasTimelineCollision = true },
@@ -176,11 +189,11 @@ public sealed record DivergenceState
         };
 
     /// <summary>Records that pg_rewind succeeded or found nothing to do.</summary>
-    internal DivergenceState AfterRewind(bool isChanged) =>
+    internal DivergenceState WithRewindCompleted(bool wasDataChanged) =>
         this with
         {
             State = RewindState.Done,
-            LastPrimaryTimeline = isChanged ? default : LastPrimaryTimeline,
+            LastPrimaryTimeline = wasDataChanged ? default : LastPrimaryTimeline,
             MayHaveUnreplicatedWal = false,
         };
 }

@@ -43,7 +43,7 @@ public interface IPostgresServer : IAsyncDisposable
     /// Completes a bootstrap after the first start: creates the superuser and the replication and rewind users, and
     /// runs <c>post_bootstrap</c>.
     /// </summary>
-    Task<StepResult> FinishInitializeAsync(CancellationToken cancellationToken);
+    Task<StepResult> CompleteBootstrapAsync(CancellationToken cancellationToken);
 
     /// <summary>
     /// Writes the configuration and starts the postmaster, detached from the agent. Completes when the server accepts
@@ -336,7 +336,7 @@ public sealed record Upstream(NodeName Name, string ConnUrl, StandbyCluster? Rem
 /// <param name="EndOfCheckpoint">
 /// The LSN at which the record after the shutdown checkpoint would begin; may be unknown.
 /// </param>
-/// <param name="HasChecksumsOrHints">
+/// <param name="HasChecksumsOrWalLogHints">
 /// Whether data checksums or <c>wal_log_hints</c> are on, as pg_rewind requires.
 /// </param>
 public sealed record ControlFacts(
@@ -346,7 +346,7 @@ public sealed record ControlFacts(
     Lsn FinalPosition,
     WalPosition MinimumRecoveryEnd,
     Lsn EndOfCheckpoint,
-    bool HasChecksumsOrHints
+    bool HasChecksumsOrWalLogHints
 );
 
 /// <summary>The inputs for deciding whether the local timeline has diverged from the leader's history.</summary>

@@ -155,7 +155,7 @@ public abstract record JobSpec
     public sealed record StopForHandover(
         NodeName Candidate,
         bool ForShutdown,
-        bool Manual,
+        bool IsManualFailover,
         Cluster.DcsVersion Request,
         TimeSpan? Timeout = null
     ) : JobSpec
@@ -164,7 +164,7 @@ public abstract record JobSpec
             this switch
             {
                 { ForShutdown: true } => "shutdown",
-                { Manual: true } => "manual failover: demote",
+                { IsManualFailover: true } => "manual failover: demote",
                 _ => "switchover: demote",
             };
     }
@@ -188,10 +188,10 @@ public abstract record JobSpec
 
     /// <summary>Stops a server that accepts no writes.</summary>
     /// <param name="Immediate">Whether to use an immediate shutdown, because a clean one has no benefit.</param>
-    /// <param name="IsDown">
+    /// <param name="IsCheckpointComplete">
     /// Whether the shutdown checkpoint is complete and only the archiver or WAL senders remain.
     /// </param>
-    public sealed record Stop(string Description, bool Immediate = false, bool IsDown = false) : JobSpec
+    public sealed record Stop(string Description, bool Immediate = false, bool IsCheckpointComplete = false) : JobSpec
     {
         public override string Label => Description;
     }

@@ -20,7 +20,7 @@ public readonly record struct ReplicaCreationBackoff(int Count, NodeName Leader,
 
     private static readonly TimeSpan MaxDelay = TimeSpan.FromMinutes(10);
 
-    public ReplicaCreationBackoff AfterFailure(NodeName leader, TimeSpan duration, TimeSpan loopWait)
+    public ReplicaCreationBackoff WithFailure(NodeName leader, TimeSpan duration, TimeSpan loopWait)
     {
         if (Count == 0 || leader != Leader)
         {

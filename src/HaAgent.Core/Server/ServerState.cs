@@ -44,7 +44,7 @@ public sealed record ServerState
     /// Whether a missing postmaster is expected and so is not a crash: this agent stopped the server, or found it
     /// stopped at startup.
     /// </summary>
-    public bool WasStoppedByAgent { get; private init; }
+    public bool IsStopExpected { get; private init; }
 
     /// <summary>The last failed start; null if there was none, or if its backoff has been cleared.</summary>
     public StartFailure? LastStartFailure { get; private init; }
@@ -67,7 +67,7 @@ public sealed record ServerState
     /// Whether the server has responded to a probe since this agent started. Only then can a missing postmaster be
     /// reported as a crash.
     /// </summary>
-    public bool HasAnswered { get; private init; }
+    public bool HasResponded { get; private init; }
 
     /// <summary>Since when the server has been running but rejecting connections; otherwise null.</summary>
     public Instant? StartingSince { get; private init; }
@@ -78,7 +78,7 @@ public sealed record ServerState
     /// <summary>
     /// The configuration last applied to the running server; null if none was applied since the server started.
     /// </summary>
-    public AppliedConfiguration? Applied { get; private init; }
+    public AppliedConfiguration? AppliedConfiguration { get; private init; }
 
     /// <summary>When the upstream server was last changed.</summary>
     public Instant? UpstreamChangedAt { get; private init; }
@@ -90,14 +90,14 @@ public sealed record ServerState
     public long? AppliedReloadCount { get; private init; }
 
     /// <summary>Records that the agent found no server at startup, which does not count as a crash.</summary>
-    internal ServerState FoundStopped() => this with { WasStoppedByAgent = true };
+    internal ServerState WithStoppedServerFound() => this with { IsStopExpected = true };
 
     /// <summary>Records that the agent found a running server at startup.</summary>
     /// <param name="mayBePromoting">
     /// Whether a promotion may be in progress: the server is not known to be primary, but the previous agent process
     /// had armed the lease guard for a primary.
     /// </param>
-    internal ServerState FoundRunning(bool mayBePromoting) => this with { MayBePromoting = mayBePromoting };
+    internal ServerState WithRunningServerFound(bool mayBePromoting) => this with { MayBePromoting = mayBePromoting };
 
     /// <summary>Records that the given postmaster is running from the given directory.</summary>
     internal ServerState WithPostmaster(int pid, FileIdentity directory)
@@ -134,7 +134,7 @@ public sealed record ServerState
             Role = LocalRole.Unknown,
             IsPromotionIssued = false,
             MayBePromoting = false,
-            Applied = null,
+            AppliedConfiguration = null,
             AppliedReloadCount = reloadCount,
             StartingSince = null,
         };
@@ -143,14 +143,14 @@ public sealed record ServerState
     /// Records the exit of a primary that this agent started. Crashes within <paramref name="minUptime"/> of the start
     /// are counted, because a primary in a crash loop must not keep the leader lock forever.
     /// </summary>
-    internal ServerState AfterPrimaryExit(Instant at, TimeSpan minUptime)
+    internal ServerState WithPrimaryExited(Instant at, TimeSpan minUptime)
     {
         if (PrimaryStartedAt is not { } started)
         {
             return this;
         }
 
-        var isEarlyCrash = !WasStoppedByAgent && at < started + minUptime;
+        var isEarlyCrash = !IsStopExpected && at < started + minUptime;
         return this with { PrimaryStartedAt = null, EarlyCrashCount = isEarlyCrash ? EarlyCrashCount + 1 : 0 };
     }
 
@@ -158,12 +158,12 @@ public sealed record ServerState
     internal ServerState WithStartupInProgress(Instant at) => this with { StartingSince = StartingSince ?? at };
 
     /// <summary>Records that the server answered the probe query.</summary>
-    internal ServerState AfterQuerySucceeded(bool inRecovery)
+    internal ServerState WithQuerySucceeded(bool inRecovery)
     {
         var next = this with
         {
-            HasAnswered = true,
-            WasStoppedByAgent = false,
+            HasResponded = true,
+            IsStopExpected = false,
             LastStartFailure = null,
             StartingSince = null,
             CreationBackoff = default,
@@ -178,71 +178,76 @@ public sealed record ServerState
     }
 
     /// <summary>Records that the server is about to be promoted or started as primary.</summary>
-    internal ServerState BeforeBecomingWritable(bool byPromotion) =>
+    internal ServerState WithPrimaryRole(bool byPromotion) =>
         this with
         {
             Role = LocalRole.Primary,
             IsPromotionIssued = byPromotion,
         };
 
-    internal ServerState PromotionFailed() => this with { IsPromotionIssued = false };
+    internal ServerState WithPromotionFailed() => this with { IsPromotionIssued = false };
 
     /// <summary>Records that the server has started or is still starting.</summary>
-    internal ServerState Started(bool asPrimary, Instant at) =>
+    internal ServerState WithServerStarted(bool asPrimary, Instant at) =>
         this with
         {
             LastStartFailure = null,
             WasFencedDuringDcsOutage = false,
-            WasStoppedByAgent = false,
+            IsStopExpected = false,
             Role = asPrimary ? LocalRole.Primary : LocalRole.Replica,
             PrimaryStartedAt = asPrimary ? at : null,
             EarlyCrashCount = asPrimary ? EarlyCrashCount : 0,
         };
 
-    internal ServerState AfterStartFailed(bool asPrimary, string detail, Instant at) =>
+    internal ServerState WithStartFailed(bool asPrimary, string detail, Instant at) =>
         this with
         {
             LastStartFailure = new StartFailure(at, asPrimary, detail),
         };
 
     /// <summary>Clears all backoffs after failed starts and repairs.</summary>
-    internal ServerState WithoutBackoff() => WithoutStartBackoff().WithoutRepairBackoff();
+    internal ServerState WithoutAnyBackoff() => WithoutStartAndCreationBackoff().WithoutRepairBackoff();
 
     /// <summary>Clears the backoffs for starts and replica creation, for example after a change of leader.</summary>
-    internal ServerState WithoutStartBackoff() => this with { LastStartFailure = null, CreationBackoff = default };
-
-    internal ServerState Stopped() => this with { WasStoppedByAgent = true };
-
-    /// <summary>Records that a newly created replica was started.</summary>
-    internal ServerState AfterReplicaCreated() =>
+    internal ServerState WithoutStartAndCreationBackoff() =>
         this with
         {
-            WasStoppedByAgent = false,
+            LastStartFailure = null,
+            CreationBackoff = default,
+        };
+
+    internal ServerState WithServerStopped() => this with { IsStopExpected = true };
+
+    /// <summary>Records that a newly created replica was started.</summary>
+    internal ServerState WithReplicaCreated() =>
+        this with
+        {
+            IsStopExpected = false,
             Role = LocalRole.Replica,
             CreationBackoff = default,
         };
 
-    internal ServerState FenceStarted() => this with { IsBeingFenced = true };
+    internal ServerState WithFenceStarted() => this with { IsBeingFenced = true };
 
-    internal ServerState FenceEnded(bool duringDcsOutage) =>
+    internal ServerState WithFenceEnded(bool duringDcsOutage) =>
         this with
         {
             IsBeingFenced = false,
             WasFencedDuringDcsOutage = duringDcsOutage,
-            WasStoppedByAgent = true,
+            IsStopExpected = true,
         };
 
     /// <summary>
     /// Records that this node holds the leader lock, so that an earlier fencing during a DCS outage no longer matters.
     /// </summary>
-    internal ServerState AsLeader() => this with { WasFencedDuringDcsOutage = false };
+    internal ServerState WithLockHeld() => this with { WasFencedDuringDcsOutage = false };
 
-    internal ServerState RepairFailed(Instant at) => this with { RepairFailedAt = at };
+    internal ServerState WithRepairFailed(Instant at) => this with { RepairFailedAt = at };
 
-    internal ServerState ReplicaCreationFailed(Instant at, NodeName leader, TimeSpan duration, TimeSpan loopWait) =>
-        RepairFailed(at) with
+    internal ServerState WithReplicaCreationFailed(Instant at, NodeName leader, TimeSpan duration, TimeSpan loopWait) =>
+        WithRepairFailed(at) with
         {
-            CreationBackoff = CreationBackoff.AfterFailure(leader, duration, loopWait),
+            CreationBackoff = CreationBackoff.WithFailure(leader, duration, loopWait),
         };
 
     /// <summary>Allows the next repair or replica creation to begin immediately.</summary>
@@ -252,20 +257,20 @@ public sealed record ServerState
     /// Marks the applied configuration as possibly stale. Called when the configuration files may change, even if the
     /// change then fails.
     /// </summary>
-    internal ServerState ConfigurationStarted() =>
+    internal ServerState WithConfigurationPossiblyStale() =>
         this with
         {
-            Applied = Applied is { } applied ? applied with { MayBeStale = true } : null,
+            AppliedConfiguration = AppliedConfiguration is { } applied ? applied with { MayBeStale = true } : null,
         };
 
-    internal ServerState Configured(ConfigurationApplied applied)
+    internal ServerState WithConfigurationResult(ConfigurationApplied applied)
     {
         var (configuration, result) = (applied.Configuration, applied.Result);
         return this with
         {
-            Applied = result.Succeeded ? configuration : Applied,
+            AppliedConfiguration = result.Succeeded ? configuration : AppliedConfiguration,
             UpstreamChangedAt =
-                result.Succeeded && configuration.Follow is { } source && source != Applied?.Follow
+                result.Succeeded && configuration.Follow is { } source && source != AppliedConfiguration?.Follow
                     ? applied.At
                     : UpstreamChangedAt,
             AppliedReloadCount = result.Reloaded ? applied.ReloadCount : AppliedReloadCount,

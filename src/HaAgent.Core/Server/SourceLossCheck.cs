@@ -32,7 +32,7 @@ internal static class SourceLossCheck
             return $"the source {ahead.Address.Name} has WAL that has not arrived ({position})";
         }
 
-        if (FindUnaccountedHost(survey) is { } host)
+        if (FindPossiblePrimary(survey) is { } host)
         {
             return $"the source {host.Address.Name} cannot be queried, so a loss cannot be ruled out ({host.Error})";
         }
@@ -54,13 +54,13 @@ internal static class SourceLossCheck
     /// <summary>
     /// Finds a host that cannot be queried and may have been started as primary after the source shut down.
     /// </summary>
-    private static SourceHost? FindUnaccountedHost(SourceSurvey survey)
+    private static SourceHost? FindPossiblePrimary(SourceSurvey survey)
     {
         // A standby of the source would follow such a primary and report its WAL. So if a standby responds, an
         // unreachable host does not block the promotion.
-        var hasWitness = FindHost(survey, SourceHostState.Standby) is not null;
+        var hasRespondingStandby = FindHost(survey, SourceHostState.Standby) is not null;
         return FindHost(survey, SourceHostState.Rejected)
-            ?? (hasWitness ? null : FindHost(survey, SourceHostState.Unreachable));
+            ?? (hasRespondingStandby ? null : FindHost(survey, SourceHostState.Unreachable));
     }
 
     private static string DescribeMissingShutdown(SourceSurvey survey)

@@ -21,7 +21,7 @@ public sealed record BootstrapMethod
 
     public required string Name { get; init; }
 
-    public required MethodCommand Program { get; init; }
+    public required MethodCommand Invocation { get; init; }
 
     /// <summary>
     /// The <c>recovery_conf</c> section, with the WAL source and the recovery target. If the section is empty, the
@@ -36,10 +36,10 @@ public sealed record BootstrapMethod
     private bool HasNoParams { get; init; }
 
     public IEnumerable<string> BuildArguments(string scope, string dataDirectory) =>
-        Program
+        Invocation
             .Command.Skip(1)
             .Concat(HasNoParams ? [] : [$"--scope={scope}", $"--datadir={dataDirectory}"])
-            .Concat(Program.Options);
+            .Concat(Invocation.Options);
 
     /// <summary>Reads the configured method.</summary>
     /// <param name="bootstrap">The <c>bootstrap</c> section.</param>
@@ -60,7 +60,7 @@ public sealed record BootstrapMethod
         return new BootstrapMethod
         {
             Name = name,
-            Program = MethodCommand.Read(section, defaultCommand: "", ReservedKeys, "bootstrap." + name),
+            Invocation = MethodCommand.Read(section, defaultCommand: "", ReservedKeys, "bootstrap." + name),
             RecoveryConf = section["recovery_conf"]?.DeepClone() as JsonObject ?? [],
             KeepsRecoveryConf = PythonTruth.IsTruthy(section["keep_existing_recovery_conf"]),
             HasNoParams = PythonTruth.IsTruthy(section["no_params"]),

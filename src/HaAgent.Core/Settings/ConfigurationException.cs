@@ -33,7 +33,7 @@ public sealed class ConfigurationException : Exception
     public string? Value { get; }
 
     /// <summary>Creates an error with a fixed message about a known setting.</summary>
-    public static ConfigurationException WithText(string setting, string? value, string text) =>
+    public static ConfigurationException WithMessage(string setting, string? value, string text) =>
         new(setting, value, text, _: true);
 
     /// <summary>

@@ -112,7 +112,7 @@ public sealed record HaSettings
     /// A counter that increases whenever a setting that affects PostgreSQL's configuration files changes. A new value
     /// makes the agent apply the configuration again.
     /// </summary>
-    public long Serial { get; init; }
+    public long ConfigGeneration { get; init; }
 
     /// <summary>
     /// The number of reloads that operators have requested. Each request reloads PostgreSQL, even if no file changed.

@@ -16,7 +16,7 @@ public sealed record ReplicaMethod
     public required string Name { get; init; }
 
     /// <summary>The custom command; null for <see cref="BaseBackup"/>.</summary>
-    public MethodCommand? Program { get; private init; }
+    public MethodCommand? Invocation { get; private init; }
 
     /// <summary>Whether the existing data directory is kept for the method to reuse (<c>keep_data</c>).</summary>
     public bool KeepsData { get; private init; }
@@ -31,12 +31,12 @@ public sealed record ReplicaMethod
     /// <param name="connection">The connection string of the source server; empty if there is none.</param>
     public IEnumerable<string> BuildArguments(string scope, string dataDirectory, string connection)
     {
-        if (Program is null)
+        if (Invocation is null)
         {
             return [];
         }
 
-        var configured = Program.Command.Skip(1).Concat(Program.Options);
+        var configured = Invocation.Command.Skip(1).Concat(Invocation.Options);
         if (HasNoParams)
         {
             return configured;
@@ -92,7 +92,7 @@ public sealed record ReplicaMethod
         return new ReplicaMethod
         {
             Name = name,
-            Program = MethodCommand.Read(
+            Invocation = MethodCommand.Read(
                 section,
                 defaultCommand: name,
                 reservedKeys: hasNoParams ? FlagKeys : GeneratedKeys,

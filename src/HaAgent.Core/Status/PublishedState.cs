@@ -22,7 +22,7 @@ public static class PublishedState
                     return PostgresState.InitializingNewCluster;
                 case JobSpec.BaseBackup when !view.IsRunning():
                     return PostgresState.CreatingReplica;
-                case JobSpec.StartReplica when view.HasDiverged() || MayHoldLostRows(view):
+                case JobSpec.StartReplica when view.HasDiverged() || MayHaveUnreplicatedRows(view):
                     return PostgresState.Starting;
                 case JobSpec.Bootstrap or JobSpec.BaseBackup or JobSpec.StartPrimary or JobSpec.StartReplica:
                     return view.Sql() is null ? PostgresState.Starting : PostgresState.Running;
@@ -78,7 +78,7 @@ public static class PublishedState
             return PostgresState.Stopping;
         }
 
-        if (view.IsStartingUp() || (view.Sql() is null && !view.State.Server.HasAnswered))
+        if (view.IsStartingUp() || (view.Sql() is null && !view.State.Server.HasResponded))
         {
             return PostgresState.Starting;
         }
@@ -88,14 +88,14 @@ public static class PublishedState
             return PostgresState.Diverged;
         }
 
-        return view.IsReplica() && MayHoldLostRows(view) ? PostgresState.Starting : PostgresState.Running;
+        return view.IsReplica() && MayHaveUnreplicatedRows(view) ? PostgresState.Starting : PostgresState.Running;
     }
 
     /// <summary>
     /// Returns whether this former primary may have rows that the running primary lacks. Such a server is reported as
     /// <c>starting</c> until it streams from that primary or has passed the divergence check.
     /// </summary>
-    internal static bool MayHoldLostRows(NodeView view) =>
+    internal static bool MayHaveUnreplicatedRows(NodeView view) =>
         IsUncheckedFormerPrimary(view) && view.IsLeaderRunningPrimary();
 
     /// <summary>
@@ -119,9 +119,8 @@ public static class PublishedState
             return PostgresState.StartFailed;
         }
 
-        var wasStoppedByAgent =
-            view.State.Server.WasStoppedByAgent || view.State.Operation?.ShutdownCompletedAt is not null;
-        var hasCrashed = view.State.Server.HasAnswered && !wasStoppedByAgent && !HasShutDownCleanly(view);
+        var isStopExpected = view.State.Server.IsStopExpected || view.State.Operation?.ShutdownCompletedAt is not null;
+        var hasCrashed = view.State.Server.HasResponded && !isStopExpected && !HasShutDownCleanly(view);
         return hasCrashed ? PostgresState.Crashed : PostgresState.Stopped;
     }
 

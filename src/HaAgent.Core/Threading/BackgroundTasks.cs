@@ -8,7 +8,7 @@ internal sealed class BackgroundTasks(WakeUp wake, FaultBarrier faults)
     public FaultBarrier Faults => faults;
 
     /// <summary>Starts work behind the fault barrier: an exception is logged and does not stop the agent.</summary>
-    public void RunContained(string activity, Func<Task> work) => Run(faults.RunAsync(activity, work));
+    public void RunWithFaultBarrier(string activity, Func<Task> work) => Run(faults.RunAsync(activity, work));
 
     /// <summary>
     /// Tracks a task. If the task throws, the loop fences PostgreSQL in its next cycle and the agent exits.

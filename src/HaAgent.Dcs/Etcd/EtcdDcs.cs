@@ -209,7 +209,7 @@ public sealed class EtcdDcs : IDcs, INameConflictDcs
         _leaderLock.AcquireAsync(deadline, cancellationToken);
 
     public Task<LeaseResult> ForceAcquireAsync(Instant deadline, CancellationToken cancellationToken) =>
-        _leaderLock.TakeAsync(deadline, cancellationToken);
+        _leaderLock.ForceAcquireAsync(deadline, cancellationToken);
 
     public Task<LeaseResult> RenewAsync(bool mayCreate, Instant deadline, CancellationToken cancellationToken) =>
         _leaderLock.RenewAsync(mayCreate, deadline, cancellationToken);

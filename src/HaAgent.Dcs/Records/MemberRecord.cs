@@ -76,8 +76,8 @@ internal static class MemberRecord
     private static Member Read(Member member, JsonElement record) =>
         member with
         {
-            ConnUrl = MemberUrl.WithBrackets(record.GetText("conn_url")),
-            ApiUrl = MemberUrl.WithBrackets(record.GetText("api_url")),
+            ConnUrl = MemberUrl.BracketIpv6Host(record.GetText("conn_url")),
+            ApiUrl = MemberUrl.BracketIpv6Host(record.GetText("api_url")),
             State = WireFormat.ParseState(record.GetText("state")),
             StateText = record.GetText("state") ?? member.StateText,
             Role = WireFormat.ParseRole(record.GetText("role")),

@@ -19,7 +19,7 @@ namespace HaAgent.Postgres.Bootstrapping;
 internal sealed class ClusterBootstrapper(
     ServerContext context,
     DataDirectoryManager directoryManager,
-    CustomBootstrap custom
+    CustomBootstrap customBootstrap
 )
 {
     private static readonly TimeSpan InitDbTimeout = TimeSpan.FromMinutes(10);
@@ -28,7 +28,7 @@ internal sealed class ClusterBootstrapper(
 
     public Task<StepResult> InitializeAsync(CancellationToken cancellationToken) =>
         context.Options.BootstrapMethod is { } method
-            ? custom.InitializeAsync(method, cancellationToken)
+            ? customBootstrap.InitializeAsync(method, cancellationToken)
             : StepRunner.RunAsync(context, "initdb", () => InitDbAsync(cancellationToken));
 
     public Task<StepResult> FinishInitializeAsync(CancellationToken cancellationToken) =>
@@ -69,8 +69,8 @@ internal sealed class ClusterBootstrapper(
     private async Task<string?> CreateRolesAndRunScriptAsync(CancellationToken cancellationToken)
     {
         var options = context.Options;
-        await InSessionAsync(
-            session => EnsureRoleAsync(session, options.Superuser, "SUPERUSER LOGIN", requiresPassword: true),
+        await RunWithoutStatementLoggingAsync(
+            session => EnsureRoleAsync(session, options.Superuser, "SUPERUSER LOGIN", skipIfNoPassword: true),
             cancellationToken
         );
         if (!options.PostBootstrap.IsEmpty && await RunPostBootstrapAsync(cancellationToken) is { } problem)
@@ -78,17 +78,20 @@ internal sealed class ClusterBootstrapper(
             return problem;
         }
 
-        await InSessionAsync(session => CreateReplicationAndRewindRolesAsync(session, options), cancellationToken);
+        await RunWithoutStatementLoggingAsync(
+            session => CreateReplicationAndRewindRolesAsync(session, options),
+            cancellationToken
+        );
         context.CreationMarker.Remove();
         return null;
     }
 
     private static async Task CreateReplicationAndRewindRolesAsync(SqlSession session, PostgresOptions options)
     {
-        await EnsureRoleAsync(session, options.Replication, "REPLICATION LOGIN", requiresPassword: false);
+        await EnsureRoleAsync(session, options.Replication, "REPLICATION LOGIN", skipIfNoPassword: false);
         if (options.Rewind.Username is { } rewind && rewind != options.Superuser.Username)
         {
-            await EnsureRoleAsync(session, options.Rewind, "LOGIN", requiresPassword: false);
+            await EnsureRoleAsync(session, options.Rewind, "LOGIN", skipIfNoPassword: false);
             foreach (var function in PostgresQueries.RewindGrants)
             {
                 await session.ExecuteAsync(PostgresQueries.GrantExecute(function, rewind));
@@ -186,10 +189,10 @@ internal sealed class ClusterBootstrapper(
             : $"bootstrap.post_bootstrap ({options.PostBootstrap[0]}): {result.ErrorSummary}";
     }
 
-    private async Task InSessionAsync(Func<SqlSession, Task> work, CancellationToken cancellationToken)
+    private async Task RunWithoutStatementLoggingAsync(Func<SqlSession, Task> work, CancellationToken cancellationToken)
     {
         await using var session = await context.ConnectAsync(RoleCreationTimeout, cancellationToken);
-        foreach (var statement in PostgresQueries.DisableStatementLogging)
+        foreach (var statement in PostgresQueries.PasswordSessionSettings)
         {
             await session.ExecuteAsync(statement);
         }
@@ -201,10 +204,10 @@ internal sealed class ClusterBootstrapper(
         SqlSession session,
         UserCredentials user,
         string attributes,
-        bool requiresPassword
+        bool skipIfNoPassword
     )
     {
-        if (user.Username is not { } name || (requiresPassword && user.Password is null))
+        if (user.Username is not { } name || (skipIfNoPassword && user.Password is null))
         {
             return;
         }

@@ -64,7 +64,7 @@ internal sealed class CustomBootstrap(
     private Task<string?> RunCommandAsync(BootstrapMethod method, CancellationToken cancellationToken) =>
         _command.RunAsync(
             "bootstrap." + method.Name,
-            method.Program.Command[0],
+            method.Invocation.Command[0],
             method.BuildArguments(context.Options.Scope, context.DataDirectory),
             new Dictionary<string, string> { ["PGPASSFILE"] = context.Options.PassFile },
             systemIdentifier: "",

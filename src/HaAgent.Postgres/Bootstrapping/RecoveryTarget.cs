@@ -13,7 +13,7 @@ internal static class RecoveryTarget
     private const string ActionParameter = "recovery_target_action";
 
     /// <summary>Settings that are dropped: those that are obsolete, and those that apply only to a standby.</summary>
-    private static readonly string[] StandbyOnlySettings =
+    private static readonly string[] IgnoredSettings =
     [
         "primary_conninfo",
         "primary_slot_name",
@@ -83,7 +83,7 @@ internal static class RecoveryTarget
         foreach (
             var (name, value) in settings.Where(setting =>
                 RecoveryParameters.Contains(setting.Key)
-                && !StandbyOnlySettings.Contains(setting.Key, StringComparer.OrdinalIgnoreCase)
+                && !IgnoredSettings.Contains(setting.Key, StringComparer.OrdinalIgnoreCase)
             )
         )
         {

@@ -96,7 +96,7 @@ internal sealed class PgControlData(
                 ReadLsn(values, "Minimum recovery ending location")
             ),
             end,
-            HasChecksumsOrHints: values.GetValueOrDefault("wal_log_hints setting") == "on"
+            HasChecksumsOrWalLogHints: values.GetValueOrDefault("wal_log_hints setting") == "on"
                 || values.GetValueOrDefault("Data page checksum version", "0") != "0"
         );
     }

@@ -75,7 +75,7 @@ internal sealed class Postmaster : IDisposable
         if (ProcScan.FindPostmaster(FindServerProcesses()) is { } found)
         {
             TryTrack(found.Pid, singleUser: false, startedAt: null);
-            IdentifyDirectory();
+            RecordDirectoryIdentity();
         }
     }
 
@@ -108,7 +108,7 @@ internal sealed class Postmaster : IDisposable
             TryTrack(file.Pid, file.IsSingleUser, file.StartedAt);
         }
 
-        IdentifyDirectory();
+        RecordDirectoryIdentity();
     }
 
     /// <summary>Tracks a process that was just started. Returns false if another server is already tracked.</summary>
@@ -206,7 +206,7 @@ internal sealed class Postmaster : IDisposable
     /// the directory is renamed.
     /// </summary>
     /// <remarks>A newly spawned postmaster has not entered the directory yet. A later call records it.</remarks>
-    private void IdentifyDirectory()
+    private void RecordDirectoryIdentity()
     {
         var state = _state;
         if (state.Tracked is not { } tracked || state.Directory != default || !IsServerProcess(tracked.Pid))
@@ -234,7 +234,7 @@ internal sealed class Postmaster : IDisposable
             return false;
         }
 
-        if (!IsServer(pid, singleUser, startedAt) || !tracked.IsAlive)
+        if (!IsPostmasterOrSingleUser(pid, singleUser, startedAt) || !tracked.IsAlive)
         {
             tracked.Dispose();
             return false;
@@ -251,7 +251,7 @@ internal sealed class Postmaster : IDisposable
     /// the worse error. Such a process is accepted if a scan of this directory's processes identifies it as the
     /// postmaster.
     /// </remarks>
-    private bool IsServer(int pid, bool singleUser, long? startedAt)
+    private bool IsPostmasterOrSingleUser(int pid, bool singleUser, long? startedAt)
     {
         const double ToleranceSeconds = 3;
         if (!IsServerProcess(pid) || new ProcEntry(pid, 0, ProcScan.GetTitle(pid)).IsChild)

@@ -88,7 +88,7 @@ internal static class AtomicFile
             File.Exists(file) && !ContainsPassword(File.ReadAllText(file))
         );
         var mode = existingFile is null ? null : UnixFileSystem.Stat(existingFile)?.Mode;
-        return WriteThroughLink(path, content, mode ?? GetModeForNewFile(path, dataDirectory));
+        return WriteThroughLink(path, content, mode ?? GetModeForNewConfigFile(path, dataDirectory));
     }
 
     /// <summary>
@@ -115,7 +115,7 @@ internal static class AtomicFile
     /// <c>pg_ident.conf</c>, because authentication rules may contain a password (<c>ldapbindpasswd</c>,
     /// <c>radiussecrets</c>).
     /// </summary>
-    private static UnixFileMode GetModeForNewFile(string path, string dataDirectory) =>
+    private static UnixFileMode GetModeForNewConfigFile(string path, string dataDirectory) =>
         Path.GetFileName(path) is "pg_hba.conf" or "pg_ident.conf"
             ? GetMode(path, dataDirectory) & (OwnerOnly | UnixFileMode.GroupRead)
             : GetMode(path, dataDirectory);

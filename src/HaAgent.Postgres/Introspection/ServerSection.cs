@@ -70,7 +70,7 @@ public static class ServerSection
     /// <param name="postgresql">The local <c>postgresql</c> section.</param>
     /// <param name="shared"><c>bootstrap.dcs.postgresql</c>. Its parameters are replaced.</param>
     /// <exception cref="ConfigurationException">A configuration file of the server cannot be read.</exception>
-    public static void Describe(RunningServer server, JsonObject postgresql, JsonObject shared)
+    public static void FillFromServer(RunningServer server, JsonObject postgresql, JsonObject shared)
     {
         ArgumentNullException.ThrowIfNull(server);
         ArgumentNullException.ThrowIfNull(postgresql);
@@ -86,7 +86,7 @@ public static class ServerSection
         postgresql["data_dir"] = server.DataDirectory;
         postgresql["bin_dir"] = server.BinDirectory;
         var localParameters = ToJsonObject(settings.Where(setting => IsLocal(setting.Key)));
-        DescribeFiles(server, postgresql, localParameters);
+        AddFileSettings(server, postgresql, localParameters);
         if (localParameters.Count > 0)
         {
             postgresql["parameters"] = localParameters;
@@ -105,7 +105,7 @@ public static class ServerSection
     /// Copies authentication rules into the configuration if the agent would overwrite their file. A file in another
     /// location is only referenced.
     /// </summary>
-    private static void DescribeFiles(RunningServer server, JsonObject postgresql, JsonObject parameters)
+    private static void AddFileSettings(RunningServer server, JsonObject postgresql, JsonObject parameters)
     {
         var configFile = server.Settings["config_file"];
         var directory = Path.GetDirectoryName(configFile) ?? server.DataDirectory;

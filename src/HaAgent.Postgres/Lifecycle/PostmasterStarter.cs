@@ -117,7 +117,7 @@ internal sealed class PostmasterStarter(
                 PgLog.StartedWithLastHba(context.Log, firstResult.Detail);
             }
 
-            await AfterReadyAsync(cancellationToken);
+            await RecordSuccessfulStartAsync(cancellationToken);
         }
         else if (result.Outcome == StartOutcome.Failed)
         {
@@ -196,7 +196,7 @@ internal sealed class PostmasterStarter(
 
         context.Files.Write(plan, context.Warn);
         // The files are now up to date, so a later check need not log that there is nothing to reload.
-        _ = context.IsFirstComparison();
+        _ = context.TryRecordFirstComparison();
         StatsTempDirectory.Prepare(
             context.Files.GetConfPath(plan.Configuration),
             context.DataDirectory,
@@ -262,7 +262,7 @@ internal sealed class PostmasterStarter(
     /// </summary>
     private async Task<StartResult> WaitUntilReadyAsync(
         Instant readyDeadline,
-        Func<string> log,
+        Func<string> readLog,
         CancellationToken cancellationToken
     )
     {
@@ -273,7 +273,7 @@ internal sealed class PostmasterStarter(
             var exited = context.Postmaster.Exited;
             if (context.Postmaster.Process is not ServerProcess.Running running)
             {
-                return Failed($"the server exited during startup: {log()}");
+                return Failed($"the server exited during startup: {readLog()}");
             }
 
             if (
@@ -306,7 +306,7 @@ internal sealed class PostmasterStarter(
     /// Refreshes <see cref="ReadingCache.Latest"/>, caches the server's parameter catalog, and backs up the
     /// configuration files that the server accepted.
     /// </summary>
-    private async Task AfterReadyAsync(CancellationToken cancellationToken)
+    private async Task RecordSuccessfulStartAsync(CancellationToken cancellationToken)
     {
         context.CreationMarker.RecordAcceptedConnections();
         await monitor.ProbeAsync(context.Now + ProbeTimeout, cancellationToken);

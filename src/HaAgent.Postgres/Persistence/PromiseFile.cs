@@ -69,7 +69,7 @@ public sealed class PromiseFile(PostgresOptions options, TimeProvider clock) : I
     public Task DeleteAsync(FailsafePromise promise, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(promise);
-        return Task.Run(() => Forget(promise), cancellationToken);
+        return Task.Run(() => Delete(promise), cancellationToken);
     }
 
     private bool Save(FailsafePromise promise)
@@ -100,7 +100,7 @@ public sealed class PromiseFile(PostgresOptions options, TimeProvider clock) : I
         }
     }
 
-    private void Forget(FailsafePromise promise)
+    private void Delete(FailsafePromise promise)
     {
         lock (_gate)
         {

@@ -72,7 +72,7 @@ internal static class LayoutCheck
         }
 
         return text.StartsWith("postgresql.", StringComparison.Ordinal)
-            ? ConfigurationException.WithText(text.Split(' ')[0], value: null, text + ".")
+            ? ConfigurationException.WithMessage(text.Split(' ')[0], value: null, text + ".")
             : new ConfigurationException(text + ".");
     }
 

@@ -35,7 +35,7 @@ public static class ServerDryRun
         else
         {
             // Validating as root is allowed, because the agent itself will run as another user.
-            CheckCreation("postgresql.data_dir", options.DataDirectory, problems);
+            CheckCanBeCreated("postgresql.data_dir", options.DataDirectory, problems);
             if (LayoutCheck.FindError(options, dynamicConfig) is { } layout)
             {
                 problems.Add(layout);
@@ -61,7 +61,7 @@ public static class ServerDryRun
         return DebianAutostart.GetWarning(options) is { } warning ? configured.Append(warning) : configured;
     }
 
-    private static void CheckCreation(string setting, string path, List<ConfigurationException> problems)
+    private static void CheckCanBeCreated(string setting, string path, List<ConfigurationException> problems)
     {
         if (FindRootOnlyParent(path) is { } directory)
         {
@@ -93,7 +93,7 @@ public static class ServerDryRun
         var local = configuration.Local;
         if (local.ConfigDirectory != local.DataDirectory)
         {
-            CheckCreation("postgresql.config_dir", local.ConfigDirectory, problems);
+            CheckCanBeCreated("postgresql.config_dir", local.ConfigDirectory, problems);
         }
 
         var parameters = configuration.GetParameters(isPrimary: true);

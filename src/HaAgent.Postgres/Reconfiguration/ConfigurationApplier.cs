@@ -75,17 +75,17 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
                     : Failed(reloaded, connectionError);
             }
 
-            var report = new ReloadReporter(session, context);
+            var reporter = new ReloadReporter(session, context);
             if (isReloadPending)
             {
-                await report.CaptureSettingsAsync();
+                await reporter.CaptureSettingsAsync();
                 reloaded = await ReloadAsync(session, cancellationToken);
                 isReloadPending = false;
-                await report.LogChangesAsync();
+                await reporter.LogChangesAsync();
             }
 
-            await report.BackUpAcceptedFilesAsync();
-            return Succeeded(reloaded, await report.FindPendingRestartAsync(files.Parameters));
+            await reporter.BackUpAcceptedFilesAsync();
+            return Succeeded(reloaded, await reporter.FindPendingRestartAsync(files.Parameters));
         }
         catch (Exception e)
             when (e is NpgsqlException or IOException or UnauthorizedAccessException or TimeoutException)
@@ -121,7 +121,7 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
 
     private void LogIfNothingToReload(bool isReloadPending)
     {
-        if (context.IsFirstComparison() && !isReloadPending)
+        if (context.TryRecordFirstComparison() && !isReloadPending)
         {
             PgLog.NothingToReload(context.Log);
         }

@@ -14,14 +14,14 @@ namespace HaAgent.Postgres.Reconfiguration;
 /// <see cref="ConfigurationApplier"/> performs. It polls through the probe's open connection, because waiting clients
 /// may occupy all other connection slots.
 /// </remarks>
-internal sealed class SyncStandbyNamesUpdater(ServerContext context, ServerMonitor observer)
+internal sealed class SyncStandbyNamesUpdater(ServerContext context, ServerMonitor monitor)
 {
     private static readonly TimeSpan ApplyTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(5);
 
     public async Task<StepResult> RunAsync(string names, CancellationToken cancellationToken)
     {
-        string? overridden = null;
+        string? overrideError = null;
         var result = await StepRunner.RunAsync(
             context,
             "changing " + SyncStandbyNamesSetting.Parameter,
@@ -33,11 +33,11 @@ internal sealed class SyncStandbyNamesUpdater(ServerContext context, ServerMonit
                     return "the agent has not generated the server's configuration file yet";
                 }
 
-                overridden = CheckAlterSystemOverride(names);
-                return overridden is null ? await ReloadAsync(names, cancellationToken) : null;
+                overrideError = CheckAlterSystemOverride(names);
+                return overrideError is null ? await ReloadAsync(names, cancellationToken) : null;
             }
         );
-        return overridden is null ? result : StepResult.Failed(overridden, result.Duration);
+        return overrideError is null ? result : StepResult.Failed(overrideError, result.Duration);
     }
 
     /// <summary>
@@ -76,7 +76,7 @@ internal sealed class SyncStandbyNamesUpdater(ServerContext context, ServerMonit
         var deadline = context.Now + ApplyTimeout;
         while (true)
         {
-            var reading = await observer.ProbeAsync(deadline, cancellationToken);
+            var reading = await monitor.ProbeAsync(deadline, cancellationToken);
             if (reading.Sql is SqlReading.Answered answered && answered.SynchronousStandbyNames == names)
             {
                 if (previousNames == names)

@@ -16,7 +16,7 @@ internal sealed class ReplicaCreator(ServerContext context, DataDirectoryManager
     private readonly DataDirectoryCommand _command = new(context, directoryManager);
     private readonly CopyProgressMonitor _progress = new(context);
 
-    public Task<StepResult> CloneAsync(ReplicaCreationPlan plan, CancellationToken cancellationToken) =>
+    public Task<StepResult> CreateAsync(ReplicaCreationPlan plan, CancellationToken cancellationToken) =>
         StepRunner.RunAsync(
             context,
             plan.Source is { } source ? $"replica creation from {source.Name}" : "replica creation from a backup",
@@ -91,7 +91,7 @@ internal sealed class ReplicaCreator(ServerContext context, DataDirectoryManager
     {
         // This throws if a leftover process is stuck in the kernel, so that no second writer is started.
         await OrphanedTools.KillAllAsync(context.DataDirectory, context.Clock);
-        return method.Program is { } program
+        return method.Invocation is { } program
             ? await RunCustomMethodAsync(method, program, source, systemIdentifier, cancellationToken)
             // The source is not null here: without one, SelectMethods excludes basebackup.
             : await _baseBackup.CopyAsync(source!, cancellationToken);

@@ -19,7 +19,7 @@ internal sealed class DivergenceInspector(ServerContext context)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
-    public async Task<DivergenceFacts> CompareAsync(Upstream leader, CancellationToken cancellationToken)
+    public async Task<DivergenceFacts> CollectFactsAsync(Upstream leader, CancellationToken cancellationToken)
     {
         try
         {

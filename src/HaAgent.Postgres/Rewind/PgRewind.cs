@@ -101,12 +101,12 @@ internal sealed class PgRewind(
             );
         }
 
-        await _archive.ArchiveReadyAsync(cancellationToken);
+        await _archive.ArchiveReadySegmentsAsync(cancellationToken);
         var control = await context.ControlData.ReadFactsAsync(cancellationToken);
         if (!HasReliableTimeline(control) && await _recovery.RunAsync(cancellationToken) is { } problem)
         {
             return Report(
-                HasNoSpaceLeft() ? RewindOutcome.NotStarted : RewindOutcome.Failed,
+                IsDiskNearlyFull() ? RewindOutcome.NotStarted : RewindOutcome.Failed,
                 $"crash recovery before the rewind: {problem}"
             );
         }
@@ -139,7 +139,7 @@ internal sealed class PgRewind(
             }
 
             // The diverged WAL is still complete, because crash recovery was run without recycling segments.
-            var facts = await new DivergenceInspector(context).CompareAsync(leader, cancellationToken);
+            var facts = await new DivergenceInspector(context).CollectFactsAsync(leader, cancellationToken);
             if (await saveDivergedWal(facts, cancellationToken) is { Succeeded: false } saveResult)
             {
                 return Report(RewindOutcome.NotStarted, saveResult.Detail);
@@ -214,7 +214,7 @@ internal sealed class PgRewind(
     /// Whether a full disk may have caused crash recovery to fail. Recovery needs space for new WAL segments, and can
     /// be retried.
     /// </summary>
-    private bool HasNoSpaceLeft()
+    private bool IsDiskNearlyFull()
     {
         const long TwoWalSegmentsBytes = 32 << 20;
         string[] directories = [context.DataDirectory, Path.Combine(context.DataDirectory, "pg_wal")];
@@ -262,7 +262,7 @@ internal sealed class PgRewind(
             return "the local control file cannot be read";
         }
 
-        return control.HasChecksumsOrHints
+        return control.HasChecksumsOrWalLogHints
             ? null
             : "neither wal_log_hints nor data checksums were on when this server last ran";
     }

@@ -17,7 +17,7 @@ internal sealed partial class WalArchiveCommands(ServerContext context)
     /// Archives the segments that are marked as ready. The rewind will remove WAL of the old timeline, and that WAL may
     /// exist nowhere else.
     /// </summary>
-    public async Task ArchiveReadyAsync(CancellationToken cancellationToken)
+    public async Task ArchiveReadySegmentsAsync(CancellationToken cancellationToken)
     {
         var parameters = context.Configuration.GetParameters(isPrimary: true);
         var archiveStatus = Path.Combine(context.DataDirectory, "pg_wal", "archive_status");

@@ -178,7 +178,7 @@ internal sealed class ServerContext : IDisposable
     /// Records that the server's files were compared with the current configuration. Returns true only for the first
     /// call since the configuration last changed.
     /// </summary>
-    public bool IsFirstComparison() => IsFirstReport("the files were compared");
+    public bool TryRecordFirstComparison() => IsFirstReport("the files were compared");
 
     /// <summary>Returns true only for the first call with this text since the configuration last changed.</summary>
     public bool IsFirstReport(string text)

@@ -28,10 +28,8 @@ internal sealed class ServerMonitor : IAsyncDisposable
     private volatile PostmasterPidFile? _pidFile;
     private Task _pollTask = Task.CompletedTask;
     private bool _isRepollRequested;
-    private Task<SqlReading> _currentMeasurement = Task.FromResult<SqlReading>(
-        new SqlReading.Unknown("not probed yet")
-    );
-    private Task<SqlReading>? _nextMeasurement;
+    private Task<SqlReading> _currentProbe = Task.FromResult<SqlReading>(new SqlReading.Unknown("not probed yet"));
+    private Task<SqlReading>? _nextProbe;
     private volatile bool _disposed;
 
     public ServerMonitor(ServerContext context)
@@ -94,7 +92,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
         Task<SqlReading> reading;
         lock (_gate)
         {
-            reading = _nextMeasurement ??= MeasureAfterAsync(_currentMeasurement);
+            reading = _nextProbe ??= ProbeAfterAsync(_currentProbe);
         }
 
         SqlReading measured;
@@ -280,7 +278,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
             _context.Readings.Update(before =>
                 before with
                 {
-                    Directory = IsUnchanged(process, before) ? directory : WithoutWalEnd(directory),
+                    Directory = IsProcessUnchanged(process, before) ? directory : WithoutWalEnd(directory),
                 }
             );
         }
@@ -312,7 +310,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
     }
 
     /// <summary>Whether no server has started or exited since <paramref name="process"/> was current.</summary>
-    private bool IsUnchanged(ServerProcess process, PostgresReading published) =>
+    private bool IsProcessUnchanged(ServerProcess process, PostgresReading published) =>
         ReferenceEquals(process, _context.Postmaster.Process) && process == published.Process;
 
     private static DataDirectory WithoutWalEnd(DataDirectory directory) =>
@@ -321,7 +319,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
     private void PublishUnreadable(string detail) =>
         _context.Readings.Update(before => before with { Directory = new DataDirectory.Unreadable(detail) });
 
-    private async Task<SqlReading> MeasureAfterAsync(Task<SqlReading> previous)
+    private async Task<SqlReading> ProbeAfterAsync(Task<SqlReading> previous)
     {
         // Leave the caller's lock and the event loop, and continue on the thread pool.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
@@ -332,8 +330,8 @@ internal sealed class ServerMonitor : IAsyncDisposable
         lock (_gate)
         {
             // This probe starts now, so later callers need a new one.
-            _currentMeasurement = _nextMeasurement!;
-            _nextMeasurement = null;
+            _currentProbe = _nextProbe!;
+            _nextProbe = null;
         }
 
         if (_context.Postmaster.Process is not ServerProcess.Running running)

@@ -49,7 +49,7 @@ internal sealed class LogicalSlotCopier(ServerContext context)
     /// <inheritdoc cref="IPostgresServer.FetchSlotWalAsync"/>
     public async Task<SlotWalFetch> FetchWalAsync(Upstream leader, string slot, CancellationToken cancellationToken)
     {
-        SlotWalFetcher? wal = null;
+        SlotWalFetcher? fetcher = null;
         var problem = await StepRunner.TryAsync(async () =>
         {
             if (await ReadRangeAsync(slot, cancellationToken) is not var (restart, replayed))
@@ -58,10 +58,10 @@ internal sealed class LogicalSlotCopier(ServerContext context)
             }
 
             await using var session = await ConnectAsync(leader, FetchTimeout, cancellationToken);
-            wal = new SlotWalFetcher(context, session, restart, replayed);
-            return await wal.FetchAsync(slot, FetchTimeout / 2);
+            fetcher = new SlotWalFetcher(context, session, restart, replayed);
+            return await fetcher.FetchAsync(slot, FetchTimeout / 2);
         });
-        return new SlotWalFetch(wal?.State ?? SlotWalState.Unknown, problem ?? "");
+        return new SlotWalFetch(fetcher?.State ?? SlotWalState.Unknown, problem ?? "");
     }
 
     private async Task<LeaderSlots> ReadLeaderSlotsAsync(
@@ -220,8 +220,8 @@ internal sealed class LogicalSlotCopier(ServerContext context)
     )
     {
         await using var session = await ConnectAsync(leader, Timeout, cancellationToken);
-        var wal = new SlotWalFetcher(context, session, restart, replayed);
-        return (await wal.FindGapAsync()).Problem;
+        var fetcher = new SlotWalFetcher(context, session, restart, replayed);
+        return (await fetcher.FindGapAsync()).Problem;
     }
 
     private Task<SqlSession> ConnectAsync(Upstream leader, TimeSpan timeout, CancellationToken cancellationToken)

@@ -39,8 +39,8 @@ internal sealed class PostgresProbe(
         Instant deadline
     )
     {
-        var askedAt = Instant.Now(clock);
-        var remaining = deadline - askedAt;
+        var queriedAt = Instant.Now(clock);
+        var remaining = deadline - queriedAt;
         if (remaining <= TimeSpan.Zero)
         {
             return (new SqlReading.Unknown("the deadline passed before the probe could start"), 0);
@@ -60,7 +60,7 @@ internal sealed class PostgresProbe(
         }
 
         using var timeout = new CancellationTokenSource(remaining, clock);
-        var probeTask = ProbeAsync(session, pidFile, askedAt, remaining, timeout.Token);
+        var probeTask = ProbeAsync(session, pidFile, queriedAt, remaining, timeout.Token);
         try
         {
             // The token alone is not enough, because a canceled call may itself wait for a hung server.
@@ -82,7 +82,7 @@ internal sealed class PostgresProbe(
     private async Task<(SqlReading Reading, int Version)> ProbeAsync(
         Session session,
         PostmasterPidFile? pidFile,
-        Instant askedAt,
+        Instant queriedAt,
         TimeSpan remaining,
         CancellationToken timeout
     )
@@ -91,11 +91,11 @@ internal sealed class PostgresProbe(
         {
             var command = session.Command ??= await session.OpenAsync(timeout);
             loginFailures.ReportSuccess();
-            var (reading, version, hasReceiver) = await ReadAsync(command, askedAt, timeout);
+            var (reading, version, hasReceiver) = await ReadAsync(command, queriedAt, timeout);
             var tracked = timelines.Track(reading);
             if (!hasReceiver)
             {
-                tracked = await timelines.AddReplayTimelineAsync(tracked, pidFile, askedAt + remaining, timeout);
+                tracked = await timelines.AddReplayTimelineAsync(tracked, pidFile, queriedAt + remaining, timeout);
             }
 
             return (tracked, version);
@@ -103,7 +103,7 @@ internal sealed class PostgresProbe(
         catch (PostgresException e) when (e.SqlState == CannotConnectNowState)
         {
             Abandon(session);
-            return (new SqlReading.Rejecting(askedAt), 0);
+            return (new SqlReading.Rejecting(queriedAt), 0);
         }
         catch (PostgresException e) when (e.SqlState == QueryCanceledState)
         {
@@ -142,13 +142,13 @@ internal sealed class PostgresProbe(
 
     private static async Task<(SqlReading.Answered Reading, int Version, bool HasReceiver)> ReadAsync(
         NpgsqlCommand command,
-        Instant askedAt,
+        Instant queriedAt,
         CancellationToken timeout
     )
     {
         await using var row = await command.ExecuteReaderAsync(timeout);
         await row.ReadAsync(timeout);
-        return ProbeRow.Read(row, askedAt);
+        return ProbeRow.Read(row, queriedAt);
     }
 
     private void Abandon() => Abandon(_session);

@@ -276,7 +276,7 @@ internal static class PostgresQueries
     /// Settings for sessions whose statements contain passwords. No statement is logged, and no commit waits for a
     /// standby.
     /// </summary>
-    public static readonly string[] DisableStatementLogging =
+    public static readonly string[] PasswordSessionSettings =
     [
         "SET synchronous_commit = local",
         "SET log_statement = none",

@@ -12,7 +12,7 @@ internal static class ProbeRow
 {
     /// <summary>Parses the current row.</summary>
     /// <returns>The reading, <c>server_version_num</c>, and whether the timeline came from a WAL receiver.</returns>
-    public static (SqlReading.Answered Reading, int Version, bool HasReceiver) Read(DbDataReader row, Instant askedAt)
+    public static (SqlReading.Answered Reading, int Version, bool HasReceiver) Read(DbDataReader row, Instant queriedAt)
     {
         var inRecovery = row.GetBoolean(ProbeColumn.InRecovery);
         var checkpointTimeline = ReadTimeline(row, ProbeColumn.CheckpointTimeline);
@@ -29,7 +29,7 @@ internal static class ProbeRow
         var restoreCommand = row.GetString(ProbeColumn.RestoreCommand);
         var reading = new SqlReading.Answered
         {
-            QueriedAt = askedAt,
+            QueriedAt = queriedAt,
             InRecovery = inRecovery,
             Timeline = timeline,
             Flushed = ReadLsn(row, ProbeColumn.FlushLsn),

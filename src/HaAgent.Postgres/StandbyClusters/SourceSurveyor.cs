@@ -15,7 +15,7 @@ namespace HaAgent.Postgres.StandbyClusters;
 /// Determines whether promoting a standby cluster would lose data. Runs on the standby leader, and compares the local
 /// WAL with the WAL positions of the source cluster from which it replicates.
 /// </summary>
-internal sealed class SourceSurveyor(ServerContext context, ServerMonitor observer)
+internal sealed class SourceSurveyor(ServerContext context, ServerMonitor monitor)
 {
     /// <summary>
     /// How many bytes at the end of the WAL are examined. This is more than a checkpoint record plus a page header.
@@ -39,7 +39,7 @@ internal sealed class SourceSurveyor(ServerContext context, ServerMonitor observ
             .GetUrls(source)
             .Select(url => QueryAsync(WithSingleHost(source, url), cancellationToken));
         var hosts = await Task.WhenAll(queries);
-        var local = await observer.ProbeAsync(context.Now + Timeout, cancellationToken);
+        var local = await monitor.ProbeAsync(context.Now + Timeout, cancellationToken);
         var received = (local.Sql as SqlReading.Answered)?.Position ?? Lsn.Unknown;
         var endsWithShutdown = received.IsKnown && await EndsWithShutdownAsync(received, cancellationToken);
         return new SourceSurvey([.. hosts], received, endsWithShutdown);

@@ -101,8 +101,8 @@ internal sealed record ServerVerification(
         }
 
         if (
-            RevocationChecker.Load(RevocationFile, RevocationDirectory) is { } lists
-            && lists.Validate([.. chain.ChainElements.Select(element => element.Certificate)]) is { } problem
+            RevocationChecker.Load(RevocationFile, RevocationDirectory) is { } revocation
+            && revocation.Validate([.. chain.ChainElements.Select(element => element.Certificate)]) is { } problem
         )
         {
             throw new AuthenticationException(problem);

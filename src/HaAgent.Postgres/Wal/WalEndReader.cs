@@ -83,7 +83,7 @@ internal static class WalEndReader
                 return position;
             }
 
-            if (Advance(pages, position, BinaryPrimitives.ReadUInt32LittleEndian(header)) is not { } end)
+            if (GetEndOfRecord(pages, position, BinaryPrimitives.ReadUInt32LittleEndian(header)) is not { } end)
             {
                 return limit;
             }
@@ -138,7 +138,7 @@ internal static class WalEndReader
     /// <summary>
     /// Returns the LSN after a record of this length, or null if the record continues beyond the last page.
     /// </summary>
-    private static ulong? Advance(List<WalPage> pages, ulong position, uint length)
+    private static ulong? GetEndOfRecord(List<WalPage> pages, ulong position, uint length)
     {
         var remaining = WalPage.Align(length);
         foreach (var page in pages.Where(page => page.End > position))

@@ -96,7 +96,7 @@ internal sealed class GuardSupervisor : IDisposable
 
     private void Supervise()
     {
-        GuardProcess? hung = null;
+        GuardProcess? previousGuard = null;
         var guard = TryAdopt();
         while (!_stop.IsSet)
         {
@@ -107,16 +107,16 @@ internal sealed class GuardSupervisor : IDisposable
                 continue;
             }
 
-            hung?.Kill(); // Kill the previous guard only now that its replacement is working.
-            hung?.Dispose();
-            hung = null;
+            previousGuard?.Kill(); // Kill the previous guard only now that its replacement is working.
+            previousGuard?.Dispose();
+            previousGuard = null;
             SetGuardPresent(isPresent: true);
             if (MonitorUntilStopped(guard))
             {
                 continue; // The agent is shutting down.
             }
 
-            hung = guard;
+            previousGuard = guard;
             guard = null;
             SetGuardPresent(isPresent: false);
         }
@@ -127,7 +127,7 @@ internal sealed class GuardSupervisor : IDisposable
             guard?.Kill();
         }
 
-        hung?.Dispose();
+        previousGuard?.Dispose();
         guard?.Dispose();
     }
 
@@ -135,25 +135,25 @@ internal sealed class GuardSupervisor : IDisposable
 
     private GuardProcess? TryAdopt()
     {
-        if (GuardProcess.TryOpen(_deadlineRecord.GuardPid, _deadlineRecord.Path) is not { } found)
+        if (GuardProcess.TryOpen(_deadlineRecord.GuardPid, _deadlineRecord.Path) is not { } existing)
         {
             return null;
         }
 
         // A guard in an older mount namespace may see a different directory at the path of the data directory, and
         // would then not find the server.
-        var seesOurDirectory = DirectoryMatch.SeesSameDirectory(found.Pid, DataDirectory);
+        var seesOurDirectory = DirectoryMatch.SeesSameDirectory(existing.Pid, DataDirectory);
         if (
             seesOurDirectory
             && _deadlineRecord.GuardVersion == DeadlineRecord.ProtocolVersion
-            && HasPolled(since: Now - MaxPollAge)
+            && HasGuardPolled(since: Now - MaxPollAge)
         )
         {
-            GuardLog.Adopted(_log, found.Pid);
-            return found;
+            GuardLog.Adopted(_log, existing.Pid);
+            return existing;
         }
 
-        found.Dispose(); // The unusable guard exits or is killed once the new guard is working.
+        existing.Dispose(); // The unusable guard exits or is killed once the new guard is working.
         return null;
     }
 
@@ -167,7 +167,7 @@ internal sealed class GuardSupervisor : IDisposable
 
         while (!_stop.IsSet && Now - startedAt < StartTimeout && started.IsAlive)
         {
-            if (_deadlineRecord.GuardPid == started.Pid && HasPolled(since: startedAt))
+            if (_deadlineRecord.GuardPid == started.Pid && HasGuardPolled(since: startedAt))
             {
                 GuardLog.Started(_log, started.Pid, (Now - startedAt).TotalSeconds);
                 return started;
@@ -229,7 +229,7 @@ internal sealed class GuardSupervisor : IDisposable
         }
     }
 
-    private bool HasPolled(Instant since) =>
+    private bool HasGuardPolled(Instant since) =>
         _deadlineRecord.GuardLastCheckAt / TimeSpan.NanosecondsPerTick >= since.Ticks;
 
     private void SetGuardPresent(bool isPresent)

@@ -25,7 +25,7 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
     private readonly DeadlineRecord _deadlineRecord;
     private readonly ServerProcesses _serverProcesses;
     private readonly GuardSupervisor? _supervisor;
-    private readonly bool _hadFired;
+    private readonly bool _firedBeforeStartup;
 
     private LeaseGuard(
         DeadlineRecord deadlineRecord,
@@ -37,7 +37,7 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
         _deadlineRecord = deadlineRecord;
         _supervisor = supervisor;
         Watchdog = watchdog;
-        _hadFired = deadlineRecord.State == DeadlineState.Fired;
+        _firedBeforeStartup = deadlineRecord.State == DeadlineState.Fired;
         _serverProcesses = new ServerProcesses(DataDirectoryKey.Resolve(dataDirectory));
         InheritedDeadline = deadlineRecord.InheritedDeadline is { } nanoseconds ? ToInstant(nanoseconds) : null;
         PredecessorLeases = [deadlineRecord.Leases.Leader, deadlineRecord.Leases.Member];
@@ -86,7 +86,7 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
             )
             {
                 IsOff = _supervisor is null,
-                FiredBeforeStartup = _hadFired,
+                FiredBeforeStartup = _firedBeforeStartup,
                 IsWatchdogActive = Watchdog.IsActive,
                 WatchdogProblem = Watchdog.Problem,
             };
@@ -104,7 +104,7 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
         var deadlineRecord = OpenDeadlineRecord(options.RunDirectory, options.Postgres.DataDirectory);
         var watchdog = new Watchdog(
             options.Watchdog,
-            isLeftRunning: deadlineRecord.State != DeadlineState.Disarmed,
+            mayBeLeftRunning: deadlineRecord.State != DeadlineState.Disarmed,
             ttl,
             clock,
             log
@@ -122,7 +122,7 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
         // The previous agent has exited. If its server has stopped too, the inherited deadline need not be enforced.
         // Both calls check for server processes first.
         guard.Reset();
-        guard.TryDisarm(onlyIfNothingRuns: true);
+        guard.TryDisarm(requireNoServerProcesses: true);
         supervisor.Start();
         return guard;
     }
@@ -145,9 +145,9 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
         return isArmed && Watchdog.TryArm(leaseEnd);
     }
 
-    public bool TryDisarm(bool onlyIfNothingRuns)
+    public bool TryDisarm(bool requireNoServerProcesses)
     {
-        if (_deadlineRecord.State != DeadlineState.Disarmed && onlyIfNothingRuns && !_serverProcesses.IsEmpty())
+        if (_deadlineRecord.State != DeadlineState.Disarmed && requireNoServerProcesses && !_serverProcesses.IsEmpty())
         {
             return false;
         }
@@ -156,7 +156,7 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
         // precondition the watchdog may be released, even if the guard has fired.
         Watchdog.Release();
         var isDisarmed = _deadlineRecord.State == DeadlineState.Disarmed || _deadlineRecord.TryDisarm();
-        if (isDisarmed && !onlyIfNothingRuns)
+        if (isDisarmed && !requireNoServerProcesses)
         {
             _supervisor?.MarkRecordAuthoritative();
         }

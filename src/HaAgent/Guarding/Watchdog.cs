@@ -35,11 +35,11 @@ internal sealed class Watchdog : IDisposable
     private long _leaseEnd = LeaseEndNotSet;
     private bool _mayBeLeftRunning;
 
-    /// <param name="isLeftRunning">Whether a previous agent may have exited without stopping the device.</param>
+    /// <param name="mayBeLeftRunning">Whether a previous agent may have exited without stopping the device.</param>
     /// <param name="openDevice">Opens the device; null opens the device named in the options.</param>
     public Watchdog(
         WatchdogOptions options,
-        bool isLeftRunning,
+        bool mayBeLeftRunning,
         Func<TimeSpan> ttl,
         TimeProvider clock,
         ILogger log,
@@ -47,7 +47,7 @@ internal sealed class Watchdog : IDisposable
     )
     {
         _options = options;
-        _mayBeLeftRunning = isLeftRunning;
+        _mayBeLeftRunning = mayBeLeftRunning;
         _ttl = ttl;
         _clock = clock;
         _log = log;
@@ -91,7 +91,7 @@ internal sealed class Watchdog : IDisposable
         var previousLeaseEnd = Interlocked.Exchange(ref _leaseEnd, leaseEnd.Ticks);
         if (_device is null || leaseEnd.Ticks < previousLeaseEnd)
         {
-            Update();
+            UpdateDevice();
         }
 
         _wakeUp.Set();
@@ -130,7 +130,7 @@ internal sealed class Watchdog : IDisposable
     /// <summary>
     /// Sends a keepalive, or stops the device if <see cref="Release"/> was called. Internal for tests.
     /// </summary>
-    internal void Update()
+    internal void UpdateDevice()
     {
         lock (_lock)
         {
@@ -179,7 +179,7 @@ internal sealed class Watchdog : IDisposable
         while (!_isDisposing)
         {
             _wakeUp.WaitOne(_device is null ? Timeout.InfiniteTimeSpan : WatchdogTimes.KeepaliveInterval);
-            Update();
+            UpdateDevice();
         }
     }
 
@@ -192,11 +192,14 @@ internal sealed class Watchdog : IDisposable
             return;
         }
 
-        var isNew = _device is null;
+        var isNewlyOpened = _device is null;
         var device = _device ??= _openDevice(_options);
         _mayBeLeftRunning = false;
         device.RequestTimeout(seconds);
-        if (isNew && !(device.TimeoutSeconds > 0 && WatchdogTimes.IsSafeTimeout(device.TimeoutSeconds, remaining)))
+        if (
+            isNewlyOpened
+            && !(device.TimeoutSeconds > 0 && WatchdogTimes.IsSafeTimeout(device.TimeoutSeconds, remaining))
+        )
         {
             if (device.TimeoutSeconds > 0 && WatchdogTimes.IsSafeTimeout(device.TimeoutSeconds, _ttl()))
             {
@@ -213,7 +216,7 @@ internal sealed class Watchdog : IDisposable
             device.SendKeepalive();
         }
 
-        if (isNew)
+        if (isNewlyOpened)
         {
             GuardLog.WatchdogActivated(_log, _options.Device);
         }

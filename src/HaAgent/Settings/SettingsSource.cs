@@ -55,7 +55,7 @@ internal sealed class SettingsSource : ISettingsSource
     /// </summary>
     private bool _hasLastGood;
     private List<(string Problem, string Consequence)> _invalidLogged = [];
-    private long _serial;
+    private long _changeCount;
     private long _reloadCount;
     private bool _isSaved = true;
     private Task _backgroundTask = Task.CompletedTask;
@@ -272,7 +272,7 @@ internal sealed class SettingsSource : ISettingsSource
             case HaSettingsResult.Accepted accepted:
                 if (isReload || !JsonNode.DeepEquals(dynamic.Document, _dynamic.Document))
                 {
-                    _serial++;
+                    _changeCount++;
                     _reloadCount += isReload ? 1 : 0;
                 }
 
@@ -323,8 +323,8 @@ internal sealed class SettingsSource : ISettingsSource
         }
 
         LogInvalidSettings();
-        var settings = _dynamic.Annotate(accepted.Settings, _hasLastGood);
-        return settings with { Serial = _serial, ReloadCount = _reloadCount, ApiUrl = _apiUrl };
+        var settings = _dynamic.ApplyTo(accepted.Settings, _hasLastGood);
+        return settings with { ConfigGeneration = _changeCount, ReloadCount = _reloadCount, ApiUrl = _apiUrl };
     }
 
     private void LogInvalidSettings()

@@ -94,7 +94,7 @@ internal static class GenerateCommand
             BoottimeTimeProvider.Instance,
             CancellationToken.None
         );
-        ServerSection.Describe(server, postgresql, root["bootstrap"]!["dcs"]!["postgresql"]!.AsObject());
+        ServerSection.FillFromServer(server, postgresql, root["bootstrap"]!["dcs"]!["postgresql"]!.AsObject());
         if (server.Scope is { } scope)
         {
             root["scope"] = scope;

@@ -17,11 +17,11 @@ public class ProcessScopeTests
         {
             await scope.RunQuietlyAsync(new Invocation("sh", ["-c", script]), Cancellation);
 
-            var leftovers = await scope.FindLeftoversAsync();
+            var leftovers = await scope.FindLeakedProcessesAsync();
             Assert.Contains(leftovers, line => line.EndsWith(" sleep 600", StringComparison.Ordinal));
         }
 
-        Assert.Empty(await scope.FindLeftoversAsync());
+        Assert.Empty(await scope.FindLeakedProcessesAsync());
     }
 
     [Fact]
@@ -31,7 +31,7 @@ public class ProcessScopeTests
         var invocation = new Invocation("sleep", ["600"]) { Timeout = TimeSpan.FromMilliseconds(100) };
 
         Assert.Equal(ProcessScope.TimedOut, await scope.RunAsync(invocation, Cancellation));
-        Assert.Empty(await scope.FindLeftoversAsync());
+        Assert.Empty(await scope.FindLeakedProcessesAsync());
     }
 
     [Fact]

@@ -64,7 +64,11 @@ public class TestReportTests
         var test = new TestOutcome("T", TestVerdict.Passed, TimeSpan.Zero);
         var reported = passed is { } count ? Enumerable.Repeat(test, count).ToList() : null;
 
-        Assert.Contains(cause, TestRunner.FindAbnormalEnd(new("P"), exitCode, reported), StringComparison.Ordinal);
+        Assert.Contains(
+            cause,
+            TestRunner.FindUnreportedFailure(new("P"), exitCode, reported),
+            StringComparison.Ordinal
+        );
     }
 
     private static (int ExitCode, string[] Lines) Summarize(IReadOnlyList<TestOutcome> outcomes)

@@ -100,7 +100,7 @@ public sealed class CtlConfigurationTests : IDisposable
     }
 
     [Fact]
-    public void KeepsTls_WhenTheUrlReplacesAnHttpsUrl()
+    public void KeepsTls_WhenDcsUrlReplacesHttpsUrl()
     {
         var path = _directory.WriteFile("x.yml", "etcd3: {url: 'https://x', username: u, password_file: /p}\n");
         var section = CtlConfiguration.Load(path, TestVariables.Empty, "etcd3://y").GetDcsSection().Section;
@@ -123,7 +123,7 @@ public sealed class CtlConfigurationTests : IDisposable
         );
 
     [Fact]
-    public void IgnoresErrors_InTheSettingsOfTheAgent()
+    public void IgnoresErrors_InAgentOnlySettings()
     {
         var path = _directory.WriteFile("x.yml", "postgresql: {parameters: [a]}\n");
         Assert.Single(CtlConfiguration.Load(path, TestVariables.Create(("PATRONI_LOG_FILE_NUM", "x"))).Warnings);

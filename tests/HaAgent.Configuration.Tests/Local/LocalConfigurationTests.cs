@@ -273,10 +273,10 @@ public class EnvironmentOverlayTests
     }
 
     [Fact]
-    public void MergesVariablesIntoSectionsOfFile()
+    public void MergesVariablesIntoFileSections()
     {
-        using var folder = new TempConfigDirectory();
-        var path = folder.WriteFile(
+        using var directory = new TempConfigDirectory();
+        var path = directory.WriteFile(
             "x.yml",
             "name: a\npostgresql: {authentication: {superuser: {username: s, password: p}}}\n"
         );

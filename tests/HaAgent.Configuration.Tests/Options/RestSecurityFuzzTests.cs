@@ -8,7 +8,7 @@ namespace HaAgent.Configuration.Tests.Options;
 
 public class RestSecurityFuzzTests
 {
-    private static readonly Gen<string> Hostile = Gen.OneOf(
+    private static readonly Gen<string> HostileJson = Gen.OneOf(
         "null",
         "true",
         "0",
@@ -33,7 +33,7 @@ public class RestSecurityFuzzTests
         "[\"fe80::1%\"]"
     );
 
-    private static readonly Gen<(string Key, string Json)> Valid = Gen.OneOf(
+    private static readonly Gen<(string Key, string Json)> ValidSetting = Gen.OneOf(
         ("authentication", """{"username":"a","password":"b"}"""),
         ("auth", "\"a:b\""),
         ("allowlist", """["10.0.0.0/8","db1"]"""),
@@ -42,16 +42,16 @@ public class RestSecurityFuzzTests
     );
 
     private static readonly Gen<(string Key, string Json)> Setting = Gen.OneOf(
-        Valid,
-        Gen.Select(Valid, Hostile, (setting, json) => (setting.Key, json)),
+        ValidSetting,
+        Gen.Select(ValidSetting, HostileJson, (setting, json) => (setting.Key, json)),
         Gen.String[Gen.Char["0129.:/[]af-"], 0, 18].Select(entry => ("allowlist", $"[\"{entry}\"]")),
-        Gen.Select(Valid, Gen.Int[0, 30], Gen.String[Gen.Char["aeilstA_- "], 0, 2], (setting, at, typo) =>
+        Gen.Select(ValidSetting, Gen.Int[0, 30], Gen.String[Gen.Char["aeilstA_- "], 0, 2], (setting, at, typo) =>
             (Misspell(setting.Key, at, typo), setting.Json)
         )
     );
 
     [Fact]
-    public void NeverLeavesTheApiOpen_WhenAProtectionKeyIsPresent() => Fuzz.Check(Setting.Array[1, 2], settings =>
+    public void NeverLeavesApiUnprotected_WhenSecuritySettingIsPresent() => Fuzz.Check(Setting.Array[1, 2], settings =>
         {
             var section = new JsonObject { ["listen"] = "0.0.0.0:8008" };
             foreach (var (key, json) in settings)

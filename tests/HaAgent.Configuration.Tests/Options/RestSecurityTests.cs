@@ -127,7 +127,7 @@ public sealed class RestSecurityTests : IDisposable
         Assert.Null(Record.Exception(() => RestApiOptions.Read(Load(restapi).Root)));
 
     [Fact]
-    public async Task ValidationReportsAnAllowlistName_WhenItDoesNotExist() =>
+    public async Task ValidationReportsAllowlistHost_WhenItCannotBeResolved() =>
         Assert.Contains(await ValidateAsync(Load("allowlist: [no-such-host.invalid]")), line =>
             line.StartsWith("restapi.allowlist no-such-host.invalid ", StringComparison.Ordinal)
         );

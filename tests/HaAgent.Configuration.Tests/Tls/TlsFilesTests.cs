@@ -44,9 +44,9 @@ public sealed class TlsFilesTests : IDisposable
         var encrypted = Write("enc.key", _key.ExportEncryptedPkcs8PrivateKeyPem("secret", Encryption));
         var plain = Write("a.key", _key.ExportPkcs8PrivateKeyPem());
         var combined = Write("both.pem", _certificatePem + "\n" + _key.ExportECPrivateKeyPem());
-        Assert.Empty(Check(ServerOptions(certificate, plain, ca: certificate)));
-        Assert.Empty(Check(ServerOptions(certificate, encrypted, password: "secret")));
-        Assert.Empty(Check(ServerOptions(combined, password: "unused")));
+        Assert.Empty(Check(CreateServerOptions(certificate, plain, ca: certificate)));
+        Assert.Empty(Check(CreateServerOptions(certificate, encrypted, password: "secret")));
+        Assert.Empty(Check(CreateServerOptions(combined, password: "unused")));
     }
 
     [Fact]
@@ -64,35 +64,35 @@ public sealed class TlsFilesTests : IDisposable
 
         AssertRejected(
             "restapi.certfile = '/nowhere.crt': the file cannot be read: ",
-            ServerOptions("/nowhere.crt", key)
+            CreateServerOptions("/nowhere.crt", key)
         );
         AssertRejected(
             $"restapi.certfile = '{key}': contains no PEM certificate (-----BEGIN CERTIFICATE-----).",
-            ServerOptions(key, key)
+            CreateServerOptions(key, key)
         );
         AssertRejected(
             $"restapi.keyfile = '{otherKey}': contains no private key that matches the certificate (",
-            ServerOptions(certificate, otherKey)
+            CreateServerOptions(certificate, otherKey)
         );
         AssertRejected(
             $"restapi.certfile = '{certificate}': contains no private key that matches the certificate (",
-            ServerOptions(certificate)
+            CreateServerOptions(certificate)
         );
         AssertRejected(
             $"restapi.keyfile = '{encrypted}': the private key is encrypted. Set its password in restapi.keyfile_password.",
-            ServerOptions(certificate, encrypted)
+            CreateServerOptions(certificate, encrypted)
         );
         AssertRejected(
             $"restapi.keyfile = '{encrypted}': contains no private key that matches the certificate and can be decrypted with restapi.keyfile_password (",
-            ServerOptions(certificate, encrypted, password: "wrong")
+            CreateServerOptions(certificate, encrypted, password: "wrong")
         );
         AssertRejected(
             $"restapi.keyfile = '{legacyKey}': the private key is encrypted in an old format. Convert it: ",
-            ServerOptions(certificate, legacyKey, password: "x")
+            CreateServerOptions(certificate, legacyKey, password: "x")
         );
         AssertRejected(
             "restapi.cafile = '/nowhere.crt': the file cannot be read: ",
-            ServerOptions(certificate, key, ca: "/nowhere.crt")
+            CreateServerOptions(certificate, key, ca: "/nowhere.crt")
         );
         AssertRejected(
             "ctl.certfile = '/nowhere.crt': the file cannot be read: ",
@@ -118,11 +118,11 @@ public sealed class TlsFilesTests : IDisposable
         var certificate = Write("both.pem", _certificatePem + "\n" + _key.ExportECPrivateKeyPem());
         AssertRejected(
             "restapi.verify_client = 'required': client certificates need TLS. Set restapi.certfile, or remove verify_client and use ",
-            ServerOptions(certificate: null, verify: ClientVerification.Required)
+            CreateServerOptions(certificate: null, verify: ClientVerification.Required)
         );
         AssertRejected(
             "restapi.cafile: is not set, but restapi.verify_client is required: no client could connect.",
-            ServerOptions(certificate, verify: ClientVerification.Required)
+            CreateServerOptions(certificate, verify: ClientVerification.Required)
         );
     }
 
@@ -143,7 +143,9 @@ public sealed class TlsFilesTests : IDisposable
         var certificate = Write("a.crt", _certificatePem);
         var key = Write("a.key", _key.ExportPkcs8PrivateKeyPem());
         File.SetUnixFileMode(key, UnixFileMode.UserRead | UnixFileMode.OtherRead);
-        var notices = Check(ServerOptions(certificate, key, ca: certificate, verify: ClientVerification.Required));
+        var notices = Check(
+            CreateServerOptions(certificate, key, ca: certificate, verify: ClientVerification.Required)
+        );
         Assert.Equal(2, notices.Length);
         Assert.Equal(
             $"restapi.keyfile = '{key}': every user of this machine can read the private key. Run chmod o-r on it.",
@@ -156,7 +158,7 @@ public sealed class TlsFilesTests : IDisposable
         );
     }
 
-    private static RestTlsOptions ServerOptions(
+    private static RestTlsOptions CreateServerOptions(
         string? certificate,
         string? key = null,
         string? password = null,

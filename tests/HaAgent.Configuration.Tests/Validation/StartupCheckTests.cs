@@ -234,13 +234,13 @@ public sealed class StartupCheckTests : IDisposable
 /// </summary>
 internal static class FreePort
 {
-    private static int _last = Random.Shared.Next(10_000, 18_000);
+    private static int _lastPort = Random.Shared.Next(10_000, 18_000);
 
     public static int Find()
     {
         for (var attempt = 0; attempt < 1000; attempt++)
         {
-            var port = Interlocked.Increment(ref _last);
+            var port = Interlocked.Increment(ref _lastPort);
             using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
             try
             {

@@ -74,7 +74,7 @@ public class Yaml11WriterTests
     {
         for (var seed = 0; seed < 3000; seed++)
         {
-            var tree = RandomTree(new Random(seed), depth: 4);
+            var tree = CreateRandomTree(new Random(seed), depth: 4);
             foreach (var yaml in new[] { Yaml11Writer.WriteFlow(tree, sortKeys: false), Yaml11Writer.WriteBlock(tree) })
             {
                 var parsed = Yaml11.Parse(yaml, "seed");
@@ -98,7 +98,7 @@ public class Yaml11WriterTests
             _ => JsonValue.Create(node.GetValueKind() + TextualForm.Format(node)),
         };
 
-    private static JsonNode? RandomTree(Random random, int depth) =>
+    private static JsonNode? CreateRandomTree(Random random, int depth) =>
         random.Next(depth > 0 ? 10 : 6) switch
         {
             0 => random.Next(3) switch
@@ -110,19 +110,21 @@ public class Yaml11WriterTests
             1 => JsonNode.Parse(
                 TextualForm.FormatReal(Math.Round((random.NextDouble() - 0.5) * Math.Pow(10, random.Next(-10, 20)), 5))
             ),
-            <= 5 => JsonValue.Create(RandomText(random)),
-            <= 7 => new JsonArray([.. Enumerable.Range(0, random.Next(4)).Select(_ => RandomTree(random, depth - 1))]),
+            <= 5 => JsonValue.Create(CreateRandomText(random)),
+            <= 7 => new JsonArray([
+                .. Enumerable.Range(0, random.Next(4)).Select(_ => CreateRandomTree(random, depth - 1)),
+            ]),
             _ => new JsonObject(
                 Enumerable
                     .Range(0, random.Next(5))
                     .Select(i => new KeyValuePair<string, JsonNode?>(
-                        RandomText(random).Replace('*', '+') + i,
-                        RandomTree(random, depth - 1)
+                        CreateRandomText(random).Replace('*', '+') + i,
+                        CreateRandomTree(random, depth - 1)
                     ))
             ),
         };
 
-    private static string RandomText(Random random)
+    private static string CreateRandomText(Random random)
     {
         string[] tricky =
         [

@@ -54,7 +54,7 @@ public class DcsRollbackTests
     }
 
     [Fact]
-    public void PrimaryIsFenced_WhenAnotherWasPromotedSinceTheRollback()
+    public void PrimaryIsFenced_WhenAnotherMemberWasPromotedAfterRollback()
     {
         var node = new ObservedNode(Given.Primary()).WithDcs(c =>
             Wiped(c) with
@@ -73,7 +73,7 @@ public class DcsRollbackTests
         );
 
     [Fact]
-    public void RestartedAgentNoticesTheRollback_UntilALeaderHasRepairedIt()
+    public void RestartedAgentDetectsRollback_UntilLeaderRewritesLeaderKey()
     {
         var node = new ObservedNode(Given.Replica()).RestartAgent(given =>
             given.WithCluster(Rollbacks["lower revision"])
@@ -85,7 +85,7 @@ public class DcsRollbackTests
     }
 
     [Fact]
-    public void RestoredRequestDoesNotForceAFailover()
+    public void RestoredFailoverRequestDoesNotForceFailover()
     {
         var node = new ObservedNode(Given.Replica()).Observe(given =>
             given.WithCluster(Rollbacks["lower revision"]).WithoutLeader().WithFailoverRequest("", "b")
@@ -95,7 +95,7 @@ public class DcsRollbackTests
     }
 
     [Fact]
-    public void RestoredSyncDoesNotElectAStandbyThatHasLeftIt()
+    public void RestoredSyncKeyDoesNotElectFormerSynchronousStandby()
     {
         var node = new ObservedNode(Given.Replica().WithSyncStandbys(0, "c")).Observe(given =>
             given.WithCluster(Rollbacks["lower revision"]).WithSyncStandbys(0, "b").WithoutLeader()
@@ -105,7 +105,7 @@ public class DcsRollbackTests
     }
 
     [Fact]
-    public void RestartedAgentDoesNotElectItselfByAnOutdatedSync()
+    public void RestartedAgentDoesNotTrustOutdatedSyncKey()
     {
         var node = new ObservedNode(Given.Replica().WithSyncStandbys(0, "b")).RestartAgent(given =>
             given.WithCluster(Rollbacks["another cluster ID"]).WithSyncStandbys(0, "c").WithoutLeader()
@@ -115,7 +115,7 @@ public class DcsRollbackTests
     }
 
     [Fact]
-    public void MemberThatCannotLeadKeepsOlderDataFromBeingElected()
+    public void DoesNotElectReplica_WhenAnotherMemberReportsNewerTimeline()
     {
         var witness = Given.CreateMember("c", PostgresRole.Replica) with
         {
@@ -135,12 +135,13 @@ public class DcsRollbackTests
             Config = new("""{"ttl":60}""", new(40)),
             ConfigVersion = new(40),
         };
-        Assert.True(Rejects(restored));
+        Assert.True(IsRejected(restored));
         node.WithDcs(_ => restored);
-        Assert.True(Rejects(restored));
-        Assert.False(Rejects(restored with { ConfigVersion = new(91) }));
+        Assert.True(IsRejected(restored));
+        Assert.False(IsRejected(restored with { ConfigVersion = new(91) }));
 
-        bool Rejects(ClusterState cluster) => node.View.State.RejectsConfigOf(cluster, node.View.Self, node.View.At);
+        bool IsRejected(ClusterState cluster) =>
+            node.View.State.IsConfigRolledBack(cluster, node.View.Self, node.View.At);
     }
 
     private static ClusterState Wiped(ClusterState cluster) =>

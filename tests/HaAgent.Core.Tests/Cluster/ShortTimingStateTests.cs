@@ -18,16 +18,16 @@ public class ShortTimingStateTests
         TimeSpan.FromSeconds(1),
         TimeSpan.FromSeconds(1)
     );
-    private static readonly TimeSpan Longer = TimeSpan.FromSeconds(20);
-    private static readonly TimeSpan Wait = TimeSpan.FromSeconds(200);
+    private static readonly TimeSpan LongerTtl = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitingPeriod = TimeSpan.FromSeconds(200);
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
     [Fact]
     public void ActivatesOnLeader_AfterTenTtlsOfSupport()
     {
-        var first = Leader().Then();
-        Assert.False(first.Then(Wait - Second).GetShortTiming().IsActive);
-        Assert.True(first.Then(Wait).GetShortTiming().IsActive);
+        var first = Leader().Observe();
+        Assert.False(first.Observe(WaitingPeriod - Second).GetShortTiming().IsActive);
+        Assert.True(first.Observe(WaitingPeriod).GetShortTiming().IsActive);
     }
 
     [Fact]
@@ -41,18 +41,18 @@ public class ShortTimingStateTests
                     ShortTiming = Configured with { Ttl = TimeSpan.FromSeconds(40) },
                 }
             )
-            .Then();
-        Assert.False(first.Then(TimeSpan.FromSeconds(399)).GetShortTiming().IsActive);
-        Assert.True(first.Then(TimeSpan.FromSeconds(400)).GetShortTiming().IsActive);
+            .Observe();
+        Assert.False(first.Observe(TimeSpan.FromSeconds(399)).GetShortTiming().IsActive);
+        Assert.True(first.Observe(TimeSpan.FromSeconds(400)).GetShortTiming().IsActive);
     }
 
     [Fact]
-    public void ActivatesImmediately_WhenSupportPredatesConfiguration()
+    public void ActivatesImmediately_WhenMembersSupportedItBeforeItWasConfigured()
     {
-        var before = Leader().WithSettings(s => s with { ShortTiming = null }).Then().Then(Wait);
+        var before = Leader().WithSettings(s => s with { ShortTiming = null }).Observe().Observe(WaitingPeriod);
         Assert.False(before.GetShortTiming().IsActive);
         Assert.True(
-            before.WithSettings(s => s with { ShortTiming = Configured }).Then(Second).GetShortTiming().IsActive
+            before.WithSettings(s => s with { ShortTiming = Configured }).Observe(Second).GetShortTiming().IsActive
         );
     }
 
@@ -61,7 +61,7 @@ public class ShortTimingStateTests
     {
         var joined = ActiveLeader()
             .WithCluster(c => c with { Members = [.. c.Members, Given.CreateMember("p", PostgresRole.Replica)] })
-            .Then(Second);
+            .Observe(Second);
         Assert.Equal(
             (false, new NodeName("p")),
             (joined.GetShortTiming().IsActive, joined.GetShortTiming().BlockingMember)
@@ -69,23 +69,23 @@ public class ShortTimingStateTests
     }
 
     [Fact]
-    public void StaysInactive_ForAnHourAndTenTtlsAfterMemberLeft()
+    public void StaysInactive_ForAnHourAndTenTtlsAfterBlockingMemberLeft()
     {
         var joined = ActiveLeader()
             .WithCluster(c => c with { Members = [.. c.Members, Given.CreateMember("p", PostgresRole.Replica)] })
-            .Then(Second);
+            .Observe(Second);
         var gone = joined
             .WithCluster(c => c with { Members = [.. c.Members.Where(m => m.Name.Value != "p")] })
-            .Then(Second);
-        var remembered = gone.Then(ShortTimingState.MemberRetention - Second);
+            .Observe(Second);
+        var remembered = gone.Observe(ShortTimingState.MemberRetention - Second);
         Assert.Equal(new NodeName("p"), remembered.GetShortTiming().BlockingMember);
-        var forgotten = remembered.Then(Second);
+        var forgotten = remembered.Observe(Second);
         Assert.Equal(
             (false, NodeName.None),
             (forgotten.GetShortTiming().IsActive, forgotten.GetShortTiming().BlockingMember)
         );
-        Assert.False(forgotten.Then(Wait - Second).GetShortTiming().IsActive);
-        Assert.True(forgotten.Then(Wait).GetShortTiming().IsActive);
+        Assert.False(forgotten.Observe(WaitingPeriod - Second).GetShortTiming().IsActive);
+        Assert.True(forgotten.Observe(WaitingPeriod).GetShortTiming().IsActive);
     }
 
     [Fact]
@@ -93,17 +93,18 @@ public class ShortTimingStateTests
     {
         var peer = Leader()
             .WithCluster(c => c with { Members = [c.Members[0], Given.CreateMember("b", PostgresRole.Replica)] })
-            .Then();
+            .Observe();
         Assert.Equal(new NodeName("b"), peer.GetShortTiming().BlockingMember);
-        var replaced = peer.WithCluster(c => c with { Members = [c.Members[0], SupportingMember("b")] }).Then(Second);
+        var replaced = peer.WithCluster(c => c with { Members = [c.Members[0], SupportingMember("b")] })
+            .Observe(Second);
         Assert.True(replaced.GetShortTiming().BlockingMember.IsNone);
-        Assert.True(replaced.Then(Wait).GetShortTiming().IsActive);
+        Assert.True(replaced.Observe(WaitingPeriod).GetShortTiming().IsActive);
     }
 
     [Fact]
     public void ActivatesOnReplica_WhenLeaderPublishesShortTtl()
     {
-        var replica = Replica(leaderTtl: null).Then().Then(Wait * 10);
+        var replica = Replica(leaderTtl: null).Observe().Observe(WaitingPeriod * 10);
         Assert.False(replica.GetShortTiming().IsActive);
         Assert.True(
             replica
@@ -113,56 +114,56 @@ public class ShortTimingStateTests
                         Members = [SupportingMember("a") with { ShortTtl = Configured.Ttl }, SupportingMember("b")],
                     }
                 )
-                .Then(Second)
+                .Observe(Second)
                 .GetShortTiming()
                 .IsActive
         );
-        Assert.True(Replica(leaderTtl: Configured.Ttl).Then().GetShortTiming().IsActive);
+        Assert.True(Replica(leaderTtl: Configured.Ttl).Observe().GetShortTiming().IsActive);
     }
 
     [Theory]
     [InlineData(8, false)] // ttl was lowered from 8 to 5, and the leader has not applied the change yet
     [InlineData(5, true)]
     [InlineData(4, true)] // ttl was raised from 4 to 5
-    public void StaysInactiveOnReplica_WhenLeaderHasLongerLease(int leaderTtl, bool areUsed) =>
-        Assert.Equal(areUsed, Replica(TimeSpan.FromSeconds(leaderTtl)).Then().GetShortTiming().IsActive);
+    public void StaysInactiveOnReplica_WhenLeaderHasLongerLease(int leaderTtl, bool isActive) =>
+        Assert.Equal(isActive, Replica(TimeSpan.FromSeconds(leaderTtl)).Observe().GetShortTiming().IsActive);
 
     [Fact]
     public void StaysInactiveOnReplica_WhenAnyMemberLacksSupport()
     {
         var replica = Replica(leaderTtl: Configured.Ttl)
             .WithCluster(c => c with { Members = [.. c.Members, Given.CreateMember("p", PostgresRole.Replica)] })
-            .Then();
+            .Observe();
         Assert.False(replica.GetShortTiming().IsActive);
     }
 
     [Fact]
-    public void DeactivatesOnReplica_WhenNewLeaderDoesNotUseIt()
+    public void DeactivatesOnReplica_WhenNewLeaderPublishesNoShortTtl()
     {
         var replica = Replica(leaderTtl: Configured.Ttl)
-            .Then()
+            .Observe()
             .WithLeader("c")
             .WithCluster(c => c with { Members = [.. c.Members, SupportingMember("c")] });
-        Assert.False(replica.Then(Second).GetShortTiming().IsActive);
+        Assert.False(replica.Observe(Second).GetShortTiming().IsActive);
     }
 
     [Fact]
     public void StaysActive_ThroughElection()
     {
-        var leaderless = Replica(leaderTtl: Configured.Ttl).Then().WithoutLeader().Then(Second);
+        var leaderless = Replica(leaderTtl: Configured.Ttl).Observe().WithoutLeader().Observe(Second);
         Assert.True(leaderless.GetShortTiming().IsActive);
-        Assert.True(leaderless.WithLeader("b").Then(Second).GetShortTiming().IsActive);
+        Assert.True(leaderless.WithLeader("b").Observe(Second).GetShortTiming().IsActive);
     }
 
     [Fact]
     public void PublishesShortTtl_OnReplicas()
     {
         var identity = new NodeIdentity(new("b"), "demo", "postgres://b:5432/postgres", "http://b:8008/patroni", null);
-        var replica = Replica(leaderTtl: Configured.Ttl).Then().WithSettings(s => s.With(Configured));
+        var replica = Replica(leaderTtl: Configured.Ttl).Observe().WithSettings(s => s.With(Configured));
         Assert.Contains("\"ttl\":5", MemberRecordTask.BuildJson(replica, identity), StringComparison.Ordinal);
         Assert.DoesNotContain(
             "\"ttl\"",
-            MemberRecordTask.BuildJson(Replica(leaderTtl: null).Then(), identity),
+            MemberRecordTask.BuildJson(Replica(leaderTtl: null).Observe(), identity),
             StringComparison.Ordinal
         );
     }
@@ -170,28 +171,28 @@ public class ShortTimingStateTests
     [Fact]
     public void DoesNotChange_DuringDcsOutage()
     {
-        Assert.True(ActiveLeader().WithDcsUnavailable().Then(Second).GetShortTiming().IsActive);
-        Assert.False(Leader().Then().WithDcsUnavailable().Then(Wait).GetShortTiming().IsActive);
+        Assert.True(ActiveLeader().WithDcsUnavailable().Observe(Second).GetShortTiming().IsActive);
+        Assert.False(Leader().Observe().WithDcsUnavailable().Observe(WaitingPeriod).GetShortTiming().IsActive);
     }
 
     [Fact]
     public void RestartsWaitingPeriod_AfterDcsOutage()
     {
-        var outage = Leader().Then().WithDcsUnavailable().Then(Wait - Second);
+        var outage = Leader().Observe().WithDcsUnavailable().Observe(WaitingPeriod - Second);
         var recovered = outage
             .With(view => view with { Dcs = new DcsReading.Available(((NodeView)Leader()).Cluster!, view.At) })
-            .Then(Second);
-        Assert.False(recovered.Then(Wait - Second).GetShortTiming().IsActive);
-        Assert.True(recovered.Then(Wait).GetShortTiming().IsActive);
+            .Observe(Second);
+        Assert.False(recovered.Observe(WaitingPeriod - Second).GetShortTiming().IsActive);
+        Assert.True(recovered.Observe(WaitingPeriod).GetShortTiming().IsActive);
     }
 
     [Fact]
     public void Deactivates_WhenNoLongerConfigured() =>
         Assert.False(
-            ActiveLeader().WithSettings(s => s with { ShortTiming = null }).Then(Second).GetShortTiming().IsActive
+            ActiveLeader().WithSettings(s => s with { ShortTiming = null }).Observe(Second).GetShortTiming().IsActive
         );
 
-    private static Given ActiveLeader() => Leader().Then().Then(Wait);
+    private static Given ActiveLeader() => Leader().Observe().Observe(WaitingPeriod);
 
     private static Given Leader() => WithShortTiming(Given.Primary("a"), null);
 
@@ -199,7 +200,7 @@ public class ShortTimingStateTests
 
     private static Given WithShortTiming(Given given, TimeSpan? leaderTtl) =>
         given
-            .WithSettings(s => s with { Ttl = Longer, ShortTiming = Configured })
+            .WithSettings(s => s with { Ttl = LongerTtl, ShortTiming = Configured })
             .WithCluster(c =>
                 c with
                 {
@@ -217,13 +218,13 @@ public class ShortTimingStateTests
 file static class ShortTimingSteps
 {
     /// <summary>
-    /// Returns a copy of the view in which the clock has advanced by <paramref name="later"/> and the short-timing
+    /// Returns a copy of the view in which the clock has advanced by <paramref name="after"/> and the short-timing
     /// state has been updated from the DCS reading.
     /// </summary>
-    public static Given Then(this Given given, TimeSpan later = default) =>
+    public static Given Observe(this Given given, TimeSpan after = default) =>
         given
             .Copy()
-            .With(view => view with { At = view.At + later })
+            .With(view => view with { At = view.At + after })
             .With(view =>
                 view with
                 {

@@ -143,7 +143,7 @@ public class ForkedTimelineElectionTests
         );
 
     [Fact]
-    public void ReplicaYields_WhenLastLeaderExpiredDuringPromotion()
+    public void ReplicaYields_WhenLastLeadersLeaseExpiredDuringPromotion()
     {
         var given = AfterUnrecordedFork(1, 0x5000000, primaryTimeline: 0, peerTimeline: 2)
             .WithState(s =>

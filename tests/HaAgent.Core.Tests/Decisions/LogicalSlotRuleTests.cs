@@ -62,7 +62,7 @@ public class LogicalSlotRuleTests
         AssertHandsOver(Primary(b: hasCopy, c: false).WithFailoverRequest("a", "b"));
 
     [Fact]
-    public void SwitchesOver_WhenThePrimaryLacksTheSlotItself() =>
+    public void SwitchesOver_WhenThePrimaryAlsoLacksTheSlot() =>
         AssertHandsOver(Primary(b: false, c: false).WithSlots().WithFailoverRequest("a", "b"));
 
     [Fact]
@@ -73,7 +73,7 @@ public class LogicalSlotRuleTests
     [InlineData(false, true)]
     [InlineData(null, true)]
     [InlineData(false, null)]
-    public void NamesTheCandidateWithTheCopy_WhenAnotherHasAHigherPriority(bool? b, bool? c)
+    public void ChoosesTheCandidateWithTheCopy_WhenAnotherHasAHigherPriority(bool? b, bool? c)
     {
         var named = Primary(b, c)
             .WithPeer("b", DefaultLsn, tags: tags => tags with { FailoverPriority = 9 })
@@ -98,13 +98,13 @@ public class LogicalSlotRuleTests
         string expectedWinners
     )
     {
-        NodeView viewOfB = WithCopies(Given.Replica("b"), b, c)
+        NodeView viewOfB = WithSlotCopies(Given.Replica("b"), b, c)
             .Running(inRecovery: true, DefaultLsn + leadOfB)
             .WithTags(tags => tags with { FailoverPriority = priorityOfB })
             .WithLeaderLost()
             .WithUnreachablePeer("a")
             .WithPeer("c", DefaultLsn);
-        NodeView viewOfC = WithCopies(Given.Replica("c"), b, c)
+        NodeView viewOfC = WithSlotCopies(Given.Replica("c"), b, c)
             .WithLeaderLost()
             .WithUnreachablePeer("a")
             .WithPeer("b", DefaultLsn + leadOfB, tags: tags => tags with { FailoverPriority = priorityOfB });
@@ -114,15 +114,15 @@ public class LogicalSlotRuleTests
 
     [Fact]
     public void AcquiresTheLock_WhenTheMemberWithTheCopyIsUnreachable() =>
-        WithCopies(Given.Replica(), b: false, c: true)
+        WithSlotCopies(Given.Replica(), b: false, c: true)
             .WithLeaderLost()
             .WithUnreachablePeer("a")
             .WithUnreachablePeer("c")
             .AssertDecision<Decision.AcquireLock>(ReasonId.AcquiringAsBestCandidate);
 
     [Fact]
-    public void AcquiresTheLock_WhenTheMemberWithTheCopyHasNotTakenItInTime() =>
-        WithCopies(Given.Replica(), b: false, c: true)
+    public void AcquiresTheLock_WhenTheMemberWithTheCopyHasNotAcquiredTheLockInTime() =>
+        WithSlotCopies(Given.Replica(), b: false, c: true)
             .WithoutLeader()
             .WithUnreachablePeer("a")
             .WithPeer("c", DefaultLsn)

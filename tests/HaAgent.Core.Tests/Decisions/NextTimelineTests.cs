@@ -17,7 +17,7 @@ public class NextTimelineTests
     private static Given LockHolder() => Given.Replica().WithLeader("b").WithLease(TimeSpan.Zero);
 
     [Fact]
-    public void FollowsLocalTimeline_WhenNoOtherIsKnown() => AssertReserves(2, LockHolder());
+    public void ReservesSuccessorOfLocalTimeline_WhenNoOtherIsKnown() => AssertReserves(2, LockHolder());
 
     [Fact]
     public void SkipsTimelineReservedByDeadLeader() =>
@@ -52,7 +52,7 @@ public class NextTimelineTests
     public void SkipsTimelineReportedByPeer() => AssertReserves(6, LockHolder().WithPeer("c", 0x4000000, timeline: 5));
 
     [Fact]
-    public void ReservesAgain_WhenHigherIdWasReservedSince() =>
+    public void ReservesAgain_WhenHigherIdWasReservedInTheMeantime() =>
         AssertReserves(
             4,
             LockHolder()
@@ -68,7 +68,7 @@ public class NextTimelineTests
         );
 
     [Fact]
-    public void PromotesWithoutReservation_WhenDeniedForOneLoopWait()
+    public void PromotesWithoutReservation_WhenDcsDeniesItForOneLoopWait()
     {
         var given = LockHolder()
             .WithPeer("c", 0x4000000, timeline: 5)
@@ -84,7 +84,7 @@ public class NextTimelineTests
     }
 
     private static NodeState AfterDenial(NodeState state, int secondsAgo) =>
-        state.After(
+        state.Apply(
             new TimelineReservationCompleted(
                 new(2),
                 WriteOutcome.Denied,

@@ -21,14 +21,15 @@ public class PrimaryRaceBackoffRuleTests
     [InlineData(10, true, true)]
     [InlineData(24, true, true)]
     [InlineData(25, true, false)]
-    public void WaitsOneLoopWait_ThenOnlyWhileWalArrives(int secondsSinceLoss, bool hasMoved, bool waits) =>
-        Assert.Equal(waits, IsWaiting(AfterLeaderLoss(secondsSinceLoss, hasMoved)));
+    public void WaitsOneLoopWait_ThenOnlyWhileWalArrives(int secondsSinceLoss, bool hasWalAdvanced, bool waits) =>
+        Assert.Equal(waits, IsWaiting(AfterLeaderLoss(secondsSinceLoss, hasWalAdvanced)));
 
     [Fact]
     public void DoesNotWait_WhenBackoffIsZero() =>
         Assert.False(
             IsWaiting(
-                AfterLeaderLoss(0, hasMoved: true).WithSettings(s => s with { PrimaryRaceBackoff = TimeSpan.Zero })
+                AfterLeaderLoss(0, hasWalAdvanced: true)
+                    .WithSettings(s => s with { PrimaryRaceBackoff = TimeSpan.Zero })
             )
         );
 
@@ -36,7 +37,7 @@ public class PrimaryRaceBackoffRuleTests
     public void DoesNotWait_WhenReplicaIsNotStreaming() =>
         Assert.False(
             IsWaiting(
-                AfterLeaderLoss(0, hasMoved: true)
+                AfterLeaderLoss(0, hasWalAdvanced: true)
                     .With(view =>
                         view with
                         {
@@ -54,20 +55,20 @@ public class PrimaryRaceBackoffRuleTests
 
     [Fact]
     public void DoesNotWait_WhenLeaderReleasedTheLock() =>
-        Assert.False(IsWaiting(AfterLeaderLoss(0, hasMoved: true, byExpiry: false)));
+        Assert.False(IsWaiting(AfterLeaderLoss(0, hasWalAdvanced: true, byExpiry: false)));
 
     [Fact]
     public void DoesNotWait_WhenRequestNamesACandidate() =>
-        Assert.False(IsWaiting(AfterLeaderLoss(0, hasMoved: true).WithFailoverRequest("", "b")));
+        Assert.False(IsWaiting(AfterLeaderLoss(0, hasWalAdvanced: true).WithFailoverRequest("", "b")));
 
     [Fact]
     public void DetectsWalMovement_AfterOneLoopWait()
     {
         var state = StateAfter.Readings(Given.Replica());
-        Assert.False(state.Wal!.HasMoved);
-        Assert.False(ObserveLater(state, seconds: 5, position: 0x5000100).Wal!.HasMoved);
-        Assert.True(ObserveLater(state, seconds: 10, position: 0x5000100).Wal!.HasMoved);
-        Assert.False(ObserveLater(state, seconds: 10, position: 0x5000000).Wal!.HasMoved);
+        Assert.False(state.WalProgress!.HasAdvanced);
+        Assert.False(ObserveLater(state, seconds: 5, position: 0x5000100).WalProgress!.HasAdvanced);
+        Assert.True(ObserveLater(state, seconds: 10, position: 0x5000100).WalProgress!.HasAdvanced);
+        Assert.False(ObserveLater(state, seconds: 10, position: 0x5000000).WalProgress!.HasAdvanced);
     }
 
     private static NodeState ObserveLater(NodeState state, int seconds, ulong position) =>
@@ -79,12 +80,12 @@ public class PrimaryRaceBackoffRuleTests
                 .WithState(_ => state)
         );
 
-    private static Given AfterLeaderLoss(int secondsSinceLoss, bool hasMoved, bool? byExpiry = true) =>
+    private static Given AfterLeaderLoss(int secondsSinceLoss, bool hasWalAdvanced, bool? byExpiry = true) =>
         Given
             .Replica()
             .WithLeaderLost(byExpiry)
             .WithSettings(s => s with { PrimaryRaceBackoff = Backoff })
-            .WithState(s => s.With(new() { Wal = new(Given.Now, Given.DefaultLsn, hasMoved) }))
+            .WithState(s => s.With(new() { WalProgress = new(Given.Now, Given.DefaultLsn, hasWalAdvanced) }))
             .With(view => view with { At = view.At + TimeSpan.FromSeconds(secondsSinceLoss) });
 
     private static bool IsWaiting(Given given) =>

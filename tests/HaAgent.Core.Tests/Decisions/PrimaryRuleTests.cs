@@ -170,7 +170,7 @@ public class HandoverRuleTests
     [Theory]
     [InlineData(120, ReasonId.HandoverConfirmed)]
     [InlineData(121, ReasonId.HandoverAwaitsCandidate)]
-    public void RejectsCandidate_WhenItIsBeyondEndOfLocalWal(ulong extraBytes, ReasonId reason) =>
+    public void RejectsCandidate_WhenItsLsnIsBeyondEndOfLocalWal(ulong extraBytes, ReasonId reason) =>
         Assert.Equal(
             reason,
             Decider
@@ -200,7 +200,11 @@ public class HandoverRuleTests
     [Fact]
     public void WaitsOneMinuteForStreamingReplica_WhenAgentExits()
     {
-        Assert.True(Exiting(59, new NodeName("b")).AssertStartsJob<JobSpec.Stop>(ReasonId.WaitingForServerExit).IsDown);
+        Assert.True(
+            Exiting(59, new NodeName("b"))
+                .AssertStartsJob<JobSpec.Stop>(ReasonId.WaitingForServerExit)
+                .IsCheckpointComplete
+        );
         Exiting(60, new NodeName("b")).AssertDecision<Decision.ReleaseLock>(ReasonId.HandoverUnconfirmedAtShutdown);
         Exiting(5).AssertDecision<Decision.ReleaseLock>(ReasonId.HandoverUnconfirmedAtShutdown);
 
@@ -234,7 +238,7 @@ public class HandoverRuleTests
             WithHandover(Given.Primary("a").WithLeader("b"), released: true)
                 .WithAuthority(new WriteAuthority.None())
                 .AssertStartsJob<JobSpec.Stop>(ReasonId.WaitingForServerExit)
-                .IsDown
+                .IsCheckpointComplete
         );
 
     private static Given WithHandover(Given given, bool released = false) =>

@@ -84,7 +84,7 @@ public class QuorumElectionTests
     /// led since then, that WAL may contain acknowledged commits.
     /// </summary>
     [Fact]
-    public void YieldsToFormerLeader_WhenItFollowedALaterLeader()
+    public void YieldsToFormerLeader_WhenAnotherMemberLedAfterIt()
     {
         static Given AfterLoss(string lostLeader) =>
             Election(1, DefaultLsn)

@@ -50,7 +50,7 @@ public class ReplicaRuleTests
         );
 
     [Fact]
-    public void WaitsLongerForReplicaThanForOldLeader()
+    public void WaitsLongerForResponseOfReplicaThanOfOldLeader()
     {
         PollingFor(Given.Replica().WithLeaderLost().WithPeer("c", DefaultLsn), 999)
             .AssertDecision<Decision.Wait>(ReasonId.WaitingForPeers);
@@ -177,7 +177,7 @@ public class ReplicaRuleTests
     }
 
     [Fact]
-    public void ChecksTimeline_OnlyWithCheckTimeline()
+    public void ComparesTimelines_OnlyWhenCheckTimelineIsOn()
     {
         var behind = Given
             .Replica()

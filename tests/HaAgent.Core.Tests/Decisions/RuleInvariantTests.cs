@@ -19,7 +19,7 @@ public class RuleInvariantTests
 {
     /// <summary>This test fails if a rule compares references, or depends on anything other than the view.</summary>
     [Fact]
-    public void DecidesEqually_WhenViewsAreEqual() =>
+    public void MakesSameDecision_WhenViewsAreEqual() =>
         ForEachRandomView(
             (seed, view) =>
             {
@@ -82,7 +82,10 @@ public class RuleInvariantTests
         ForEachRandomView(
             (seed, view) =>
             {
-                var behind = view with { State = view.State.With(new() { BehindAt = new(new(1), Given.DefaultLsn) }) };
+                var behind = view with
+                {
+                    State = view.State.With(new() { WalEndIfBehind = new(new(1), Given.DefaultLsn) }),
+                };
                 if (
                     Decider.Decide(behind).Decision is Decision.StartJob
                     {
@@ -292,7 +295,7 @@ public class RuleInvariantTests
         ForEachRandomView(
             (seed, view) =>
             {
-                if (Decider.Decide(view).Decision is Decision.AnswerPermission { IsGranted: true })
+                if (Decider.Decide(view).Decision is Decision.RespondToPermissionRequest { IsGranted: true })
                 {
                     Assert.True(
                         view.Cluster is { } cluster

@@ -146,21 +146,21 @@ public class StoppedServerRuleTests
     }
 
     [Fact]
-    public void GrantsPermission_OnlyWithRunningPrimaryInDcs() // Invariants S5, S6
+    public void GrantsPermissionToDiscardData_OnlyWithRunningPrimaryInDcs() // Invariants S5, S6
     {
         Assert.True(
             AwaitingPermission(Given.Stopped())
-                .AssertDecision<Decision.AnswerPermission>(ReasonId.PermissionGranted)
+                .AssertDecision<Decision.RespondToPermissionRequest>(ReasonId.PermissionGranted)
                 .IsGranted
         );
         Assert.False(
             AwaitingPermission(Given.Stopped().WithDcsUnavailable())
-                .AssertDecision<Decision.AnswerPermission>(ReasonId.PermissionDenied)
+                .AssertDecision<Decision.RespondToPermissionRequest>(ReasonId.PermissionDenied)
                 .IsGranted
         );
         Assert.False(
             AwaitingPermission(Given.Stopped().WithoutLeader())
-                .AssertDecision<Decision.AnswerPermission>(ReasonId.PermissionDenied)
+                .AssertDecision<Decision.RespondToPermissionRequest>(ReasonId.PermissionDenied)
                 .IsGranted
         );
 

@@ -20,7 +20,7 @@ public class BeforeStopScriptTests
         new(_server, new BeforeStopScript(_server, _scripts, new FixedSettings(SettingsWithScript)), _server.Clock);
 
     [Fact]
-    public async Task RunsBeforeShutdownAndCannotVetoIt()
+    public async Task RunsBeforeShutdownAndCannotPreventIt()
     {
         var script = new TaskCompletionSource<StepResult>();
         _scripts.OnRun = _ => script.Task;
@@ -65,7 +65,7 @@ public class BeforeStopScriptTests
 
     private Task<JobResult> StopAsync(CancellationToken cancellationToken) =>
         Steps.StopForHandoverAsync(
-            new(new("b"), ForShutdown: false, Manual: false, new(99)),
+            new(new("b"), ForShutdown: false, IsManualFailover: false, new(99)),
             _ => { },
             (_, _) => { },
             cancellationToken

@@ -19,7 +19,7 @@ public class HandoverStopTests
     private static readonly JobSpec.StopForHandover ForSwitchover = new(
         new("b"),
         ForShutdown: false,
-        Manual: false,
+        IsManualFailover: false,
         new(99)
     );
     private static readonly JobResult.Failed NotClean = new("was shut down in immediate mode");
@@ -112,7 +112,7 @@ public class HandoverStopTests
     [InlineData(true)]
     public void RestartsPrimaryAndKeepsLock_AfterUncleanShutdown(bool paused)
     {
-        var given = Stopped(ForSwitchover)
+        var given = AfterUncleanShutdown(ForSwitchover)
             .WithSettings(s => s with { PrimaryStartTimeout = TimeSpan.Zero, Pause = paused })
             .WithAllPeersPolled();
         Assert.IsType<JobSpec.StartPrimary>(given.AssertDecisionType<Decision.StartJob>().Job);
@@ -120,20 +120,20 @@ public class HandoverStopTests
 
     [Fact]
     public void ReleasesLock_AfterUncleanShutdownOnAgentExit() =>
-        Stopped(ForSwitchover with { ForShutdown = true })
+        AfterUncleanShutdown(ForSwitchover with { ForShutdown = true })
             .WithState(s => s.With(new() { IsShutdownRequested = true }))
             .AssertDecisionType<Decision.ReleaseLock>();
 
     [Fact]
     public void StartsReplica_WhenLeaseExpiredDuringUncleanShutdown()
     {
-        var given = Stopped(ForSwitchover).WithLease(TimeSpan.FromSeconds(30)).WithoutLeader();
+        var given = AfterUncleanShutdown(ForSwitchover).WithLease(TimeSpan.FromSeconds(30)).WithoutLeader();
         var started = given.WithState(_ => StateAfter.Readings(given)).AssertDecisionType<Decision.StartJob>().Job;
         Assert.IsType<JobSpec.StartReplica>(started);
     }
 
     /// <summary>Returns the old primary after an unclean shutdown, with a lease that was just renewed.</summary>
-    private static Given Stopped(JobSpec.StopForHandover stop) =>
+    private static Given AfterUncleanShutdown(JobSpec.StopForHandover stop) =>
         Given
             .Stopped("a")
             .WithLease(TimeSpan.Zero)
@@ -152,7 +152,7 @@ public class HandoverStopTests
             )
             .WithState(s =>
                 StateAfter.Job(
-                    s.After(new OperationStarted(new Switchover(stop.Candidate, stop.ForShutdown))),
+                    s.Apply(new OperationStarted(new Switchover(stop.Candidate, stop.ForShutdown))),
                     HaSettings.Default,
                     stop,
                     NotClean,

@@ -12,14 +12,14 @@ namespace HaAgent.Core.Tests.Effects;
 /// </summary>
 public class LingeringShutdownTests
 {
-    private static readonly JobSpec.Stop StopLingering = new("", IsDown: true);
+    private static readonly JobSpec.Stop StopLingering = new("", IsCheckpointComplete: true);
 
     [Fact]
     public async Task StopsWithinSeconds_ForRestart()
     {
         var server = new FakeStoppingServer(shutsDownAfter: TimeSpan.FromSeconds(1));
         Assert.IsType<JobResult.Done>(
-            await Steps(server)
+            await CreateSteps(server)
                 .StopForRestartAsync(new(Checkpoint: true), _ => { }, (_, _) => { }, CancellationToken.None)
         );
         Assert.Equal([StopMode.Fast, StopMode.Immediate], server.Signals);
@@ -27,10 +27,12 @@ public class LingeringShutdownTests
     }
 
     [Fact]
-    public async Task StopsImmediately_AfterOneMinuteWithoutProgress()
+    public async Task EscalatesToImmediateShutdown_AfterOneMinuteWithoutProgress()
     {
         var server = new FakeStoppingServer(shutsDownAfter: TimeSpan.Zero);
-        Assert.IsType<JobResult.Done>(await Steps(server).StopAsync(StopLingering, _ => { }, CancellationToken.None));
+        Assert.IsType<JobResult.Done>(
+            await CreateSteps(server).StopAsync(StopLingering, _ => { }, CancellationToken.None)
+        );
         Assert.Equal([StopMode.Immediate], server.Signals);
         Assert.Equal(TimeSpan.FromMinutes(1), GetElapsed(server));
     }
@@ -41,16 +43,16 @@ public class LingeringShutdownTests
         var server = new FakeStoppingServer(shutsDownAfter: TimeSpan.Zero);
         for (var file = 0; file < 100; file++)
         {
-            server.WaitsFor.Enqueue($"archiving {file}");
+            server.WaitDescriptions.Enqueue($"archiving {file}");
         }
 
-        await Steps(server).StopAsync(StopLingering, _ => { }, CancellationToken.None);
+        await CreateSteps(server).StopAsync(StopLingering, _ => { }, CancellationToken.None);
         Assert.Equal(TimeSpan.FromSeconds((101 * 10) + 60), GetElapsed(server));
     }
 
     private static TimeSpan GetElapsed(FakeStoppingServer server) => Instant.Now(server.Clock) - Given.Now;
 
-    private static JobSteps Steps(FakeStoppingServer server) =>
+    private static JobSteps CreateSteps(FakeStoppingServer server) =>
         new(
             server,
             new BeforeStopScript(server, new RecordingScripts(), new FixedSettings(HaSettings.Default)),

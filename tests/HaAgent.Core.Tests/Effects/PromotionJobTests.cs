@@ -13,9 +13,9 @@ namespace HaAgent.Core.Tests.Effects;
 public class PromotionJobTests
 {
     [Fact]
-    public async Task StopsServerAndFails_WhenReplayIsStuck()
+    public async Task StopsServerAndFails_WhenReplayIsPaused()
     {
-        var server = new FakeStoppingServer(null) { IsStuckStandby = true };
+        var server = new FakeStoppingServer(null) { IsPausedStandby = true };
         var steps = new JobSteps(
             server,
             new BeforeStopScript(server, new RecordingScripts(), new FixedSettings(HaSettings.Default)),

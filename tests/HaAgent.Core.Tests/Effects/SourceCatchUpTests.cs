@@ -20,8 +20,8 @@ public class SourceCatchUpTests
     [InlineData(Standby, Unreachable)]
     [InlineData(Stopped, Stopped)]
     [InlineData]
-    public void SucceedsAtOnce_WhenWalEndsWithShutdown(params SourceHostState[] hosts) =>
-        Assert.Equal((new JobResult.Done(), 0), Receive(() => Survey(endsWithShutdown: true, hosts)));
+    public void SucceedsAtOnce_WhenWalEndsWithShutdownCheckpoint(params SourceHostState[] hosts) =>
+        Assert.Equal((new JobResult.Done(), 0), Receive(() => CreateSurvey(endsWithShutdown: true, hosts)));
 
     [Theory]
     [InlineData("still accepts writes", 0, true, Primary)]
@@ -39,7 +39,7 @@ public class SourceCatchUpTests
         params SourceHostState[] hosts
     )
     {
-        var (result, seconds) = Receive(() => Survey(endsWithShutdown, hosts));
+        var (result, seconds) = Receive(() => CreateSurvey(endsWithShutdown, hosts));
 
         Assert.Contains(reason, Assert.IsType<JobResult.Failed>(result).Detail, StringComparison.Ordinal);
         Assert.Equal(expectedSeconds, seconds);
@@ -59,7 +59,7 @@ public class SourceCatchUpTests
     [Fact]
     public void Fails_WhenLocalPositionIsUnknown() =>
         Assert.IsType<JobResult.Failed>(
-            Receive(() => Survey(endsWithShutdown: true, Stopped) with { Received = Lsn.Unknown }).Result
+            Receive(() => CreateSurvey(endsWithShutdown: true, Stopped) with { Received = Lsn.Unknown }).Result
         );
 
     [Fact]
@@ -67,12 +67,12 @@ public class SourceCatchUpTests
     {
         var surveys = 0;
 
-        var (result, _) = Receive(() => Survey(endsWithShutdown: true, ++surveys < 3 ? Rejected : Standby));
+        var (result, _) = Receive(() => CreateSurvey(endsWithShutdown: true, ++surveys < 3 ? Rejected : Standby));
 
         Assert.IsType<JobResult.Done>(result);
     }
 
-    private static SourceSurvey Survey(bool endsWithShutdown, params SourceHostState[] hosts) =>
+    private static SourceSurvey CreateSurvey(bool endsWithShutdown, params SourceHostState[] hosts) =>
         new(
             [.. hosts.Select(state => new SourceHost(Source, state, Given.DefaultLsn))],
             Given.DefaultLsn,
@@ -82,14 +82,14 @@ public class SourceCatchUpTests
     private static (JobResult Result, int Seconds) Receive(Func<SourceSurvey> survey)
     {
         using var time = new VirtualClock();
-        var began = time.Now;
-        (JobResult, int)? ended = null;
+        var startedAt = time.Now;
+        (JobResult, int)? outcome = null;
         time.Run(TimeSpan.FromMinutes(1), async () =>
         {
-            var records = new SourceCatchUp(new FakeRunningPrimary(time) { Survey = survey }, time);
-            var result = await records.ReceiveAsync(Source, CancellationToken.None);
-            ended = (result, (int)(time.Now - began).TotalSeconds);
+            var catchUp = new SourceCatchUp(new FakeRunningPrimary(time) { Survey = survey }, time);
+            var result = await catchUp.ReceiveAsync(Source, CancellationToken.None);
+            outcome = (result, (int)(time.Now - startedAt).TotalSeconds);
         });
-        return ended!.Value; // The job always ends within the simulated minute.
+        return outcome!.Value; // The job always ends within the simulated minute.
     }
 }

@@ -39,7 +39,7 @@ public class StandbyClusterJobTests
             loop
         )
         {
-            GetGuardOrder = () => new GuardOrder.Disarm(),
+            GetGuardCommand = () => new LeaseGuardCommand.Disarm(),
         };
         JobResult? ended = null;
         runner.Ended += (_, result, _) => ended = result;

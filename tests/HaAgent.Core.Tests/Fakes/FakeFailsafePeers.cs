@@ -58,14 +58,14 @@ internal sealed class InMemoryPromiseFile : IPromiseFile
 {
     public FailsafePromise? Saved { get; set; }
 
-    public bool IsFull { get; set; }
+    public bool IsDiskFull { get; set; }
 
     public FailsafePromise? Read() => Saved;
 
     public Task<bool> SaveAsync(FailsafePromise promise, CancellationToken cancellationToken)
     {
-        Saved = IsFull ? Saved : promise;
-        return Task.FromResult(!IsFull);
+        Saved = IsDiskFull ? Saved : promise;
+        return Task.FromResult(!IsDiskFull);
     }
 
     public Task DeleteAsync(FailsafePromise promise, CancellationToken cancellationToken)

@@ -80,7 +80,7 @@ internal sealed class FakeRunningPrimary(TimeProvider clock) : IPostgresServer
 
     public Task<StepResult> InitializeAsync(CancellationToken cancellationToken) => throw Unexpected();
 
-    public Task<StepResult> FinishInitializeAsync(CancellationToken cancellationToken) => throw Unexpected();
+    public Task<StepResult> CompleteBootstrapAsync(CancellationToken cancellationToken) => throw Unexpected();
 
     public Task<StepResult> PromoteAsync(Timeline next, Instant deadline, CancellationToken cancellationToken) =>
         throw Unexpected();

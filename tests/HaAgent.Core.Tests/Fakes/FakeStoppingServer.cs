@@ -10,7 +10,7 @@ namespace HaAgent.Core.Tests.Fakes;
 /// <param name="shutsDownAfter">How long a fast shutdown takes; null if it never finishes.</param>
 internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : IPostgresServer
 {
-    private Instant _stopBegan = Instant.Never;
+    private Instant _stopStartedAt = Instant.Never;
     private readonly TaskCompletionSource<bool> _exit = new();
     private bool _hasExited;
 
@@ -20,13 +20,13 @@ internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : IPostgresSe
     /// Whether to simulate a standby whose replay PostgreSQL has paused. Such a standby accepts a promotion request,
     /// but never completes the promotion.
     /// </summary>
-    public bool IsStuckStandby { get; init; }
+    public bool IsPausedStandby { get; init; }
 
     /// <summary>A clock that advances only while a caller waits for the server.</summary>
     public FakeTimeProvider Clock { get; } = new(new DateTimeOffset(Given.Now.Ticks, TimeSpan.Zero));
 
     public PostgresReading Latest =>
-        (IsStuckStandby ? Given.Replica().ReplayPaused() : Given.Primary()).Build().Postgres;
+        (IsPausedStandby ? Given.Replica().ReplayPaused() : Given.Primary()).Build().Postgres;
 
     public event Action? Changed
     {
@@ -39,7 +39,7 @@ internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : IPostgresSe
     public bool Signal(StopMode mode)
     {
         Signals.Add(mode);
-        _stopBegan = Instant.Min(_stopBegan, Now);
+        _stopStartedAt = Instant.Min(_stopStartedAt, Now);
         _hasExited |= mode == StopMode.Immediate;
         return true;
     }
@@ -73,7 +73,7 @@ internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : IPostgresSe
         CancellationToken cancellationToken
     )
     {
-        var downAt = shutsDownAfter is { } duration ? _stopBegan + duration : Instant.Never;
+        var downAt = shutsDownAfter is { } duration ? _stopStartedAt + duration : Instant.Never;
         var until = Instant.Min(downAt, deadline);
         Assert.True(until < Given.Now + TimeSpan.FromDays(1), "the job has waited for more than a day");
         AdvanceTo(until);
@@ -81,10 +81,10 @@ internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : IPostgresSe
     }
 
     /// <summary>The successive descriptions of what the shutdown is waiting for. The last one repeats.</summary>
-    public Queue<string> WaitsFor { get; } = new(["the shutdown checkpoint"]);
+    public Queue<string> WaitDescriptions { get; } = new(["the shutdown checkpoint"]);
 
     public Task<string> DescribeShutdownWaitAsync(Instant deadline, CancellationToken cancellationToken) =>
-        Task.FromResult(WaitsFor.Count > 1 ? WaitsFor.Dequeue() : WaitsFor.Peek());
+        Task.FromResult(WaitDescriptions.Count > 1 ? WaitDescriptions.Dequeue() : WaitDescriptions.Peek());
 
     /// <summary>Whether the hung WAL senders were terminated.</summary>
     public bool HasTerminatedWalSenders { get; private set; }
@@ -120,7 +120,7 @@ internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : IPostgresSe
 
     public Task<StepResult> InitializeAsync(CancellationToken cancellationToken) => throw Unexpected();
 
-    public Task<StepResult> FinishInitializeAsync(CancellationToken cancellationToken) => throw Unexpected();
+    public Task<StepResult> CompleteBootstrapAsync(CancellationToken cancellationToken) => throw Unexpected();
 
     public Task<StartResult> StartAsync(
         StartPlan plan,
@@ -133,7 +133,7 @@ internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : IPostgresSe
         throw Unexpected();
 
     public Task<StepResult> PromoteAsync(Timeline next, Instant deadline, CancellationToken cancellationToken) =>
-        IsStuckStandby ? Task.FromResult(StepResult.Ok(TimeSpan.Zero)) : throw Unexpected();
+        IsPausedStandby ? Task.FromResult(StepResult.Ok(TimeSpan.Zero)) : throw Unexpected();
 
     public Task<StepResult> CreateReplicaAsync(ReplicaCreationPlan plan, CancellationToken cancellationToken) =>
         throw Unexpected();

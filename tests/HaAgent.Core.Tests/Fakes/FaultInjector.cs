@@ -17,7 +17,7 @@ internal sealed class FaultInjector
 
     public void Restore(string method) => _replacements.Remove(method);
 
-    public int CallsOf(string method) => _calls.Count(call => call == method);
+    public int CountCalls(string method) => _calls.Count(call => call == method);
 
     public T Wrap<T>(T target)
         where T : class

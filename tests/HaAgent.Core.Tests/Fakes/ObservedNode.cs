@@ -16,7 +16,7 @@ internal sealed class ObservedNode
     /// <summary>
     /// An LSN at which a WAL record can end, unlike <see cref="Given.DefaultLsn"/>, which is at a page boundary.
     /// </summary>
-    public const ulong Start = 0x5000100;
+    public const ulong StartLsn = 0x5000100;
 
     public ObservedNode(Given given)
     {
@@ -82,6 +82,6 @@ internal sealed class ObservedNode
     /// </summary>
     public ObservedNode RestartAgent(Func<Given, Given> meanwhile) =>
         Observe(given =>
-            meanwhile(given).WithState(state => new NodeState().After(new RecordLoaded(state.Data.Record)))
+            meanwhile(given).WithState(state => new NodeState().Apply(new RecordLoaded(state.Data.Record)))
         );
 }

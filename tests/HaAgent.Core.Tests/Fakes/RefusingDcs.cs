@@ -148,7 +148,7 @@ internal sealed class InheritedDeadlineGuard(Instant? deadline) : ILeaseGuard
 
     public bool TryArm(Instant deadline, Instant leaseEnd, long leaseId) => true;
 
-    public bool TryDisarm(bool onlyIfNothingRuns) => true;
+    public bool TryDisarm(bool requireNoServerProcesses) => true;
 
     public void Reset() { }
 }

@@ -7,7 +7,7 @@ namespace HaAgent.Core.Tests.Fakes;
 /// <remarks>The code under test and the timers all run on <see cref="EventLoop"/>, on one thread.</remarks>
 internal sealed class VirtualClock : TimeProvider, IDisposable
 {
-    private readonly PriorityQueue<VirtualAlarm, (long Due, long Order)> _timers = new();
+    private readonly PriorityQueue<VirtualTimer, (long Due, long Order)> _timers = new();
     private long _ticks = Given.Now.Ticks;
     private long _order;
 
@@ -23,9 +23,9 @@ internal sealed class VirtualClock : TimeProvider, IDisposable
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
-        var alarm = new VirtualAlarm(this, () => callback(state));
-        alarm.Change(dueTime, period);
-        return alarm;
+        var timer = new VirtualTimer(this, () => callback(state));
+        timer.Change(dueTime, period);
+        return timer;
     }
 
     /// <summary>
@@ -52,9 +52,9 @@ internal sealed class VirtualClock : TimeProvider, IDisposable
             EventLoop.RunPending();
             while (!condition() && _timers.TryPeek(out _, out var next) && next.Due <= end.Ticks)
             {
-                var alarm = _timers.Dequeue();
+                var timer = _timers.Dequeue();
                 _ticks = Math.Max(_ticks, next.Due);
-                alarm.Fire(next.Due);
+                timer.Fire(next.Due);
                 EventLoop.RunPending();
             }
 
@@ -66,7 +66,7 @@ internal sealed class VirtualClock : TimeProvider, IDisposable
         }
     }
 
-    private sealed class VirtualAlarm(VirtualClock time, Action callback) : ITimer
+    private sealed class VirtualTimer(VirtualClock time, Action callback) : ITimer
     {
         private long _due = long.MaxValue;
         private TimeSpan _period;

@@ -10,7 +10,7 @@ internal enum NetworkState
     Healthy,
 
     /// <summary>Requests take effect, but their responses are lost.</summary>
-    RepliesAreLost,
+    ResponsesAreLost,
 
     /// <summary>Requests do not reach the DCS.</summary>
     CutOff,
@@ -29,7 +29,7 @@ internal sealed class VirtualDcs(NodeName self, VirtualClock time) : IDcs
     private long _revision = 1;
     private TimeSpan _ttl;
     private (long Id, TimeSpan Ttl)? _ownLease;
-    private (NodeName Holder, long Lease)? _key;
+    private (NodeName Holder, long Lease)? _leaderKey;
 
     public event Action<DcsChange>? Changed;
 
@@ -41,7 +41,7 @@ internal sealed class VirtualDcs(NodeName self, VirtualClock time) : IDcs
     public string SystemIdentifier { get; set; } = Given.SystemId;
 
     /// <summary>When the lease of the leader key expires.</summary>
-    public Instant LockExpiresAt => _key is { } key ? _leaseExpiries[key.Lease] : Instant.Zero;
+    public Instant LockExpiresAt => _leaderKey is { } key ? _leaseExpiries[key.Lease] : Instant.Zero;
 
     /// <summary>The TTL of the leader key's lease.</summary>
     public TimeSpan LockTtl { get; private set; }
@@ -69,13 +69,13 @@ internal sealed class VirtualDcs(NodeName self, VirtualClock time) : IDcs
     }
 
     /// <summary>Adds the member key of another node. The key does not expire.</summary>
-    public void Join(Member member)
+    public void AddMember(Member member)
     {
         _members[member.Name.Value] = (member with { KeyVersion = new(++_revision) }, 0);
         Changed?.Invoke(DcsChange.Members);
     }
 
-    public void Leave(NodeName name)
+    public void RemoveMember(NodeName name)
     {
         _members.Remove(name.Value);
         Changed?.Invoke(DcsChange.Members);
@@ -85,7 +85,7 @@ internal sealed class VirtualDcs(NodeName self, VirtualClock time) : IDcs
     public void SetLeader(NodeName other)
     {
         _leaseExpiries[++_revision] = Instant.Never;
-        _key = (other, _revision);
+        _leaderKey = (other, _revision);
         Changed?.Invoke(DcsChange.Leader);
     }
 
@@ -117,7 +117,7 @@ internal sealed class VirtualDcs(NodeName self, VirtualClock time) : IDcs
         );
 
     public Task<WriteOutcome> ReleaseAsync(Instant deadline, CancellationToken cancellationToken) =>
-        WriteAsync(() => _key = null, deadline);
+        WriteAsync(() => _leaderKey = null, deadline);
 
     public Task<WriteOutcome> WriteMemberAsync(string json, Instant deadline, CancellationToken cancellationToken) =>
         WriteAsync(
@@ -194,7 +194,7 @@ internal sealed class VirtualDcs(NodeName self, VirtualClock time) : IDcs
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
     private NodeName GetLockHolder() =>
-        _key is { } key && _leaseExpiries[key.Lease] > time.Now ? key.Holder : NodeName.None;
+        _leaderKey is { } key && _leaseExpiries[key.Lease] > time.Now ? key.Holder : NodeName.None;
 
     /// <summary>Renews the node's lease, or grants a new one if it has expired or <c>ttl</c> has changed.</summary>
     private (long Id, TimeSpan Ttl) Lease()
@@ -212,7 +212,7 @@ internal sealed class VirtualDcs(NodeName self, VirtualClock time) : IDcs
     private LeaseResult AttachLeaderKey()
     {
         var lease = Lease();
-        _key = (self, lease.Id);
+        _leaderKey = (self, lease.Id);
         LockTtl = lease.Ttl;
         return new(LeaseOutcome.Held, time.Now, lease.Ttl, "") { LeaseId = lease.Id };
     }
@@ -267,7 +267,7 @@ internal sealed class VirtualDcs(NodeName self, VirtualClock time) : IDcs
             History = [],
             Failsafe = Failsafe,
             Leader = GetLockHolder() is { IsNone: false } holder
-                ? new(holder, new(_key!.Value.Lease), _key.Value.Lease, _key.Value.Lease)
+                ? new(holder, new(_leaderKey!.Value.Lease), _leaderKey.Value.Lease, _leaderKey.Value.Lease)
                 : null,
             Members =
             [

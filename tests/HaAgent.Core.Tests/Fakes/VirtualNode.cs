@@ -70,12 +70,12 @@ internal sealed class VirtualNode : IDisposable
     public StatusCache StatusCache { get; } = new();
 
     /// <summary>The task of the loop, once <see cref="Start"/> has been called.</summary>
-    public Task Running { get; private set; } = Task.CompletedTask;
+    public Task LoopTask { get; private set; } = Task.CompletedTask;
 
     public Timing EffectiveTiming => StatusCache.Latest!.Settings.Timing;
 
     /// <summary>Starts the loop and asserts that it acquires the free leader lock.</summary>
-    public VirtualNode Started()
+    public VirtualNode StartAsLeader()
     {
         Start();
         Assert.True(Dcs.LockExpiresAt > Time.Now, "the node did not acquire the leader lock");
@@ -84,8 +84,8 @@ internal sealed class VirtualNode : IDisposable
 
     public void Start()
     {
-        Time.Run(TimeSpan.FromSeconds(1), () => Running = _loop.RunAsync());
-        Assert.False(Running.IsCompleted, Running.Exception?.ToString());
+        Time.Run(TimeSpan.FromSeconds(1), () => LoopTask = _loop.RunAsync());
+        Assert.False(LoopTask.IsCompleted, LoopTask.Exception?.ToString());
     }
 
     /// <summary>Runs the loop until it exits.</summary>
@@ -151,7 +151,7 @@ internal sealed class DeadlineRecordingGuard(Instant? inheritedDeadline) : ILeas
         return true;
     }
 
-    public bool TryDisarm(bool onlyIfNothingRuns)
+    public bool TryDisarm(bool requireNoServerProcesses)
     {
         FiresAt = Instant.Never;
         return true;

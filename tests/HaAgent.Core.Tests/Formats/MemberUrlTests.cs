@@ -13,7 +13,7 @@ public class MemberUrlTests
     )]
     [InlineData("http://2001:db8:0:0:0:0:0:7", "http://[2001:db8:0:0:0:0:0:7]")]
     public void AddsBracketsAroundIpv6Address(string written, string expected) =>
-        Assert.Equal(expected, MemberUrl.WithBrackets(written));
+        Assert.Equal(expected, MemberUrl.BracketIpv6Host(written));
 
     [Theory]
     [InlineData("http://[::1]:8008/patroni")]
@@ -22,5 +22,5 @@ public class MemberUrlTests
     [InlineData("nonsense")]
     [InlineData("")]
     [InlineData(null)]
-    public void LeavesOtherUrlsUnchanged(string? written) => Assert.Equal(written, MemberUrl.WithBrackets(written));
+    public void LeavesOtherUrlsUnchanged(string? written) => Assert.Equal(written, MemberUrl.BracketIpv6Host(written));
 }

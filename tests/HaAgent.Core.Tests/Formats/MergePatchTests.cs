@@ -47,7 +47,7 @@ public class MergePatchTests
 public class EffectivePostgresqlTests
 {
     [Fact]
-    public void OverlaysLocalValuesOnDynamicOnes()
+    public void PrefersLocalValuesOverDynamicOnes_WhereAllowed()
     {
         var dynamic = JsonNode
             .Parse(

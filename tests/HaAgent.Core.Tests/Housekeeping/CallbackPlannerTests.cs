@@ -12,7 +12,7 @@ namespace HaAgent.Core.Tests.Housekeeping;
 public class CallbackPlannerTests
 {
     private const int Pid = 4711; // the postmaster in the test views
-    private const int Earlier = 4000;
+    private const int EarlierPid = 4000;
     private static readonly CallbackState Primary = new(PostgresRole.Primary, Pid);
     private static readonly CallbackState Replica = new(PostgresRole.Replica, Pid);
 
@@ -26,7 +26,8 @@ public class CallbackPlannerTests
 
     [Fact]
     public void RunsOnStart_ForNewPostmasterInSameRole() =>
-        Assert.Equal("on_start primary", GetCallback(Given.Primary(), Primary with { Pid = Earlier })); // after a crash
+        // after a crash
+        Assert.Equal("on_start primary", GetCallback(Given.Primary(), Primary with { Pid = EarlierPid }));
 
     [Fact]
     public void RunsOnlyOnRoleChange_WhenRoleDiffers()
@@ -44,7 +45,7 @@ public class CallbackPlannerTests
                     .Replica()
                     .WithLeader("b")
                     .WithLease(TimeSpan.Zero)
-                    .WithState(s => s.With(new() { PromoteIssued = true })),
+                    .WithState(s => s.With(new() { IsPromotionIssued = true })),
                 Replica
             )
         );
@@ -68,7 +69,7 @@ public class CallbackPlannerTests
     {
         Assert.Equal(
             "on_stop primary",
-            GetCallback(Given.Stopped().WithState(s => s.With(new() { StoppedByAgent = true })), Primary)
+            GetCallback(Given.Stopped().WithState(s => s.With(new() { IsStopExpected = true })), Primary)
         );
         Assert.Equal(
             "on_stop primary",
@@ -76,7 +77,7 @@ public class CallbackPlannerTests
         );
         Assert.Null(
             GetCallback(
-                Given.Stopped().WithState(s => s.With(new() { StoppedByAgent = true })),
+                Given.Stopped().WithState(s => s.With(new() { IsStopExpected = true })),
                 Primary with
                 {
                     Pid = 0,
@@ -104,7 +105,7 @@ public class CallbackPlannerTests
     /// Scenario: the previous agent hung, its lease guard stopped the primary, and this agent replaced it.
     /// </summary>
     [Fact]
-    public void ReportsEndOfPrimary_ThatPreviousAgentHadReported()
+    public void ReportsDemotion_WhenGuardStoppedPrimaryOfPreviousAgent()
     {
         static Given AfterGuardFired(Given given) => given.WithGuard(g => g with { FiredBeforeStartup = true });
         Assert.Equal("on_role_change demoted", GetCallback(AfterGuardFired(Given.Stopped()), null));
@@ -118,12 +119,12 @@ public class CallbackPlannerTests
     public void RunsOnRestartInsteadOfOnStopAndOnStart()
     {
         static NodeState WithRestart(NodeState state) =>
-            state.With(new() { Operation = new Restart(1, true, null).WithStopped(true).WithPid(Earlier) });
-        var before = Primary with { Pid = Earlier };
+            state.With(new() { Operation = new Restart(1, true, null).WithStopped(true).WithPid(EarlierPid) });
+        var before = Primary with { Pid = EarlierPid };
         var stopped = Given
             .Stopped()
             .WithLease(TimeSpan.Zero)
-            .WithState(s => WithRestart(s).With(new() { StoppedByAgent = true, Callbacks = before }));
+            .WithState(s => WithRestart(s).With(new() { IsStopExpected = true, Callbacks = before }));
         var (reported, callback) = CallbackPlanner.Plan(stopped);
         Assert.Null(callback);
         Assert.Equal("on_restart primary", GetCallback(Given.Primary(), reported));
@@ -132,7 +133,7 @@ public class CallbackPlannerTests
         // A failed restart is reported as a stop, and the next start as on_start.
         Assert.Equal(
             "on_stop primary",
-            GetCallback(Given.Stopped().WithState(s => s.With(new() { StoppedByAgent = true })), reported)
+            GetCallback(Given.Stopped().WithState(s => s.With(new() { IsStopExpected = true })), reported)
         );
         Assert.Equal("on_start primary", GetCallback(Given.Primary(), Primary with { Pid = 0 }));
     }
@@ -154,12 +155,13 @@ public class CallbackPlannerTests
         var now = new AppliedConfiguration(Pid, AsPrimary: true, null, 2);
         Assert.Equal(
             "on_reload primary",
-            CallbackPlanner.PlanReload(now with { SettingsSerial = 1 }, now, Primary)?.ToString()
+            CallbackPlanner.PlanReload(now with { SettingsVersion = 1 }, now, Primary)?.ToString()
         );
         Assert.Null(CallbackPlanner.PlanReload(now with { AsPrimary = false }, now, Primary));
-        Assert.Null(CallbackPlanner.PlanReload(now with { Pid = Earlier }, now, Primary));
+        Assert.Null(CallbackPlanner.PlanReload(now with { Pid = EarlierPid }, now, Primary));
         Assert.Null(CallbackPlanner.PlanReload(null, now, Primary));
-        Assert.Null(CallbackPlanner.PlanReload(now, now, Primary with { Pid = Earlier })); // on_start has not run yet
+        // on_start has not run yet
+        Assert.Null(CallbackPlanner.PlanReload(now, now, Primary with { Pid = EarlierPid }));
     }
 
     [Fact]
@@ -167,7 +169,7 @@ public class CallbackPlannerTests
     {
         using var node = new VirtualNode(
             """{"ttl":30,"postgresql":{"callbacks":{"on_start":"/opt/address 'eth0 1'"}}}"""
-        ).Started();
+        ).StartAsLeader();
         Assert.Equal(["on_start primary"], node.Scripts.Callbacks);
         Assert.Equal(["/opt/address|eth0 1|on_start|primary|demo"], node.Scripts.Commands);
     }
@@ -187,7 +189,7 @@ public class CallbackPlannerTests
                         random.Next(3) switch
                         {
                             0 => 0,
-                            1 => Earlier,
+                            1 => EarlierPid,
                             _ => Pid,
                         }
                     );

@@ -15,20 +15,20 @@ namespace HaAgent.Core.Tests.Housekeeping;
 /// </summary>
 public class MemberSlotTests
 {
-    private static readonly Lsn Old = new(0x3000000);
+    private static readonly Lsn OldLsn = new(0x3000000);
 
     [Fact]
     public void CreatesSlotForEveryOtherMember() =>
         Assert.Equal(
             [new SlotChange.CreatePhysical("a"), new SlotChange.CreatePhysical("c")],
-            Changes(Given.Replica())
+            GetChanges(Given.Replica())
         );
 
     [Fact]
     public void AdvancesSlotsOnReplica_ToPositionsInStatus() =>
         Assert.Equal(
             [new SlotChange.Advance("a", Given.DefaultLsn), new SlotChange.Advance("c", new(0x4000000))],
-            Changes(WithStatusSlots(Given.Replica(), ("a", 0x5000000), ("c", 0x4000000)), Slot("a"), Slot("c"))
+            GetChanges(WithStatusSlots(Given.Replica(), ("a", 0x5000000), ("c", 0x4000000)), Slot("a"), Slot("c"))
         );
 
     /// <summary>
@@ -39,7 +39,7 @@ public class MemberSlotTests
     public void AdvancesSlotsOnlyUpToReplayLsn() =>
         Assert.Equal(
             [new SlotChange.Advance("a", Given.DefaultLsn)],
-            Changes(WithStatusSlots(Given.Replica(), ("a", 0x9000000), ("c", 0x3000000)), Slot("a"), Slot("c"))
+            GetChanges(WithStatusSlots(Given.Replica(), ("a", 0x9000000), ("c", 0x3000000)), Slot("a"), Slot("c"))
         );
 
     /// <summary>Older Patroni leaders write no slot positions to <c>/status</c>.</summary>
@@ -47,21 +47,25 @@ public class MemberSlotTests
     public void UsesMemberRecords_WhenStatusHasNoSlots() =>
         Assert.Equal(
             [new SlotChange.Advance("c", Given.DefaultLsn)],
-            Changes(Given.Replica(), Slot("a", Given.DefaultLsn), Slot("c"))
+            GetChanges(Given.Replica(), Slot("a", Given.DefaultLsn), Slot("c"))
         );
 
     [Fact]
     public void AdvancesSlotOnPrimary_ForCascadingReplica() =>
         Assert.Equal(
             [new SlotChange.Advance("c", Given.DefaultLsn)],
-            Changes(Cascading(WithStatusSlots(Given.Primary(), ("c", Old.Value))), Slot("b"), Slot("c"))
+            GetChanges(
+                WithCascadingReplica(WithStatusSlots(Given.Primary(), ("c", OldLsn.Value))),
+                Slot("b"),
+                Slot("c")
+            )
         );
 
     [Fact]
     public void DoesNotAdvanceSlots_OfMembersStreamingFromThisServer()
     {
         Assert.Empty(
-            Changes(
+            GetChanges(
                 WithStatusSlots(Given.Primary(), ("b", 0x5000000), ("c", 0x5000000)),
                 Slot("b"),
                 Slot("c") with
@@ -71,8 +75,8 @@ public class MemberSlotTests
             )
         );
         Assert.Empty(
-            Changes(
-                Cascading(WithStatusSlots(Given.Replica(), ("a", Old.Value), ("c", 0x5000000))),
+            GetChanges(
+                WithCascadingReplica(WithStatusSlots(Given.Replica(), ("a", OldLsn.Value), ("c", 0x5000000))),
                 Slot("a"),
                 Slot("c") with
                 {
@@ -91,33 +95,36 @@ public class MemberSlotTests
         SlotChange[] recreate = [new SlotChange.Drop("c"), new SlotChange.CreatePhysical("c")];
         Assert.Equal(
             recreate,
-            Changes(Given.Replica(), Slot("a", Given.DefaultLsn), Slot("c") with { HasXmin = true })
+            GetChanges(Given.Replica(), Slot("a", Given.DefaultLsn), Slot("c") with { HasXmin = true })
         );
         Assert.Equal(
             recreate,
-            Changes(Given.Replica().Paused(), Slot("a", Given.DefaultLsn), Slot("c") with { HasXmin = true })
+            GetChanges(Given.Replica().Paused(), Slot("a", Given.DefaultLsn), Slot("c") with { HasXmin = true })
         );
-        Assert.Equal(recreate, Changes(Cascading(Given.Primary()), Slot("b"), Slot("c") with { HasXmin = true }));
+        Assert.Equal(
+            recreate,
+            GetChanges(WithCascadingReplica(Given.Primary()), Slot("b"), Slot("c") with { HasXmin = true })
+        );
 
         // Without a leader, the replication topology is unknown.
         Assert.Empty(
-            Changes(Given.Replica().WithoutLeader(), Slot("a", Given.DefaultLsn), Slot("c") with { HasXmin = true })
+            GetChanges(Given.Replica().WithoutLeader(), Slot("a", Given.DefaultLsn), Slot("c") with { HasXmin = true })
         );
         Assert.Empty(
-            Changes(Given.Replica(), Slot("a", Given.DefaultLsn), Slot("c") with { HasXmin = true, Active = true })
+            GetChanges(Given.Replica(), Slot("a", Given.DefaultLsn), Slot("c") with { HasXmin = true, Active = true })
         );
     }
 
     [Fact]
-    public void KeepsSlotOfAbsentMember_WhileLeaderRetainsIt()
+    public void KeepsSlotOfAbsentMember_WhileLeaderRetainsTheSlot()
     {
         var view = Given
             .Replica()
             .WithCluster(c => c with { Status = c.Status with { RetainSlots = ["a", "b", "gone"] } });
         SlotReading[] present = [Slot("a", Given.DefaultLsn), Slot("c", Given.DefaultLsn)];
-        Assert.Empty(Changes(view, [.. present, Slot("gone")]));
-        Assert.Equal([new SlotChange.CreatePhysical("gone")], Changes(view, present)); // in case of a promotion
-        Assert.Equal([new SlotChange.Drop("gone")], Changes(Given.Replica(), [.. present, Slot("gone")]));
+        Assert.Empty(GetChanges(view, [.. present, Slot("gone")]));
+        Assert.Equal([new SlotChange.CreatePhysical("gone")], GetChanges(view, present)); // in case of a promotion
+        Assert.Equal([new SlotChange.Drop("gone")], GetChanges(Given.Replica(), [.. present, Slot("gone")]));
     }
 
     /// <summary>
@@ -161,7 +168,7 @@ public class MemberSlotTests
         var view = Given.Replica().WithSettings(s => s with { IgnoredSlots = [.. ignored] });
         Assert.Equal(
             [new SlotChange.Drop("forgotten")],
-            Changes(
+            GetChanges(
                 view,
                 Slot("a", Given.DefaultLsn),
                 Slot("c", Given.DefaultLsn),
@@ -181,8 +188,8 @@ public class MemberSlotTests
     public void DoesNotDropSlots_WhenPausedOrWithoutLeader()
     {
         SlotReading[] present = [Slot("a", Given.DefaultLsn), Slot("c", Given.DefaultLsn), Slot("forgotten")];
-        Assert.Empty(Changes(Given.Replica().Paused(), present));
-        Assert.Empty(Changes(Given.Replica().WithoutLeader(), present));
+        Assert.Empty(GetChanges(Given.Replica().Paused(), present));
+        Assert.Empty(GetChanges(Given.Replica().WithoutLeader(), present));
     }
 
     /// <summary>
@@ -204,7 +211,7 @@ public class MemberSlotTests
         Assert.Equal(
             [new SlotChange.Advance("a", Given.DefaultLsn), new SlotChange.Advance("c", new(0x4000000))],
             Assert
-                .IsType<HousekeepingTask.ChangeSlots>(SlotsTask.GetIfDue(replica.WithState(s => s.After(positions))))
+                .IsType<HousekeepingTask.ChangeSlots>(SlotsTask.GetIfDue(replica.WithState(s => s.Apply(positions))))
                 .Changes
         );
         Assert.Null(
@@ -219,7 +226,7 @@ public class MemberSlotTests
             .Replica()
             .WithoutLeader()
             .WithSlots(present)
-            .WithState(s => s.After(new PromiseGiven(promise)).After(positions));
+            .WithState(s => s.Apply(new PromiseGiven(promise)).Apply(positions));
         Assert.Equal(2, Assert.IsType<HousekeepingTask.ChangeSlots>(SlotsTask.GetIfDue(witness)).Changes.Length);
     }
 
@@ -234,7 +241,7 @@ public class MemberSlotTests
         Assert.Equal(
             StatusRecordWriter.Write(
                 Given.DefaultLsn,
-                [new("b", Old), new("c", Old), new("a", Given.DefaultLsn)],
+                [new("b", OldLsn), new("c", OldLsn), new("a", Given.DefaultLsn)],
                 ["a", "b", "c"],
                 new(1)
             ),
@@ -256,7 +263,7 @@ public class MemberSlotTests
         );
 
     /// <summary>Makes the member <c>c</c> stream from <c>b</c>.</summary>
-    private static Given Cascading(Given given) =>
+    private static Given WithCascadingReplica(Given given) =>
         given.WithCluster(c =>
             c with
             {
@@ -269,12 +276,12 @@ public class MemberSlotTests
             }
         );
 
-    private static SlotReading Slot(string name) => Slot(name, Old);
+    private static SlotReading Slot(string name) => Slot(name, OldLsn);
 
     private static SlotReading Slot(string name, Lsn restart) =>
         new(name, IsPhysical: true, Active: false, restart, default, HasXmin: false, null, null, IsLost: false);
 
-    private static IEnumerable<SlotChange> Changes(Given given, params SlotReading[] present)
+    private static IEnumerable<SlotChange> GetChanges(Given given, params SlotReading[] present)
     {
         NodeView view = given.Copy().WithSlots(present);
         return SlotsTask.GetChanges(view, (SqlReading.Answered)view.Postgres.Sql, view.Cluster!);

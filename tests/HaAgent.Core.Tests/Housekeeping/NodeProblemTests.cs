@@ -12,7 +12,7 @@ namespace HaAgent.Core.Tests.Housekeeping;
 /// </summary>
 public class NodeProblemTests
 {
-    private static readonly JobSpec.BaseBackup Copy = new(new(new("a"), "postgres://a"), IsSourceLeader: true);
+    private static readonly JobSpec.BaseBackup BaseBackup = new(new(new("a"), "postgres://a"), IsSourceLeader: true);
 
     /// <summary>The member record is public, and a command's output may contain a password.</summary>
     [Fact]
@@ -20,7 +20,7 @@ public class NodeProblemTests
     {
         Assert.Contains(
             "\"problem\":\"replica creation failed after 2 attempts; see the member's log\"",
-            MemberRecordTask.BuildJson(Failing(2), new(new("b"), "demo", "postgres://b", "http://b", null)),
+            MemberRecordTask.BuildJson(AfterFailures(2), new(new("b"), "demo", "postgres://b", "http://b", null)),
             StringComparison.Ordinal
         );
         var stopped = Given
@@ -67,13 +67,13 @@ public class NodeProblemTests
         Assert.Equal(PostgresState.Diverged, PublishedState.GetState(failed));
 
         var proven = new DivergenceState()
-            .AfterCheck(new(new("a"), new(2), new(2)), hasDiverged: true)
-            .AfterRepairFailed();
-        Assert.Equal(RewindState.Failed, proven.WithStreaming(shared: null).State);
+            .WithCheckResult(new(new("a"), new(2), new(2)), hasDiverged: true)
+            .WithRepairFailed();
+        Assert.Equal(RewindState.Failed, proven.WithStreaming(reachedTimeline: null).State);
         Assert.Equal(RewindState.CheckDue, proven.WithStreaming((new("c"), new(3))).State);
         Assert.Equal(
             RewindState.CheckDue,
-            new DivergenceState().WithCheckDue().AfterRepairFailed().WithStreaming(shared: null).State
+            new DivergenceState().WithCheckDue().WithRepairFailed().WithStreaming(reachedTimeline: null).State
         );
     }
 
@@ -81,13 +81,13 @@ public class NodeProblemTests
     public void KeepsUnreplicatedWalFlag_UntilLeaderTimelineIsReached()
     {
         var former = new DivergenceState().WithPrimaryTimeline(new(1));
-        Assert.True(former.WithStreaming(shared: null).MayHaveUnreplicatedWal);
+        Assert.True(former.WithStreaming(reachedTimeline: null).MayHaveUnreplicatedWal);
         Assert.False(former.WithStreaming((new("a"), new(2))).MayHaveUnreplicatedWal);
-        Assert.False(former.AfterCheck(new(new("a"), new(2), new(2)), hasDiverged: false).MayHaveUnreplicatedWal);
+        Assert.False(former.WithCheckResult(new(new("a"), new(2), new(2)), hasDiverged: false).MayHaveUnreplicatedWal);
     }
 
     [Fact]
-    public void RefusesReadersOnFormerPrimary_OnlyWhileAnotherNodeLeads()
+    public void FormerPrimaryIsUnsafeForReads_OnlyWhileAnotherNodeLeads()
     {
         var former = Given
             .Replica()
@@ -108,7 +108,9 @@ public class NodeProblemTests
     [Fact]
     public void DoublesReplicaCreationBackoff_UpToTenMinutes()
     {
-        var waits = Enumerable.Range(1, 9).Select(count => ReplicaPlanner.GetRetryTime(Failing(count)) - Given.Now);
+        var waits = Enumerable
+            .Range(1, 9)
+            .Select(count => ReplicaPlanner.GetRetryTime(AfterFailures(count)) - Given.Now);
         Assert.Equal([10, 20, 40, 80, 160, 320, 600, 600, 600], waits.Select(wait => wait!.Value.TotalSeconds));
     }
 
@@ -118,7 +120,7 @@ public class NodeProblemTests
     public void RetriesSoon_WhenLastAttemptWasShort(int tookSeconds, int waitSeconds) =>
         Assert.Equal(
             Given.Now + TimeSpan.FromSeconds(waitSeconds),
-            ReplicaPlanner.GetRetryTime(Failing(7, tookSeconds))
+            ReplicaPlanner.GetRetryTime(AfterFailures(7, tookSeconds))
         );
 
     /// <summary>Scenario: a disk was full for a while, and then the source crashed during a base backup.</summary>
@@ -126,7 +128,7 @@ public class NodeProblemTests
     public void DoesNotGrowBackoff_ForAttemptsThatFailedImmediately() =>
         Assert.Equal(
             Given.Now + TimeSpan.FromSeconds(20),
-            ReplicaPlanner.GetRetryTime(FailingAfter([0, 0, 0, 0, 0, 0, 0, 19]))
+            ReplicaPlanner.GetRetryTime(AfterFailuresLasting([0, 0, 0, 0, 0, 0, 0, 19]))
         );
 
     /// <summary>Scenario: each base backup crashes the source, so the next attempt fails immediately.</summary>
@@ -134,63 +136,63 @@ public class NodeProblemTests
     public void KeepsBackoff_AfterAttemptThatFailedImmediately() =>
         Assert.Equal(
             Given.Now + TimeSpan.FromSeconds(80),
-            ReplicaPlanner.GetRetryTime(FailingAfter([3600, 0, 3600, 0, 3600, 0, 3600]))
+            ReplicaPlanner.GetRetryTime(AfterFailuresLasting([3600, 0, 3600, 0, 3600, 0, 3600]))
         );
 
     [Fact]
     public void WaitsAtLeastCurrentLoopWait() =>
         Assert.Equal(
             TimeSpan.FromSeconds(60),
-            Failing(2).State.Server.CreationBackoff.GetDelay(new("a"), TimeSpan.FromSeconds(60))
+            AfterFailures(2).State.Server.CreationBackoff.GetDelay(new("a"), TimeSpan.FromSeconds(60))
         );
 
     [Fact]
     public void RetriesSoon_WhenLeaderChanges() =>
         Assert.Equal(
             Given.Now + TimeSpan.FromSeconds(10),
-            ReplicaPlanner.GetRetryTime(Given.From(Failing(7)).WithLeader("c"))
+            ReplicaPlanner.GetRetryTime(Given.From(AfterFailures(7)).WithLeader("c"))
         );
 
     [Fact]
     public void ResetsBackoff_AfterReinitializeOrSuccess()
     {
-        var state = Failing(3).State;
+        var state = AfterFailures(3).State;
         Assert.Equal(
             0,
-            state.After(new OperationStarted(new Reinitialization(FromLeader: false))).Server.CreationBackoff.Count
+            state.Apply(new OperationStarted(new Reinitialization(FromLeader: false))).Server.CreationBackoff.Count
         );
         Assert.Equal(
             0,
-            state.After(Ended(new JobResult.Started(StartOutcome.Running, ""))).Server.CreationBackoff.Count
+            state.Apply(BaseBackupEnded(new JobResult.Started(StartOutcome.Running, ""))).Server.CreationBackoff.Count
         );
-        Assert.Equal(3, state.After(Ended(new JobResult.Canceled())).Server.CreationBackoff.Count);
+        Assert.Equal(3, state.Apply(BaseBackupEnded(new JobResult.Canceled())).Server.CreationBackoff.Count);
         var again = Given.EmptyDirectory().WithState(_ => StateAfter.Readings(Given.EmptyDirectory())).Build().State;
         Assert.Equal(
             new ReplicaCreationBackoff(2, new("a"), TimeSpan.FromSeconds(20), TimeSpan.FromSeconds(20)),
             again
-                .After(Ended(new JobResult.Failed("why")))
-                .After(Ended(new JobResult.Failed("why")))
+                .Apply(BaseBackupEnded(new JobResult.Failed("why")))
+                .Apply(BaseBackupEnded(new JobResult.Failed("why")))
                 .Server.CreationBackoff
         );
     }
 
-    private static NodeView Failing(int count, int afterSeconds = 3600) =>
-        FailingAfter(Enumerable.Repeat(afterSeconds, count));
+    private static NodeView AfterFailures(int count, int durationSeconds = 3600) =>
+        AfterFailuresLasting(Enumerable.Repeat(durationSeconds, count));
 
     /// <summary>
     /// Returns the view after failed attempts to create the replica. Each number is the duration of one attempt.
     /// </summary>
-    private static NodeView FailingAfter(IEnumerable<int> seconds)
+    private static NodeView AfterFailuresLasting(IEnumerable<int> seconds)
     {
         var loopWait = Given.EmptyDirectory().Build().Settings.LoopWait;
-        var copies = seconds.Aggregate(default(ReplicaCreationBackoff), (before, took) =>
-            before.AfterFailure(new("a"), TimeSpan.FromSeconds(took), loopWait)
+        var backoff = seconds.Aggregate(default(ReplicaCreationBackoff), (before, took) =>
+            before.WithFailure(new("a"), TimeSpan.FromSeconds(took), loopWait)
         );
         return Given
             .EmptyDirectory()
-            .WithState(s => s.With(new() { RepairFailedAt = Given.Now, CreationBackoff = copies }));
+            .WithState(s => s.With(new() { RepairFailedAt = Given.Now, CreationBackoff = backoff }));
     }
 
-    private static JobEnded Ended(JobResult result) =>
-        new(Copy, result, Given.EmptyDirectory().Build().Settings, Given.Now, TimeSpan.FromSeconds(3));
+    private static JobEnded BaseBackupEnded(JobResult result) =>
+        new(BaseBackup, result, Given.EmptyDirectory().Build().Settings, Given.Now, TimeSpan.FromSeconds(3));
 }

@@ -10,15 +10,15 @@ namespace HaAgent.Core.Tests.Housekeeping;
 /// <summary>Tests the slots of the <c>slots</c> setting, which must exist whichever member is the leader.</summary>
 public class PermanentSlotTests
 {
-    private static readonly Lsn Old = new(0x3000000);
+    private static readonly Lsn OldLsn = new(0x3000000);
     private static readonly PermanentSlot Backup = new("backup");
     private static readonly PermanentSlot Cdc = new("cdc", "app", "pgoutput");
 
     [Fact]
     public void CreatesAllSlotsOnPrimaryAndPhysicalSlotsOnReplicas()
     {
-        Assert.Contains(new SlotChange.CreatePhysical("backup"), Changes(WithPermanentSlots(Given.Primary())));
-        Assert.Contains(new SlotChange.CreatePhysical("backup"), Changes(WithPermanentSlots(Given.Replica())));
+        Assert.Contains(new SlotChange.CreatePhysical("backup"), GetChanges(WithPermanentSlots(Given.Primary())));
+        Assert.Contains(new SlotChange.CreatePhysical("backup"), GetChanges(WithPermanentSlots(Given.Replica())));
         Assert.Equal(
             [new SlotChange.CreateLogical("cdc", "app", "pgoutput")],
             Logical(WithPermanentSlots(Given.Primary()))
@@ -41,7 +41,7 @@ public class PermanentSlotTests
             );
         Assert.Contains(
             new SlotChange.Advance("backup", new(0x4000000)),
-            Changes(replica, Physical("backup"), Logical("cdc"))
+            GetChanges(replica, Physical("backup"), Logical("cdc"))
         );
         Assert.Equal(
             [new SlotChange.AdvanceLogical("cdc", "app", Given.DefaultLsn)],
@@ -64,7 +64,7 @@ public class PermanentSlotTests
                     },
                 }
             );
-        Assert.DoesNotContain(Changes(primary, Physical("backup"), Logical("cdc")), change =>
+        Assert.DoesNotContain(GetChanges(primary, Physical("backup"), Logical("cdc")), change =>
             change is SlotChange.Advance
         );
         Assert.Empty(Logical(primary, Logical("cdc")));
@@ -79,7 +79,7 @@ public class PermanentSlotTests
         var replica = Given
             .Replica()
             .WithSettings(s => s with { PermanentSlots = [new("b"), new("c"), new("a", "app", "pgoutput")] });
-        Assert.Equal([new SlotChange.CreatePhysical("a"), new SlotChange.CreatePhysical("c")], Changes(replica));
+        Assert.Equal([new SlotChange.CreatePhysical("a"), new SlotChange.CreatePhysical("c")], GetChanges(replica));
         Assert.Empty(
             Logical(Given.Primary("b").WithSettings(s => s with { PermanentSlots = [new("c", "app", "pgoutput")] }))
         );
@@ -89,37 +89,37 @@ public class PermanentSlotTests
     public void DropsSlot_WhenInvalidatedOrDifferentFromConfiguration()
     {
         var primary = WithPermanentSlots(Given.Primary());
-        Assert.Contains(new SlotChange.Drop("backup"), Changes(primary, Physical("backup") with { IsLost = true }));
-        Assert.Contains(new SlotChange.Drop("cdc"), Changes(primary, Logical("cdc") with { IsLost = true }));
-        Assert.Contains(new SlotChange.Drop("cdc"), Changes(primary, Logical("cdc") with { Plugin = "wal2json" }));
-        Assert.Contains(new SlotChange.Drop("cdc"), Changes(primary, Logical("cdc") with { Database = "other" }));
-        Assert.Contains(new SlotChange.Drop("cdc"), Changes(primary, Physical("cdc")));
-        Assert.Contains(new SlotChange.Drop("backup"), Changes(primary, Logical("backup")));
-        Assert.DoesNotContain(new SlotChange.Drop("cdc"), Changes(primary, Logical("cdc")));
+        Assert.Contains(new SlotChange.Drop("backup"), GetChanges(primary, Physical("backup") with { IsLost = true }));
+        Assert.Contains(new SlotChange.Drop("cdc"), GetChanges(primary, Logical("cdc") with { IsLost = true }));
+        Assert.Contains(new SlotChange.Drop("cdc"), GetChanges(primary, Logical("cdc") with { Plugin = "wal2json" }));
+        Assert.Contains(new SlotChange.Drop("cdc"), GetChanges(primary, Logical("cdc") with { Database = "other" }));
+        Assert.Contains(new SlotChange.Drop("cdc"), GetChanges(primary, Physical("cdc")));
+        Assert.Contains(new SlotChange.Drop("backup"), GetChanges(primary, Logical("backup")));
+        Assert.DoesNotContain(new SlotChange.Drop("cdc"), GetChanges(primary, Logical("cdc")));
     }
 
     [Fact]
     public void DropsUnlistedLogicalSlots_WhenAnyIsConfigured()
     {
-        Assert.Contains(new SlotChange.Drop("old"), Changes(WithPermanentSlots(Given.Primary()), Logical("old")));
+        Assert.Contains(new SlotChange.Drop("old"), GetChanges(WithPermanentSlots(Given.Primary()), Logical("old")));
         Assert.DoesNotContain(
             new SlotChange.Drop("old"),
-            Changes(WithPermanentSlots(Given.Primary()), Logical("old") with { Active = true })
+            GetChanges(WithPermanentSlots(Given.Primary()), Logical("old") with { Active = true })
         );
         Assert.DoesNotContain(
             new SlotChange.Drop("old"),
-            Changes(WithPermanentSlots(Given.Primary()).Paused(), Logical("old"))
+            GetChanges(WithPermanentSlots(Given.Primary()).Paused(), Logical("old"))
         );
         Assert.DoesNotContain(
             new SlotChange.Drop("old"),
-            Changes(
+            GetChanges(
                 WithPermanentSlots(Given.Primary()).WithSettings(s => s with { IgnoredSlots = [new(null, "logical")] }),
                 Logical("old")
             )
         );
         Assert.DoesNotContain(
             new SlotChange.Drop("old"),
-            Changes(Given.Primary().WithSettings(s => s with { PermanentSlots = [Backup] }), Logical("old"))
+            GetChanges(Given.Primary().WithSettings(s => s with { PermanentSlots = [Backup] }), Logical("old"))
         );
     }
 
@@ -129,12 +129,12 @@ public class PermanentSlotTests
         var noFailover = WithPermanentSlots(Given.Replica()).WithTags(t => t with { NoFailover = true });
         Assert.Equal(
             [new SlotChange.Drop("cdc"), new SlotChange.Drop("backup")],
-            Changes(noFailover, Physical("backup"), Logical("cdc"))
+            GetChanges(noFailover, Physical("backup"), Logical("cdc"))
         );
 
         // A primary keeps its slots even with the tag, because it still has subscribers.
         var primary = WithPermanentSlots(Given.Primary()).WithTags(t => t with { NoFailover = true });
-        Assert.DoesNotContain(Changes(primary, Physical("backup"), Logical("cdc")), change =>
+        Assert.DoesNotContain(GetChanges(primary, Physical("backup"), Logical("cdc")), change =>
             change is SlotChange.Drop { Name: "backup" or "cdc" }
         );
     }
@@ -149,7 +149,7 @@ public class PermanentSlotTests
         var ineligible = WithPermanentSlots(Given.Replica())
             .WithTags(t => t with { NoFailover = true })
             .WithSettings(s => s with { Unsupported = [new("postgresql.pre_promote", "", EndangersCommits: true)] });
-        Assert.DoesNotContain(Changes(ineligible, Physical("backup"), Logical("cdc")), change =>
+        Assert.DoesNotContain(GetChanges(ineligible, Physical("backup"), Logical("cdc")), change =>
             change is SlotChange.Drop
         );
     }
@@ -157,7 +157,7 @@ public class PermanentSlotTests
     [Fact]
     public void ReportsProblem_UntilSlotExistsOrIsUnconfigured()
     {
-        var refused = WithPermanentSlots(Given.Replica()).WithState(s => s.After(new SlotCreationFailed(["cdc"])));
+        var refused = WithPermanentSlots(Given.Replica()).WithState(s => s.Apply(new SlotCreationFailed(["cdc"])));
         Assert.Null(NodeProblem.Describe(WithPermanentSlots(Given.Replica())));
         Assert.StartsWith(
             "the logical slot cdc cannot be created on this member",
@@ -172,7 +172,7 @@ public class PermanentSlotTests
     public void LeavesFailoverSlotsToPostgres()
     {
         var synced = Logical("cdc") with { IsFailover = true };
-        Assert.DoesNotContain(Changes(WithPermanentSlots(Given.Replica()), synced with { IsLost = true }), change =>
+        Assert.DoesNotContain(GetChanges(WithPermanentSlots(Given.Replica()), synced with { IsLost = true }), change =>
             change is SlotChange.Drop
         );
         Assert.Empty(
@@ -192,7 +192,7 @@ public class PermanentSlotTests
         // A slot that was created while this server was the primary blocks PostgreSQL's slot synchronization.
         Assert.Contains(
             new SlotChange.Drop("cdc"),
-            Changes(Given.Replica(), synced with { BlocksSynchronization = true })
+            GetChanges(Given.Replica(), synced with { BlocksSynchronization = true })
         );
     }
 
@@ -213,14 +213,14 @@ public class PermanentSlotTests
         NodeView view = WithPermanentSlots(Given.Primary()).WithSlots(present);
         KeyValuePair<string, Lsn>[] slots =
         [
-            new("cdc", Old),
-            new("backup", Old),
-            new("b", Old),
+            new("cdc", OldLsn),
+            new("backup", OldLsn),
+            new("b", OldLsn),
             new("a", Given.DefaultLsn),
         ];
         Assert.Equal(StatusRecordWriter.Write(Given.DefaultLsn, slots, [], new(1)), Status(view));
         Assert.Equal(
-            StatusRecordWriter.Write(Given.DefaultLsn, [new("cdc", Old), new("backup", Old)], [], new(1)),
+            StatusRecordWriter.Write(Given.DefaultLsn, [new("cdc", OldLsn), new("backup", OldLsn)], [], new(1)),
             Status(
                 WithPermanentSlots(Given.Primary())
                     .WithSettings(s => s with { MemberSlotsTtl = TimeSpan.Zero })
@@ -236,12 +236,12 @@ public class PermanentSlotTests
         given.WithSettings(s => s with { PermanentSlots = [Backup, Cdc] });
 
     private static SlotReading Physical(string name) =>
-        new(name, IsPhysical: true, Active: false, Old, default, HasXmin: false, null, null, IsLost: false);
+        new(name, IsPhysical: true, Active: false, OldLsn, default, HasXmin: false, null, null, IsLost: false);
 
     private static SlotReading Logical(string name) =>
-        new(name, IsPhysical: false, Active: false, Old, Old, HasXmin: false, "app", "pgoutput", IsLost: false);
+        new(name, IsPhysical: false, Active: false, OldLsn, OldLsn, HasXmin: false, "app", "pgoutput", IsLost: false);
 
-    private static IEnumerable<SlotChange> Changes(Given given, params SlotReading[] present)
+    private static IEnumerable<SlotChange> GetChanges(Given given, params SlotReading[] present)
     {
         NodeView view = given.Copy().WithSlots(present);
         return SlotsTask.GetChanges(view, (SqlReading.Answered)view.Postgres.Sql, view.Cluster!);

@@ -14,21 +14,25 @@ public class RunningServerConfigurationTests
     [Fact]
     public void ForcesReload_WhenOperatorRequestsOne()
     {
-        Assert.True(Due(Applied().WithSettings(Reloaded))!.Plan.Force);
-        Assert.True(Due(Given.Primary().WithSettings(Reloaded))!.Plan.Force);
+        Assert.True(GetDueTask(Applied().WithSettings(WithReloadRequested))!.Plan.Force);
+        Assert.True(GetDueTask(Given.Primary().WithSettings(WithReloadRequested))!.Plan.Force);
     }
 
     [Fact]
     public void DoesNotForceReload_WhenDynamicConfigurationChanges() =>
-        Assert.False(Due(Applied().WithSettings(s => s with { Serial = s.Serial + 1 }))!.Plan.Force);
+        Assert.False(
+            GetDueTask(Applied().WithSettings(s => s with { ConfigGeneration = s.ConfigGeneration + 1 }))!.Plan.Force
+        );
 
     [Fact]
-    public void DoesNotForceReload_AfterStart() => Assert.False(Due(Given.Primary())!.Plan.Force);
+    public void DoesNotForceReload_AfterStart() => Assert.False(GetDueTask(Given.Primary())!.Plan.Force);
 
     /// <summary>The previous agent may have been killed between writing the files and reloading the server.</summary>
     [Fact]
     public void ForcesReload_WhenServerWasFoundRunning() =>
-        Assert.True(Due(Given.Primary().WithState(s => s.With(new() { AppliedReloadCount = null })))!.Plan.Force);
+        Assert.True(
+            GetDueTask(Given.Primary().WithState(s => s.With(new() { AppliedReloadCount = null })))!.Plan.Force
+        );
 
     [Fact]
     public void CountsEarlierReloadsAsApplied_WhenServerIsStopped()
@@ -48,8 +52,8 @@ public class RunningServerConfigurationTests
     public void SetsUpstream_ForCandidateThatHasJustStarted()
     {
         var candidate = Given.Replica().WithFailoverRequest("a", "b");
-        Assert.Null(((NodeView)candidate).State.Server.Applied);
-        Assert.Equal(new("a"), Due(candidate)!.Plan.Follow?.Name);
+        Assert.Null(((NodeView)candidate).State.Server.AppliedConfiguration);
+        Assert.Equal(new("a"), GetDueTask(candidate)!.Plan.Follow?.Name);
     }
 
     [Fact]
@@ -100,23 +104,23 @@ public class RunningServerConfigurationTests
         NodeView view = Given.Replica();
 
         time.Run(view.Settings.Ttl - view.Settings.LoopWait, () =>
-            runner.Start(view, [Due(Given.Primary())!, new HousekeepingTask.RenewSession()])
+            runner.TryStart(view, [GetDueTask(Given.Primary())!, new HousekeepingTask.RenewSession()])
         );
 
         Assert.NotNull(node.State.Housekeeping.SessionRenewedAt);
         Assert.True(HousekeepingRunner.GetTaskTimeout(view.Settings) * 2 + view.Settings.LoopWait <= view.Settings.Ttl);
     }
 
-    private static HaSettings Reloaded(HaSettings settings) =>
+    private static HaSettings WithReloadRequested(HaSettings settings) =>
         settings with
         {
-            Serial = settings.Serial + 1,
+            ConfigGeneration = settings.ConfigGeneration + 1,
             ReloadCount = settings.ReloadCount + 1,
         };
 
     private static Given Applied() =>
-        Given.Primary().WithState(s => s.With(new() { Applied = Due(Given.Primary())!.Applied }));
+        Given.Primary().WithState(s => s.With(new() { AppliedConfiguration = GetDueTask(Given.Primary())!.Applied }));
 
-    private static HousekeepingTask.ApplyConfiguration? Due(NodeView view) =>
+    private static HousekeepingTask.ApplyConfiguration? GetDueTask(NodeView view) =>
         (HousekeepingTask.ApplyConfiguration?)ConfigurationTask.GetIfDue(view);
 }

@@ -37,7 +37,12 @@ public class SameTimelineIdConfigurationTests
                     {
                         Rewind = RewindState.Failed,
                         HasTimelineCollision = true,
-                        Applied = new(4711, AsPrimary: false, new Upstream(new("a"), "postgres://a:5432/postgres"), 0),
+                        AppliedConfiguration = new(
+                            4711,
+                            AsPrimary: false,
+                            new Upstream(new("a"), "postgres://a:5432/postgres"),
+                            0
+                        ),
                     }
                 )
             );

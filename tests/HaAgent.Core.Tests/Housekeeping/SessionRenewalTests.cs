@@ -29,11 +29,11 @@ public class SessionRenewalTests
     [InlineData(0.999, true, true)] // the previous renewal ran a few milliseconds late
     [InlineData(0.5, true, true)]
     [InlineData(0.1, true, false)]
-    public void IsDueAtEveryTick(double cyclesSince, bool isTick, bool isDue)
+    public void IsDueAtEveryTick(double loopWaitsAgo, bool isTick, bool isDue)
     {
         NodeView view = Given
             .Replica()
-            .WithState(s => s.With(new() { SessionRenewedAt = Given.Now - (LoopWait * cyclesSince) }));
+            .WithState(s => s.With(new() { SessionRenewedAt = Given.Now - (LoopWait * loopWaitsAgo) }));
         Assert.Equal(
             isDue,
             HousekeepingPlanner
@@ -49,12 +49,12 @@ public class SessionRenewalTests
         using var time = new VirtualClock();
         var wake = new WakeUp();
         var node = new NodeContext(Identity, wake);
-        var announcer = new CallbackDispatcher(new RecordingScripts(), new FixedSettings(HaSettings.Default), node);
+        var callbacks = new CallbackDispatcher(new RecordingScripts(), new FixedSettings(HaSettings.Default), node);
         var runner = new HousekeepingRunner(
             new RefusingDcs(isUnavailable: false),
             new FakeRunningPrimary(time),
             new UnreachablePeers(),
-            announcer,
+            callbacks,
             new LoopServices(
                 node,
                 new BackgroundTasks(wake, new FaultBarrier(time, NullLogger.Instance)),
@@ -63,11 +63,13 @@ public class SessionRenewalTests
             )
         );
         time.Run(TimeSpan.FromSeconds(1), () =>
-            runner.Start(Given.Replica(), [new HousekeepingTask.WriteMember("{}")])
+            runner.TryStart(Given.Replica(), [new HousekeepingTask.WriteMember("{}")])
         );
-        Assert.Equal("{}", node.State.Housekeeping.MemberWritten);
+        Assert.Equal("{}", node.State.Housekeeping.LastMemberJson);
         Assert.Null(node.State.Housekeeping.SessionRenewedAt);
-        time.Run(TimeSpan.FromSeconds(1), () => runner.Start(Given.Replica(), [new HousekeepingTask.RenewSession()]));
+        time.Run(TimeSpan.FromSeconds(1), () =>
+            runner.TryStart(Given.Replica(), [new HousekeepingTask.RenewSession()])
+        );
         Assert.NotNull(node.State.Housekeeping.SessionRenewedAt);
     }
 

@@ -35,7 +35,7 @@ public class SlotCopiesTests
     }
 
     [Fact]
-    public void CopyBecomesSafe_WhenAnIdleSlotHoldsTheFeedbackBack()
+    public void CopyIsVerified_WhenAnIdleSlotLimitsFeedbackXmin()
     {
         SlotReading[] copies = [Copy("idle", 700), Copy("busy", 900)];
         _verifier.Update(Pid, copies);
@@ -44,13 +44,13 @@ public class SlotCopiesTests
     }
 
     [Fact]
-    public void PublishesACopy_OnlyWhileItsVerificationHolds()
+    public void PublishesCopy_OnlyWhileItsVerificationIsValid()
     {
         static NodeView Replica(int verifiedPid, params SlotReading[] slots) =>
             Given
                 .Replica()
                 .WithSlots(slots)
-                .WithState(state => state.After(new SlotCopiesVerified(verifiedPid, ["cdc"])));
+                .WithState(state => state.Apply(new SlotCopiesVerified(verifiedPid, ["cdc"])));
 
         Assert.Equal(["cdc"], SlotCopies.GetUsableCopies(Replica(Pid, Slot)));
         Assert.Empty(SlotCopies.GetUsableCopies(Replica(Pid - 1, Slot)));
@@ -64,10 +64,10 @@ public class SlotCopiesTests
     [Fact]
     public void ReportsProblem_WhenWalOfCopyCannotBeFetched()
     {
-        var replica = WithCopies(Given.Replica(), b: false, c: false).WithSlots(Slot);
+        var replica = WithSlotCopies(Given.Replica(), b: false, c: false).WithSlots(Slot);
         Assert.Null(NodeProblem.Describe(replica));
         var failed = new SlotCopiesVerified(Pid, []) { Failed = ["cdc"] };
-        var problem = NodeProblem.Describe(replica.WithState(state => state.After(failed)));
+        var problem = NodeProblem.Describe(replica.WithState(state => state.Apply(failed)));
         Assert.StartsWith("the copy of the logical slot cdc is not usable", problem, StringComparison.Ordinal);
     }
 

@@ -15,7 +15,7 @@ namespace HaAgent.Core.Tests.Housekeeping;
 public class StandbyLeaderHousekeepingTests
 {
     [Fact]
-    public void StreamsFromSource_WhileReplicasStreamFromIt()
+    public void StreamsFromRemotePrimary_WhileReplicasStreamFromStandbyLeader()
     {
         var reported = ((HousekeepingTask.ApplyConfiguration)ConfigurationTask.GetIfDue(Leader())!).Plan.Follow!;
         Assert.Equal(("postgres://10.9.9.9:5432", "10.9.9.9:5432"), (reported.ConnUrl, reported.Remote?.Address));
@@ -38,7 +38,7 @@ public class StandbyLeaderHousekeepingTests
             StringComparison.Ordinal
         );
         Assert.All(WantedSlots.GetPhysical(view, view.Sql()!, view.Cluster!).Values, slot =>
-            Assert.True(slot.IsUsedHere)
+            Assert.True(slot.IsConsumerDownstream)
         );
         Assert.Equal(PostgresRole.StandbyLeader, PublishedState.GetRole(view));
     }
@@ -59,12 +59,12 @@ public class StandbyLeaderHousekeepingTests
     public void ReportsStandbyLeaderRoleToCallbacks_EvenDuringDcsOutage()
     {
         var (reported, callback) = CallbackPlanner.Plan(
-            Leader().WithState(s => s.After(new CallbackStateChanged(new(PostgresRole.Primary, 4710))))
+            Leader().WithState(s => s.Apply(new CallbackStateChanged(new(PostgresRole.Primary, 4710))))
         );
         Assert.Equal(new Callback(CallbackKind.OnRoleChange, PostgresRole.StandbyLeader), callback);
         Assert.Null(
             CallbackPlanner
-                .Plan(Leader().WithDcsUnavailable().WithState(s => s.After(new CallbackStateChanged(reported!))))
+                .Plan(Leader().WithDcsUnavailable().WithState(s => s.Apply(new CallbackStateChanged(reported!))))
                 .Callback
         );
     }

@@ -16,22 +16,22 @@ public class StartingStandbyConfigurationTests
     [Fact]
     public void SetsUpstream()
     {
-        var task = Due(Starting());
+        var task = GetDueTask(Starting());
         Assert.Equal(new ApplyPlan(IsPrimary: false, Leader, Force: false, IsStarting: true), task?.Plan);
     }
 
     [Fact]
     public void SetsUpstream_WhenRoleIsKnownOnlyFromSignalFile() =>
-        Assert.Equal(Leader, Due(Starting().WithState(_ => new NodeState()))?.Plan.Follow);
+        Assert.Equal(Leader, GetDueTask(Starting().WithState(_ => new NodeState()))?.Plan.Follow);
 
     [Fact]
-    public void AppliesOnlyOnce() => Assert.Null(Due(AfterApplied(Starting())));
+    public void AppliesOnlyOnce() => Assert.Null(GetDueTask(WithConfigurationApplied(Starting())));
 
     [Fact]
     public void AppliesAgain_ForNewPostmaster() =>
         Assert.NotNull(
-            Due(
-                AfterApplied(Starting())
+            GetDueTask(
+                WithConfigurationApplied(Starting())
                     .With(current =>
                         current with
                         {
@@ -43,30 +43,30 @@ public class StartingStandbyConfigurationTests
 
     [Fact]
     public void AppliesAgain_WhenLeaderChanges() =>
-        Assert.Equal("c", Due(AfterApplied(Starting()).WithLeader("c"))?.Plan.Follow?.Name.Value);
+        Assert.Equal("c", GetDueTask(WithConfigurationApplied(Starting()).WithLeader("c"))?.Plan.Follow?.Name.Value);
 
     [Fact]
     public void AppliesAgain_WhenServerAcceptsConnections()
     {
-        var applied = ((NodeView)AfterApplied(Starting())).State.Server.Applied;
+        var applied = ((NodeView)WithConfigurationApplied(Starting())).State.Server.AppliedConfiguration;
 
-        var task = Due(Given.Replica().WithState(s => s.With(new() { Applied = applied })));
+        var task = GetDueTask(Given.Replica().WithState(s => s.With(new() { AppliedConfiguration = applied })));
 
         Assert.Equal(new ApplyPlan(IsPrimary: false, Leader, Force: false, IsStarting: false), task?.Plan);
-        Assert.Null(Due(Given.Replica().WithState(s => s.With(new() { Applied = task!.Applied }))));
+        Assert.Null(GetDueTask(Given.Replica().WithState(s => s.With(new() { AppliedConfiguration = task!.Applied }))));
     }
 
     [Fact]
     public void DoesNothing_WhenLeaderIsUnknown()
     {
-        Assert.Null(Due(Starting().WithoutLeader()));
-        Assert.Null(Due(Starting().WithDcsUnavailable()));
+        Assert.Null(GetDueTask(Starting().WithoutLeader()));
+        Assert.Null(GetDueTask(Starting().WithDcsUnavailable()));
     }
 
     [Fact]
     public void DoesNothing_WhenLeaderHasNoAddress() =>
         Assert.Null(
-            Due(
+            GetDueTask(
                 Starting()
                     .WithCluster(c =>
                         c with
@@ -80,26 +80,26 @@ public class StartingStandbyConfigurationTests
     [Fact]
     public void DoesNothing_WhenNodeHoldsLockOrHasNostreamTag()
     {
-        Assert.Null(Due(Starting().WithLeader("b").WithTags(tags => tags with { ReplicateFrom = new("c") })));
-        Assert.Null(Due(Starting().WithTags(tags => tags with { NoStream = true })));
+        Assert.Null(GetDueTask(Starting().WithLeader("b").WithTags(tags => tags with { ReplicateFrom = new("c") })));
+        Assert.Null(GetDueTask(Starting().WithTags(tags => tags with { NoStream = true })));
     }
 
     [Fact]
     public void DoesNothing_WhenPromotionMayBeInProgress()
     {
-        Assert.Null(Due(Starting().WithState(s => s.With(new() { MayBePromoting = true }))));
-        Assert.Null(Due(Starting().WithState(s => s.With(new() { PromoteIssued = true }))));
+        Assert.Null(GetDueTask(Starting().WithState(s => s.With(new() { MayBePromoting = true }))));
+        Assert.Null(GetDueTask(Starting().WithState(s => s.With(new() { IsPromotionIssued = true }))));
     }
 
     [Fact]
     public void DoesNothing_WhenStartedAsPrimary() =>
-        Assert.Null(Due(Starting().WithState(s => s.With(new() { LocalRole = LocalRole.Primary }))));
+        Assert.Null(GetDueTask(Starting().WithState(s => s.With(new() { LocalRole = LocalRole.Primary }))));
 
     [Fact]
     public void DoesNothing_WithoutStandbySignalFile()
     {
         Assert.Null(
-            Due(
+            GetDueTask(
                 Starting()
                     .With(current =>
                         current with
@@ -115,16 +115,16 @@ public class StartingStandbyConfigurationTests
                     )
             )
         );
-        Assert.Null(Due(Starting().WithDirectory(new DataDirectory.Unreadable("the disk does not answer"))));
+        Assert.Null(GetDueTask(Starting().WithDirectory(new DataDirectory.Unreadable("the disk does not answer"))));
     }
 
     [Fact]
     public void DoesNothing_DuringJobFenceOrHandover()
     {
-        Assert.Null(Due(Starting().WithJob(new JobSpec.Stop(""))));
-        Assert.Null(Due(Starting().WithState(s => s.With(new() { IsBeingFenced = true }))));
+        Assert.Null(GetDueTask(Starting().WithJob(new JobSpec.Stop(""))));
+        Assert.Null(GetDueTask(Starting().WithState(s => s.With(new() { IsBeingFenced = true }))));
         Assert.Null(
-            Due(
+            GetDueTask(
                 Starting()
                     .WithState(s =>
                         s.With(
@@ -152,20 +152,20 @@ public class StartingStandbyConfigurationTests
     /// </summary>
     [Fact]
     public void Applies_WhileStartJobIsWaiting() =>
-        Assert.NotNull(Due(Starting().WithJob(new JobSpec.StartReplica(null, default, ""))));
+        Assert.NotNull(GetDueTask(Starting().WithJob(new JobSpec.StartReplica(null, default, ""))));
 
     [Fact]
     public void DoesNothing_WhenServerIsUnresponsiveOrStopped()
     {
-        Assert.Null(Due(Starting().NotResponding()));
-        Assert.Null(Due(Given.Stopped()));
+        Assert.Null(GetDueTask(Starting().NotResponding()));
+        Assert.Null(GetDueTask(Given.Stopped()));
     }
 
     private static Given Starting() => Given.Replica().StartingUp();
 
-    private static Given AfterApplied(Given given) =>
-        given.WithState(s => s.With(new() { Applied = Due(given)!.Applied }));
+    private static Given WithConfigurationApplied(Given given) =>
+        given.WithState(s => s.With(new() { AppliedConfiguration = GetDueTask(given)!.Applied }));
 
-    private static HousekeepingTask.ApplyConfiguration? Due(NodeView view) =>
+    private static HousekeepingTask.ApplyConfiguration? GetDueTask(NodeView view) =>
         (HousekeepingTask.ApplyConfiguration?)ConfigurationTask.GetIfDue(view);
 }

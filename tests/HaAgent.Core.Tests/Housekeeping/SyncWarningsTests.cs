@@ -8,9 +8,9 @@ namespace HaAgent.Core.Tests.Housekeeping;
 
 public sealed class SyncWarningsTests : IDisposable
 {
-    private const int TooFew = 2079;
-    private const int NoMember = 2080;
-    private const int Edited = 2081;
+    private const int TooFewStandbysEventId = 2079;
+    private const int MissingMemberEventId = 2080;
+    private const int ExternalEditEventId = 2081;
 
     private readonly LogLineRecorder _log = new();
     private readonly SyncWarnings _warnings;
@@ -22,29 +22,29 @@ public sealed class SyncWarningsTests : IDisposable
     [Fact]
     public void WarnsOnceAboutTooFewStandbys()
     {
-        UpdateForOneTtl(Leader(wanted: 2));
-        Assert.Empty(_log.WithEventId(TooFew));
-        UpdateForOneTtl(Leader(wanted: 3));
+        UpdateForOneTtl(Leader(nodeCount: 2));
+        Assert.Empty(_log.WithEventId(TooFewStandbysEventId));
+        UpdateForOneTtl(Leader(nodeCount: 3));
 
         // The member keys expire during a DCS outage, which must not cause another warning.
-        Update(Leader(wanted: 3).WithDcsUnavailable(), Without(Leader(wanted: 3), "b", "c"));
+        Update(Leader(nodeCount: 3).WithDcsUnavailable(), WithoutMembers(Leader(nodeCount: 3), "b", "c"));
         Assert.StartsWith("synchronous_node_count is 3, but only 2", _warnings.Shortfall, StringComparison.Ordinal);
-        UpdateForOneTtl(Leader(wanted: 3));
+        UpdateForOneTtl(Leader(nodeCount: 3));
         Assert.Contains(
             "synchronous_node_count is 3, but only 2",
-            Assert.Single(_log.WithEventId(TooFew)),
+            Assert.Single(_log.WithEventId(TooFewStandbysEventId)),
             StringComparison.Ordinal
         );
-        Update(Leader(wanted: 2));
+        Update(Leader(nodeCount: 2));
         Assert.Null(_warnings.Shortfall);
     }
 
     [Fact]
     public void WarnsAboutAsynchronousCommits_UnlessStrict()
     {
-        UpdateForOneTtl(Without(Leader(isStrict: true), "b", "c"));
+        UpdateForOneTtl(WithoutMembers(Leader(isStrict: true), "b", "c"));
         Assert.Null(_warnings.Shortfall);
-        UpdateForOneTtl(Without(Leader(), "b", "c"));
+        UpdateForOneTtl(WithoutMembers(Leader(), "b", "c"));
         Assert.EndsWith("commits are asynchronous", _warnings.Shortfall, StringComparison.Ordinal);
     }
 
@@ -54,16 +54,20 @@ public sealed class SyncWarningsTests : IDisposable
     [Fact]
     public void IgnoresBrieflyAbsentMembers()
     {
-        Update(Without(Leader(), "b", "c").WithState(s => s.With(new() { RegisteredSince = Given.Now })));
+        Update(WithoutMembers(Leader(), "b", "c").WithState(s => s.With(new() { RegisteredSince = Given.Now })));
         UpdateForOneTtl(Leader());
-        Assert.Empty(_log.WithEventId(TooFew).Concat(_log.WithEventId(NoMember)));
+        Assert.Empty(_log.WithEventId(TooFewStandbysEventId).Concat(_log.WithEventId(MissingMemberEventId)));
     }
 
     [Fact]
     public void WarnsAboutStandbyThatLeftCluster()
     {
-        Update(Leader(), Without(Leader(), "b"), Without(Leader(), "b"));
-        Assert.Contains("the standby b,", Assert.Single(_log.WithEventId(NoMember)), StringComparison.Ordinal);
+        Update(Leader(), WithoutMembers(Leader(), "b"), WithoutMembers(Leader(), "b"));
+        Assert.Contains(
+            "the standby b,",
+            Assert.Single(_log.WithEventId(MissingMemberEventId)),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -76,7 +80,7 @@ public sealed class SyncWarningsTests : IDisposable
             WithSyncKey(new(new("x"), 7, ["c"], new(9)))
         );
         Assert.Collection(
-            _log.WithEventId(Edited),
+            _log.WithEventId(ExternalEditEventId),
             line => Assert.Contains("contains: empty or invalid", line, StringComparison.Ordinal),
             line => Assert.Contains("contains: leader x, quorum 7, standbys [c]", line, StringComparison.Ordinal)
         );
@@ -92,19 +96,19 @@ public sealed class SyncWarningsTests : IDisposable
             WithSyncKey(new(new("b"), 0, ["c"], new(3))).WithLeader("b"),
             WithSyncKey(new(new("b"), 0, ["a"], new(4)))
         );
-        Assert.Empty(_log.WithEventId(Edited));
+        Assert.Empty(_log.WithEventId(ExternalEditEventId));
     }
 
-    private static Given Leader(int wanted = 1, bool isStrict = false) =>
+    private static Given Leader(int nodeCount = 1, bool isStrict = false) =>
         Given
             .Primary()
-            .WithSettings(s => s with { Sync = new(SyncMode.On, isStrict, wanted, MaximumLag: null) })
+            .WithSettings(s => s with { Sync = new(SyncMode.On, isStrict, nodeCount, MaximumLag: null) })
             .WithCluster(c => c with { Sync = new(new("a"), 0, ["b"], new(1)) })
             .WithState(s => s.With(new() { RegisteredSince = Given.Now - TimeSpan.FromMinutes(1) }));
 
     private static Given WithSyncKey(SyncState sync) => Leader().WithCluster(c => c with { Sync = sync });
 
-    private static Given Without(Given given, params string[] names) =>
+    private static Given WithoutMembers(Given given, params string[] names) =>
         given.WithCluster(c => c with { Members = c.Members.RemoveAll(m => names.Contains(m.Name.Value)) });
 
     private void UpdateForOneTtl(Given given) =>

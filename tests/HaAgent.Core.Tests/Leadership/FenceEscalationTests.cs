@@ -13,7 +13,7 @@ namespace HaAgent.Core.Tests.Leadership;
 public class FenceEscalationTests
 {
     [Fact]
-    public void DisarmsGuardAfterExit_WhenDeadlineHasPassed()
+    public void DisarmsGuardAfterServerExits_WhenDeadlineHasPassed()
     {
         var guard = new DisarmRecordingGuard();
         using var eventLoop = new LoopContext();
@@ -27,12 +27,12 @@ public class FenceEscalationTests
             ).RunAsync(deadline: Instant.Now(TimeProvider.System), CancellationToken.None)
         );
 
-        Assert.Equal([true], guard.DisarmedOnlyIfNothingRuns);
+        Assert.Equal([true], guard.DisarmArguments);
     }
 
     private sealed class DisarmRecordingGuard : ILeaseGuard
     {
-        public List<bool> DisarmedOnlyIfNothingRuns { get; } = [];
+        public List<bool> DisarmArguments { get; } = [];
 
         public event Action? Changed
         {
@@ -46,9 +46,9 @@ public class FenceEscalationTests
 
         public bool TryArm(Instant deadline, Instant leaseEnd, long leaseId) => true;
 
-        public bool TryDisarm(bool onlyIfNothingRuns)
+        public bool TryDisarm(bool requireNoServerProcesses)
         {
-            DisarmedOnlyIfNothingRuns.Add(onlyIfNothingRuns);
+            DisarmArguments.Add(requireNoServerProcesses);
             return true;
         }
 

@@ -8,7 +8,7 @@ public class LeaseTimesTests
     [InlineData(30, 23.47, 28.47)]
     [InlineData(20, 15.647, 18.98)]
     [InlineData(5, 3.662, 4.495)]
-    public void LeavesTimeToStopBeforeLeaseEnds(double ttl, double fence, double guard)
+    public void LeavesTimeToStopServerBeforeLeaseEnds(double ttl, double fence, double guard)
     {
         var times = LeaseTimes.From(Given.Now, TimeSpan.FromSeconds(ttl));
         Assert.Equal(fence, (times.FenceAt - Given.Now).TotalSeconds, 2);

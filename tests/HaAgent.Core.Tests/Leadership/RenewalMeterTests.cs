@@ -15,7 +15,7 @@ public class RenewalMeterTests
     [Fact]
     public void CountsDelayInFirstBucketThatFits()
     {
-        Send(0, 1, 1.0001, 1000, 1000.0001, 5001);
+        RecordDelays(0, 1, 1.0001, 1000, 1000.0001, 5001);
         Assert.Equal(
             [2, 3, 3, 3, 3, 3, 3, 3, 3, 4, 5],
             Enumerable.Range(0, DelayHistogram.Bounds.Length).Select(_meter.Delays.CountUpTo)
@@ -28,7 +28,7 @@ public class RenewalMeterTests
     [Fact]
     public void CountsEarlyRenewalAsZero()
     {
-        Send(-700);
+        RecordDelays(-700);
         Assert.Equal((1, 1, TimeSpan.Zero), (_meter.Delays.Count, _meter.Delays.CountUpTo(0), _meter.Delays.Sum));
     }
 
@@ -43,7 +43,7 @@ public class RenewalMeterTests
     [Fact]
     public void RecordsLatencySeparately()
     {
-        Send(2);
+        RecordDelays(2);
         _meter.RecordCompleted(Given.Now, Given.Now + TimeSpan.FromMilliseconds(30));
         Assert.Equal(TimeSpan.FromMilliseconds(2), _meter.Delays.Max);
         Assert.Equal((1, TimeSpan.FromMilliseconds(30)), (_meter.Latencies.Count, _meter.Latencies.Max));
@@ -52,14 +52,14 @@ public class RenewalMeterTests
     [Fact]
     public void KeepsEarlierHistogramUnchanged()
     {
-        Send(1);
+        RecordDelays(1);
         var read = _meter.Delays;
-        Send(4000);
+        RecordDelays(4000);
         Assert.Equal((1, TimeSpan.FromMilliseconds(1)), (read.Count, read.Max));
     }
 
-    private void Send(params double[] milliseconds) =>
-        Array.ForEach(milliseconds, late =>
-            _meter.RecordSent(Given.Now, Given.Now + TimeSpan.FromMilliseconds(late), Lease)
+    private void RecordDelays(params double[] milliseconds) =>
+        Array.ForEach(milliseconds, delay =>
+            _meter.RecordSent(Given.Now, Given.Now + TimeSpan.FromMilliseconds(delay), Lease)
         );
 }

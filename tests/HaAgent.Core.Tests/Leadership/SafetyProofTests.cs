@@ -23,7 +23,7 @@ public class SafetyProofTests
     /// Changes to the constants that break the proof for the shortest timing settings. The key is the name that the
     /// error must report.
     /// </summary>
-    private static readonly Dictionary<string, Func<SafetyConstants, SafetyConstants>[]> Edits = new()
+    private static readonly Dictionary<string, Func<SafetyConstants, SafetyConstants>[]> BreakingChanges = new()
     {
         [nameof(LeaseTimes)] =
         [
@@ -94,7 +94,7 @@ public class SafetyProofTests
         [nameof(SafetyConstants.ExpiryTolerance)] = [c => c with { ExpiryTolerance = Ms(5000) }],
     };
 
-    public static TheoryData<string> Names => [.. Edits.Keys];
+    public static TheoryData<string> Names => [.. BreakingChanges.Keys];
 
     [Fact]
     public void Holds_ForAllValidTimingSettings()
@@ -116,7 +116,7 @@ public class SafetyProofTests
     [Theory]
     [MemberData(nameof(Names))]
     public void NamesConstant_WhenItsChangeBreaksProof(string name) =>
-        Assert.All(Edits[name], edit =>
+        Assert.All(BreakingChanges[name], edit =>
             Assert.StartsWith(
                 $"With ttl=5, loop_wait=1, retry_timeout=1, a safety condition of this build fails ({name}: ",
                 SafetyProof.FindViolation(Shortest, edit(Constants)),

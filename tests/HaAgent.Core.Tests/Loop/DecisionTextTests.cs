@@ -36,8 +36,8 @@ public class DecisionTextTests
         Assert.EndsWith("all members are accessible", Describe(view), StringComparison.Ordinal);
 
         var refused = view
-            .State.After(new FailsafeRequestSent(Given.Now))
-            .After(new FailsafeResponsesReceived(Given.Now, null, Given.Now));
+            .State.Apply(new FailsafeRequestSent(Given.Now))
+            .Apply(new FailsafeResponsesReceived(Given.Now, null, Given.Now));
         Assert.StartsWith(
             "not all members acknowledged",
             Describe(view with { State = refused }),
@@ -49,7 +49,7 @@ public class DecisionTextTests
     public void MentionsFailureInStartLabel_OnlyAfterCrash()
     {
         var crashed = Given.Stopped().Build();
-        var stopped = crashed with { State = crashed.State.After(new ServerAdopted(crashed, null)) };
+        var stopped = crashed with { State = crashed.State.Apply(new ServerAdopted(crashed, null)) };
         Assert.Equal("restarting after failure", JobDecisions.GetStandbyStartLabel(crashed));
         Assert.Equal("starting PostgreSQL as a standby", JobDecisions.GetStandbyStartLabel(stopped));
     }

@@ -79,10 +79,10 @@ public class FailsafeLeaderTests
                 [Given.Primary().WithLease(Ttl), Given.Primary().WithAuthority(new WriteAuthority.None())]
         )
         {
-            var before = given.Build().State.After(new FailsafeRequestSent(sent));
+            var before = given.Build().State.Apply(new FailsafeRequestSent(sent));
             Assert.Equal(
                 before.Leadership,
-                before.After(new FailsafeResponsesReceived(sent, Ttl, Given.Now)).Leadership
+                before.Apply(new FailsafeResponsesReceived(sent, Ttl, Given.Now)).Leadership
             );
         }
     }
@@ -134,7 +134,7 @@ public class FailsafeLeaderTests
         using var node = Leader();
         Assert.Equal(["a", "b", "c"], node.Dcs.Failsafe!.Keys);
         node.Time.Run(Ttl);
-        node.Time.Run(TimeSpan.FromSeconds(2), () => node.Dcs.Leave(new("c")));
+        node.Time.Run(TimeSpan.FromSeconds(2), () => node.Dcs.RemoveMember(new("c")));
         Assert.Equal(["a", "b"], node.Dcs.Failsafe!.Keys);
         node.Time.Run(TimeSpan.FromSeconds(2), () => node.Dcs.WriteConfig("""{"ttl":30}"""));
         Assert.Empty(node.Dcs.Failsafe!);
@@ -148,7 +148,7 @@ public class FailsafeLeaderTests
     public void KeepsMembersListed_RightAfterOutage()
     {
         using var node = LeaderWithoutDcs();
-        node.Time.Run(3 * Ttl, () => node.Dcs.Leave(new("c")));
+        node.Time.Run(3 * Ttl, () => node.Dcs.RemoveMember(new("c")));
         node.Dcs.NetworkState = NetworkState.Healthy;
         node.Time.Run(Ttl / 2);
         Assert.Equal(["a", "b", "c"], node.Dcs.Failsafe!.Keys);
@@ -159,9 +159,9 @@ public class FailsafeLeaderTests
     private static VirtualNode Leader(string config = """{"ttl":30,"failsafe_mode":true}""")
     {
         var node = new VirtualNode(config);
-        node.Dcs.Join(Given.CreateMember("b", PostgresRole.Replica));
-        node.Dcs.Join(Given.CreateMember("c", PostgresRole.Replica));
-        node.Started();
+        node.Dcs.AddMember(Given.CreateMember("b", PostgresRole.Replica));
+        node.Dcs.AddMember(Given.CreateMember("c", PostgresRole.Replica));
+        node.StartAsLeader();
         node.Time.Run(TimeSpan.FromSeconds(5));
         return node;
     }

@@ -20,7 +20,7 @@ namespace HaAgent.Core.Tests.Loop;
 /// </summary>
 public class FaultBarrierTests
 {
-    private const int InternalError = 1030;
+    private const int InternalErrorEventId = 1030;
     private const string Config = """{"ttl":30,"loop_wait":10,"retry_timeout":10}""";
 
     private static readonly TimeSpan TenMinutes = TimeSpan.FromMinutes(10);
@@ -45,8 +45,8 @@ public class FaultBarrierTests
         node.Time.Run(TenMinutes);
 
         AssertHealthy(node);
-        Assert.InRange(node.Faults.CallsOf(method), 10, 1000);
-        Assert.InRange(node.Log.WithEventId(InternalError).Count, 10, 50);
+        Assert.InRange(node.Faults.CountCalls(method), 10, 1000);
+        Assert.InRange(node.Log.WithEventId(InternalErrorEventId).Count, 10, 50);
         Assert.InRange(node.StatusCache.Latest!.Statistics.InternalErrors, 10, 1000);
     }
 
@@ -71,7 +71,7 @@ public class FaultBarrierTests
 
         background.ThrowIfFaulted();
         Assert.False(node.State.Replication.IsStepInProgress);
-        Assert.Single(fixture.Log.WithEventId(InternalError));
+        Assert.Single(fixture.Log.WithEventId(InternalErrorEventId));
     }
 
     [Fact]
@@ -82,7 +82,7 @@ public class FaultBarrierTests
 
         node.Start();
 
-        Assert.NotEmpty(node.Log.WithEventId(InternalError));
+        Assert.NotEmpty(node.Log.WithEventId(InternalErrorEventId));
         Assert.Equal("primary", (string?)node.Dcs.OwnMemberRecord?["role"]);
     }
 
@@ -111,15 +111,15 @@ public class FaultBarrierTests
         node.Time.Run(TenMinutes);
 
         AssertHealthy(node);
-        Assert.Contains(node.Log.WithEventId(InternalError), line =>
+        Assert.Contains(node.Log.WithEventId(InternalErrorEventId), line =>
             line.Contains("callbacks", StringComparison.Ordinal)
         );
     }
 
     [Fact]
-    public async Task Answers500_WhenRequestThrows()
+    public async Task Returns500_WhenRequestThrows()
     {
-        using var node = new VirtualNode(Config).Started();
+        using var node = new VirtualNode(Config).StartAsLeader();
         node.Faults.Throw(nameof(ISettingsSource.ReloadLocal));
         PendingRequest? pending = null;
 
@@ -136,19 +136,19 @@ public class FaultBarrierTests
     [Fact]
     public void KeepsPrimary_WhenJobThrows()
     {
-        using var node = new VirtualNode(Config).Started();
+        using var node = new VirtualNode(Config).StartAsLeader();
         node.Faults.Throw(nameof(IPostgresServer.CheckpointAsync));
 
         node.Time.Run(TenMinutes, () => node.Requests.TryEnqueue(new OperatorRequest.Restart(new(), Timeout: null)));
 
         AssertHealthy(node);
-        Assert.Contains("restart", Assert.Single(node.Log.WithEventId(InternalError)), StringComparison.Ordinal);
+        Assert.Contains("restart", Assert.Single(node.Log.WithEventId(InternalErrorEventId)), StringComparison.Ordinal);
     }
 
     [Fact]
     public void KeepsPrimary_WhenScheduledTimeOverflows()
     {
-        using var node = new VirtualNode(Config).Started();
+        using var node = new VirtualNode(Config).StartAsLeader();
         var plan = new ScheduledRestart(DateTimeOffset.MaxValue, new(), null, "{}");
 
         node.Time.Run(TenMinutes, () => node.Requests.TryEnqueue(new OperatorRequest.ScheduleRestart(plan)));
@@ -159,45 +159,48 @@ public class FaultBarrierTests
     [Fact]
     public void FencesAndExits_WhenRenewalThrows()
     {
-        using var node = new VirtualNode(Config).Started();
+        using var node = new VirtualNode(Config).StartAsLeader();
         node.Faults.Throw(nameof(IDcs.RenewAsync));
 
         node.Time.Run(TimeSpan.FromSeconds(30));
 
-        Assert.True(node.Running.IsFaulted);
+        Assert.True(node.LoopTask.IsFaulted);
         Assert.True(node.Server.StoppedAt < node.Dcs.LockExpiresAt);
     }
 
     [Theory]
     [InlineData("Fencing")]
     [InlineData("Renewal")]
-    public void PassesOnException_WhenLeaseRuleThrows(string ruleSet) =>
-        Assert.Throws<OverflowException>(() => DecideWithBroken(ruleSet, Given.Primary()));
+    public void PropagatesException_WhenLeaseRuleThrows(string ruleSet) =>
+        Assert.Throws<OverflowException>(() => DecideWithThrowingRuleSet(ruleSet, Given.Primary()));
 
     [Fact]
     public void AppliesLaterRules_WhenRequestRuleThrows() =>
-        Assert.Equal("P90", DecideWithBroken("Requests", Given.Primary()).RuleId);
+        Assert.Equal("P90", DecideWithThrowingRuleSet("Requests", Given.Primary()).RuleId);
 
     [Fact]
     public void Waits_WhenOtherRuleThrows()
     {
-        Assert.Equal(ReasonId.RuleFailed, DecideWithBroken("Running primary", Given.Primary()).Decision.Reason.Id);
+        Assert.Equal(
+            ReasonId.RuleFailed,
+            DecideWithThrowingRuleSet("Running primary", Given.Primary()).Decision.Reason.Id
+        );
         Assert.IsType<Decision.Wait>(
-            DecideWithBroken("Preconditions", Given.Replica().WithoutLeader().WithAllPeersPolled()).Decision
+            DecideWithThrowingRuleSet("Preconditions", Given.Replica().WithoutLeader().WithAllPeersPolled()).Decision
         );
     }
 
     [Fact]
     public void ReportsFailedRuleId_WhenRuleThrows() =>
-        Assert.Equal(Decider.FailedRuleId, DecideWithBroken("Running primary", Given.Primary()).RuleId);
+        Assert.Equal(Decider.FailedRuleId, DecideWithThrowingRuleSet("Running primary", Given.Primary()).RuleId);
 
     [Fact]
-    public void PassesOnException_WhenWaitingWouldKeepLockWithoutPrimary() =>
+    public void PropagatesException_WhenWaitingWouldKeepLockWithoutPrimary() =>
         Assert.Throws<OverflowException>(() =>
-            DecideWithBroken("Stopped server", Given.Stopped("a").WithLease(TimeSpan.Zero).WithLeader("a"))
+            DecideWithThrowingRuleSet("Stopped server", Given.Stopped("a").WithLease(TimeSpan.Zero).WithLeader("a"))
         );
 
-    private static RuleDecision DecideWithBroken(string name, NodeView view)
+    private static RuleDecision DecideWithThrowingRuleSet(string name, NodeView view)
     {
         using var time = new VirtualClock();
         ImmutableArray<Rule> broken = [new("Z10", "Throw an exception.", _ => throw new OverflowException())];
@@ -209,7 +212,7 @@ public class FaultBarrierTests
 
     private static void AssertHealthy(VirtualNode node)
     {
-        Assert.False(node.Running.IsCompleted, node.Running.Exception?.ToString());
+        Assert.False(node.LoopTask.IsCompleted, node.LoopTask.Exception?.ToString());
         Assert.Null(node.Server.StoppedAt);
         Assert.True(node.Dcs.LockExpiresAt > node.Time.Now);
         Assert.True(node.StatusCache.Latest!.IsLeader(node.Time.Now));

@@ -17,7 +17,7 @@ public class HandoverMeterTests
     private static readonly JobSpec Stop = new JobSpec.StopForHandover(
         new("b"),
         ForShutdown: false,
-        Manual: false,
+        IsManualFailover: false,
         DcsVersion.Absent
     );
 
@@ -28,16 +28,20 @@ public class HandoverMeterTests
     {
         Update(0, Given.Primary(), new Decision.StartJob(Stop, new(ReasonId.SwitchoverStoppingPrimary)));
         Update(10, Given.Primary().WithJob(Stop), Wait);
-        Update(130, Down(at: 120), Wait);
+        Update(130, ShutDownPrimary(at: 120), Wait);
         Update(
             150,
-            Down(at: 120),
+            ShutDownPrimary(at: 120),
             new Decision.ReleaseLock(Given.DefaultLsn, TimeSpan.Zero, new(ReasonId.HandoverConfirmed))
         );
-        Update(151, Down(at: 120).WithState(s => s.With(new() { PendingDcsRequest = DcsRequest.Releasing })), Wait);
+        Update(
+            151,
+            ShutDownPrimary(at: 120).WithState(s => s.With(new() { PendingDcsRequest = DcsRequest.Releasing })),
+            Wait
+        );
         Assert.Empty(_meter.Last);
         Update(158, Given.Stopped("a"), Wait);
-        Assert.Equal([(HandoverPhase.Stop, 120), (HandoverPhase.Confirm, 30), (HandoverPhase.Release, 8)], Last);
+        Assert.Equal([(HandoverPhase.Stop, 120), (HandoverPhase.Confirm, 30), (HandoverPhase.Release, 8)], LastPhases);
     }
 
     [Fact]
@@ -55,7 +59,7 @@ public class HandoverMeterTests
         );
         Update(30, Given.Replica().WithLeader("b"), Wait);
         Update(95, Given.Primary("b"), Wait);
-        Assert.Equal([(HandoverPhase.Elect, 20), (HandoverPhase.Acquire, 5), (HandoverPhase.Promote, 70)], Last);
+        Assert.Equal([(HandoverPhase.Elect, 20), (HandoverPhase.Acquire, 5), (HandoverPhase.Promote, 70)], LastPhases);
     }
 
     [Fact]
@@ -69,13 +73,13 @@ public class HandoverMeterTests
             Given.Replica().WithLeader("c"),
             new Decision.StartJob(new JobSpec.Promote(default, Instant.Never), new(ReasonId.Promoting))
         );
-        Assert.Equal(70, Last[^1].Milliseconds);
+        Assert.Equal(70, LastPhases[^1].Milliseconds);
     }
 
-    private ImmutableArray<(HandoverPhase Phase, int Milliseconds)> Last =>
+    private ImmutableArray<(HandoverPhase Phase, int Milliseconds)> LastPhases =>
         [.. _meter.Last.Select(phase => (phase.Phase, (int)phase.Duration.TotalMilliseconds))];
 
-    private static Given Down(int at) =>
+    private static Given ShutDownPrimary(int at) =>
         Given
             .Stopped("a")
             .WithState(s =>

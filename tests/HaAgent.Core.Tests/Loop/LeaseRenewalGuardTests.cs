@@ -11,7 +11,7 @@ public class LeaseRenewalGuardTests
     [Fact]
     public void ExtendsGuardDeadlineBeforeNextDecision()
     {
-        using var node = new VirtualNode("""{"ttl":30}""").Started();
+        using var node = new VirtualNode("""{"ttl":30}""").StartAsLeader();
         var late = new List<string>();
         node.StatusCache.Published += status =>
         {

@@ -8,14 +8,14 @@ namespace HaAgent.Core.Tests.Loop;
 /// </summary>
 public class LoweredTtlTests
 {
-    private const string Long = """{"ttl":120,"loop_wait":10,"retry_timeout":10}""";
-    private const string Shorter = """{"ttl":30,"loop_wait":10,"retry_timeout":10}""";
+    private const string LongTtlConfig = """{"ttl":120,"loop_wait":10,"retry_timeout":10}""";
+    private const string ShorterTtlConfig = """{"ttl":30,"loop_wait":10,"retry_timeout":10}""";
 
     [Fact]
-    public void MovesKeyToShorterLeaseImmediately()
+    public void MovesLeaderKeyToShorterLeaseImmediately()
     {
-        using var node = new VirtualNode(Long).Started();
-        node.Time.Run(TimeSpan.FromSeconds(1), () => node.Dcs.WriteConfig(Shorter));
+        using var node = new VirtualNode(LongTtlConfig).StartAsLeader();
+        node.Time.Run(TimeSpan.FromSeconds(1), () => node.Dcs.WriteConfig(ShorterTtlConfig));
         Assert.Equal(30, node.Dcs.LockTtl.TotalSeconds);
         Assert.InRange(node.Dcs.LockExpiresAt - node.Time.Now, TimeSpan.FromSeconds(28), TimeSpan.FromSeconds(30));
         Assert.Null(node.Server.StoppedAt);
@@ -24,11 +24,11 @@ public class LoweredTtlTests
     [Fact]
     public void FencesBeforeNewLeaseEnds_WhenResponseIsLost()
     {
-        using var node = new VirtualNode(Long).Started();
+        using var node = new VirtualNode(LongTtlConfig).StartAsLeader();
         node.Time.Run(TimeSpan.FromSeconds(1), () =>
         {
-            node.Dcs.NetworkState = NetworkState.RepliesAreLost;
-            node.Dcs.WriteConfig(Shorter);
+            node.Dcs.NetworkState = NetworkState.ResponsesAreLost;
+            node.Dcs.WriteConfig(ShorterTtlConfig);
         });
         Assert.Equal(30, node.Dcs.LockTtl.TotalSeconds);
         node.Dcs.NetworkState = NetworkState.CutOff;
@@ -41,12 +41,12 @@ public class LoweredTtlTests
 
     /// <summary>The agent may freeze at any point, including right after it has sent the request.</summary>
     [Fact]
-    public void ArmsGuardBeforeKeyCanMove()
+    public void ShortensGuardDeadlineBeforeKeyMovesToShorterLease()
     {
-        using var node = new VirtualNode(Long).Started();
+        using var node = new VirtualNode(LongTtlConfig).StartAsLeader();
 
         // After 1 ms, no request has reached the DCS yet.
-        node.Time.Run(TimeSpan.FromMilliseconds(1), () => node.Dcs.WriteConfig(Shorter));
+        node.Time.Run(TimeSpan.FromMilliseconds(1), () => node.Dcs.WriteConfig(ShorterTtlConfig));
         Assert.Equal(120, node.Dcs.LockTtl.TotalSeconds);
         Assert.True(
             node.Guard.FiresAt < node.Time.Now + TimeSpan.FromSeconds(30),
@@ -57,11 +57,11 @@ public class LoweredTtlTests
     [Fact]
     public void KeepsPrimary_WhenDcsRecoversInTime()
     {
-        using var node = new VirtualNode(Long).Started();
+        using var node = new VirtualNode(LongTtlConfig).StartAsLeader();
         node.Time.Run(TimeSpan.FromSeconds(5), () =>
         {
-            node.Dcs.NetworkState = NetworkState.RepliesAreLost;
-            node.Dcs.WriteConfig(Shorter);
+            node.Dcs.NetworkState = NetworkState.ResponsesAreLost;
+            node.Dcs.WriteConfig(ShorterTtlConfig);
         });
         node.Dcs.NetworkState = NetworkState.Healthy;
         node.Time.Run(TimeSpan.FromMinutes(10));

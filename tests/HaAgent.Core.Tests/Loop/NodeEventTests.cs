@@ -15,6 +15,6 @@ public class NodeEventTests
     public void HandlesEveryEventType(Type type)
     {
         var nodeEvent = (NodeEvent)RuntimeHelpers.GetUninitializedObject(type); // the content does not matter
-        Assert.IsNotType<ArgumentException>(Record.Exception(() => new NodeState().After(nodeEvent)));
+        Assert.IsNotType<ArgumentException>(Record.Exception(() => new NodeState().Apply(nodeEvent)));
     }
 }

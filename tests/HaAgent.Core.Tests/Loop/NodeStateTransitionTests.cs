@@ -45,7 +45,7 @@ public class NodeStateTransitionTests
     [InlineData("", 7, true)]
     [InlineData("", 8, false)]
     [InlineData(null, 0, false)]
-    public void TreatsReplacedInitializeKeyAsAnotherNodes(string? initialize, long version, bool isOwn)
+    public void TreatsReplacedInitializeKeyAsForeign(string? initialize, long version, bool isOwn)
     {
         var discarded = Given
             .EmptyDirectory()
@@ -66,18 +66,18 @@ public class NodeStateTransitionTests
     [Fact]
     public void IgnoresStaleProbe_AfterStopForHandover()
     {
-        var lingers = Given
+        var lingering = Given
             .Primary()
             .WithState(s =>
                 s.With(
                     new()
                     {
-                        StoppedByAgent = true,
+                        IsStopExpected = true,
                         Operation = Given.StoppedSwitchover(
                             new("b"),
                             Given.DefaultLsn,
                             new(1),
-                            downAt: Given.Now,
+                            shutDownAt: Given.Now,
                             released: true,
                             forShutdown: false,
                             []
@@ -85,15 +85,15 @@ public class NodeStateTransitionTests
                     }
                 )
             );
-        Assert.True(StateAfter.Readings(lingers).Server.WasStoppedByAgent);
+        Assert.True(StateAfter.Readings(lingering).Server.IsStopExpected);
 
-        var startedSince = lingers.With(current =>
+        var restarted = lingering.With(current =>
             current with
             {
                 Postgres = current.Postgres with { Process = new ServerProcess.Running(4712, Given.Now) },
             }
         );
-        Assert.False(StateAfter.Readings(startedSince).Server.WasStoppedByAgent);
+        Assert.False(StateAfter.Readings(restarted).Server.IsStopExpected);
     }
 
     [Fact]
@@ -164,19 +164,19 @@ public class NodeStateTransitionTests
     [Theory]
     [InlineData(false, 0)]
     [InlineData(true, 500)]
-    public void KeepsRetryDelayOnWakeUp_AfterUnconfirmedRenewal(bool isUnanswered, int pauseMilliseconds)
+    public void KeepsRetryDelayOnWakeUp_AfterUnconfirmedRenewal(bool isUnconfirmed, int delayMilliseconds)
     {
-        var pauseEnds = Later + TimeSpan.FromMilliseconds(500);
+        var retryAt = Later + TimeSpan.FromMilliseconds(500);
         var state = new NodeState().With(
             new()
             {
                 Authority = new WriteAuthority.Lease(LeaseTimes.From(Given.Now, TimeSpan.FromSeconds(20))),
-                RenewAt = pauseEnds,
-                IsRenewalUnconfirmed = isUnanswered,
+                RenewAt = retryAt,
+                IsRenewalUnconfirmed = isUnconfirmed,
             }
         );
         Assert.Equal(
-            Later + TimeSpan.FromMilliseconds(pauseMilliseconds),
+            Later + TimeSpan.FromMilliseconds(delayMilliseconds),
             StateAfter.WakeUp(state, Later).Leadership.RenewAt
         );
     }
@@ -239,7 +239,7 @@ public class NodeStateTransitionTests
         );
 
     [Fact]
-    public void KeepsAuthorityOfPrimary_UntilItIsFenced() =>
+    public void KeepsAuthorityOfPrimary_UntilServerIsFenced() =>
         Assert.IsType<WriteAuthority.Lease>(StateAfter.Readings(Given.Primary().WithLeader("c")).Leadership.Authority);
 
     [Fact]
@@ -265,11 +265,11 @@ public class NodeStateTransitionTests
     {
         var issued = Given
             .Replica()
-            .WithState(s => s.With(new() { PromoteIssued = true, LocalRole = LocalRole.Primary }));
+            .WithState(s => s.With(new() { IsPromotionIssued = true, LocalRole = LocalRole.Primary }));
         Assert.Equal(LocalRole.Primary, StateAfter.Readings(issued).Server.Role);
         Assert.False(
             StateAfter
-                .Readings(Given.Primary().WithState(s => s.With(new() { PromoteIssued = true })))
+                .Readings(Given.Primary().WithState(s => s.With(new() { IsPromotionIssued = true })))
                 .Server.IsPromotionIssued
         );
     }
@@ -313,7 +313,7 @@ public class NodeStateTransitionTests
     }
 
     [Fact]
-    public void TracksSinceWhenServerRejectsConnections()
+    public void RecordsWhenServerStartedRejectingConnections()
     {
         var starting = Given.Primary().StartingUp();
         Assert.Equal(Given.Now, StateAfter.Readings(starting).Server.StartingSince);
@@ -330,7 +330,7 @@ public class NodeStateTransitionTests
     public void ClearsIssuedPromotion_WhenJobFails()
     {
         var after = StateAfter.Job(
-            new NodeState().With(new() { PromoteIssued = true }),
+            new NodeState().With(new() { IsPromotionIssued = true }),
             HaSettings.Default,
             new JobSpec.Promote(default, default),
             new JobResult.Failed("no space left"),

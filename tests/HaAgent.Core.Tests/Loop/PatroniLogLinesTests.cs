@@ -49,7 +49,7 @@ public class PatroniLogLinesTests
         _patroniLog.Write(
             view,
             new Decision.StartJob(
-                new JobSpec.StopForHandover(new("b"), ForShutdown: false, Manual: false, DcsVersion.Absent),
+                new JobSpec.StopForHandover(new("b"), ForShutdown: false, IsManualFailover: false, DcsVersion.Absent),
                 new(ReasonId.SwitchoverStoppingPrimary)
             )
         );

@@ -8,10 +8,10 @@ public class PausedLoopTests
     private const string Paused = """{"ttl":30,"loop_wait":10,"retry_timeout":10,"pause":true}""";
 
     [Fact]
-    public void ReportsLeaderAgain_AfterOutageLongerThanTtl()
+    public void ReportsItselfAsLeaderAgain_AfterOutageLongerThanTtl()
     {
-        using var node = new VirtualNode(Paused).Started();
-        node.Dcs.NetworkState = NetworkState.RepliesAreLost;
+        using var node = new VirtualNode(Paused).StartAsLeader();
+        node.Dcs.NetworkState = NetworkState.ResponsesAreLost;
         node.Time.Run(TimeSpan.FromMinutes(2));
         Assert.False(IsLeader(node));
 

@@ -13,10 +13,10 @@ namespace HaAgent.Core.Tests.Loop;
 public class RestartedAgentTests
 {
     private static readonly TimeProvider Clock = TimeProvider.System;
-    private static readonly TimeSpan Short = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ShortTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>A timeout that is much longer than any test, so it cannot be the cause of a fence.</summary>
-    private static readonly TimeSpan Long = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan LongTimeout = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan DefaultTimeLimit = TimeSpan.FromMinutes(1);
 
     /// <summary>A fast shutdown begins this long before the lease guard's deadline.</summary>
@@ -26,34 +26,36 @@ public class RestartedAgentTests
     public void FencesAfterRetryTimeout_WithoutInheritedDeadline()
     {
         var startedAt = Instant.Now(Clock);
-        var fencedAt = Run(isDcsDown: true, inheritedDeadline: null, retryTimeout: Short);
-        Assert.True(fencedAt >= startedAt + Short - Margin, $"fenced {fencedAt - startedAt} after the start");
+        var fencedAt = Run(isDcsUnavailable: true, inheritedDeadline: null, retryTimeout: ShortTimeout);
+        Assert.True(fencedAt >= startedAt + ShortTimeout - Margin, $"fenced {fencedAt - startedAt} after the start");
     }
 
     [Fact]
     public void FencesAtInheritedDeadline()
     {
-        var deadline = Instant.Now(Clock) + Short;
-        var fencedAt = Run(isDcsDown: true, deadline, retryTimeout: Long);
+        var deadline = Instant.Now(Clock) + ShortTimeout;
+        var fencedAt = Run(isDcsUnavailable: true, deadline, retryTimeout: LongTimeout);
         Assert.True(fencedAt >= deadline - Margin, $"fenced {deadline - fencedAt} before its deadline");
     }
 
     [Fact]
     public void FencesImmediately_WhenInheritedDeadlineHasPassed() =>
-        Assert.NotNull(Run(isDcsDown: true, Instant.Now(Clock) - Short, retryTimeout: Long));
+        Assert.NotNull(Run(isDcsUnavailable: true, Instant.Now(Clock) - ShortTimeout, retryTimeout: LongTimeout));
 
     [Fact]
     public void FencesImmediately_WhenDcsRefusesLease() =>
-        Assert.NotNull(Run(isDcsDown: false, inheritedDeadline: null, retryTimeout: Long));
+        Assert.NotNull(Run(isDcsUnavailable: false, inheritedDeadline: null, retryTimeout: LongTimeout));
 
     [Fact]
     public void KeepsPrimaryUntilDeadline() =>
-        Assert.Null(Run(isDcsDown: true, inheritedDeadline: null, retryTimeout: Long, timeLimit: Short));
+        Assert.Null(
+            Run(isDcsUnavailable: true, inheritedDeadline: null, retryTimeout: LongTimeout, timeLimit: ShortTimeout)
+        );
 
     /// <summary>Runs the loop until the server is fenced.</summary>
     /// <returns>When the server was signaled; null if that did not happen within the time limit.</returns>
     private static Instant? Run(
-        bool isDcsDown,
+        bool isDcsUnavailable,
         Instant? inheritedDeadline,
         TimeSpan retryTimeout,
         TimeSpan? timeLimit = null
@@ -64,7 +66,7 @@ public class RestartedAgentTests
             new HaLoopDependencies
             {
                 Identity = new(new("a"), "demo", "postgres://a:5432/postgres", "http://a:8008/patroni", null),
-                Dcs = new RefusingDcs(isDcsDown),
+                Dcs = new RefusingDcs(isDcsUnavailable),
                 Postgres = server,
                 Peers = new UnreachablePeers(),
                 Guard = new InheritedDeadlineGuard(inheritedDeadline),

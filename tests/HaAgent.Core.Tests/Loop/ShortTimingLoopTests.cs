@@ -17,21 +17,21 @@ public class ShortTimingLoopTests
         TimeSpan.FromSeconds(1),
         TimeSpan.FromSeconds(1)
     );
-    private static readonly Timing Raised = new(
+    private static readonly Timing PatroniMinimums = new(
         TimeSpan.FromSeconds(20),
         TimeSpan.FromSeconds(1),
         TimeSpan.FromSeconds(3)
     );
-    private static readonly TimeSpan Wait = TimeSpan.FromSeconds(200);
-    private static readonly Member Peer = Given.CreateMember("p", PostgresRole.Replica);
+    private static readonly TimeSpan WaitingPeriod = TimeSpan.FromSeconds(200);
+    private static readonly Member MemberWithoutSupport = Given.CreateMember("p", PostgresRole.Replica);
 
     [Fact]
     public void UsesPatroniMinimumsFirstAndShortTimingAfterTenTtls()
     {
-        using var node = new VirtualNode(Config).Started();
-        Assert.Equal((Raised, 20), (node.EffectiveTiming, node.Dcs.LockTtl.TotalSeconds));
-        node.Time.Run(Wait - TimeSpan.FromSeconds(3));
-        Assert.Equal((Raised, 20), (node.EffectiveTiming, node.Dcs.LockTtl.TotalSeconds));
+        using var node = new VirtualNode(Config).StartAsLeader();
+        Assert.Equal((PatroniMinimums, 20), (node.EffectiveTiming, node.Dcs.LockTtl.TotalSeconds));
+        node.Time.Run(WaitingPeriod - TimeSpan.FromSeconds(3));
+        Assert.Equal((PatroniMinimums, 20), (node.EffectiveTiming, node.Dcs.LockTtl.TotalSeconds));
         node.Time.Run(TimeSpan.FromSeconds(5));
         Assert.Equal((Short, 5), (node.EffectiveTiming, node.Dcs.LockTtl.TotalSeconds));
         Assert.Null(node.Server.StoppedAt);
@@ -53,14 +53,14 @@ public class ShortTimingLoopTests
     [Fact]
     public void PublishesShortTtl_OnlyOnceLeaseIsShort()
     {
-        using var node = new VirtualNode(Config).Started();
+        using var node = new VirtualNode(Config).StartAsLeader();
         Assert.Equal(
             """{"version":"0.0.0","features":["short-ttl"]}""",
             node.Dcs.OwnMemberRecord!["haagent"]!.ToJsonString()
         );
         node.Time.RunUntil(
             () => node.Dcs.OwnMemberRecord["haagent"]!["ttl"] is not null,
-            Wait + TimeSpan.FromSeconds(5)
+            WaitingPeriod + TimeSpan.FromSeconds(5)
         );
         Assert.Equal(
             ("""{"version":"0.0.0","features":["short-ttl"],"ttl":5}""", 5),
@@ -72,8 +72,8 @@ public class ShortTimingLoopTests
     public void RaisesTiming_WhenMemberWithoutSupportJoins()
     {
         using var node = StartWithShortTiming();
-        node.Time.Run(TimeSpan.FromMilliseconds(100), () => node.Dcs.Join(Peer));
-        Assert.Equal((Raised, 20), (node.EffectiveTiming, node.Dcs.LockTtl.TotalSeconds));
+        node.Time.Run(TimeSpan.FromMilliseconds(100), () => node.Dcs.AddMember(MemberWithoutSupport));
+        Assert.Equal((PatroniMinimums, 20), (node.EffectiveTiming, node.Dcs.LockTtl.TotalSeconds));
         Assert.Null(node.Dcs.OwnMemberRecord!["haagent"]!["ttl"]);
         Assert.Null(node.Server.StoppedAt);
     }
@@ -82,7 +82,7 @@ public class ShortTimingLoopTests
     public void LogsBlockingMemberOnce()
     {
         using var node = StartWithShortTiming();
-        node.Time.Run(TimeSpan.FromMinutes(10), () => node.Dcs.Join(Peer));
+        node.Time.Run(TimeSpan.FromMinutes(10), () => node.Dcs.AddMember(MemberWithoutSupport));
         var line = Assert.Single(node.Log.WithEventId(1020));
         Assert.StartsWith(
             "Warning 1020: Cannot use ttl=5, loop_wait=1, retry_timeout=1,",
@@ -94,7 +94,7 @@ public class ShortTimingLoopTests
     }
 
     [Fact]
-    public void LowersTimingAgain_AnHourAndTenTtlsAfterMemberLeft()
+    public void LowersTimingAgain_AnHourAndTenTtlsAfterBlockingMemberLeft()
     {
         var (configured, raised) = (
             new Timing(TimeSpan.FromSeconds(15), TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(1)),
@@ -102,10 +102,12 @@ public class ShortTimingLoopTests
         );
 
         // A long loop_wait keeps the number of iterations in the simulated hour small.
-        using var node = new VirtualNode("""{"ttl":15,"loop_wait":10,"retry_timeout":1}""").Started();
-        node.Time.RunUntil(() => node.EffectiveTiming == configured, Wait + TimeSpan.FromSeconds(15));
-        node.Time.Run(TimeSpan.FromMinutes(1), () => node.Dcs.Join(Peer));
-        node.Time.Run(TimeSpan.FromHours(1) + Wait - TimeSpan.FromSeconds(15), () => node.Dcs.Leave(Peer.Name));
+        using var node = new VirtualNode("""{"ttl":15,"loop_wait":10,"retry_timeout":1}""").StartAsLeader();
+        node.Time.RunUntil(() => node.EffectiveTiming == configured, WaitingPeriod + TimeSpan.FromSeconds(15));
+        node.Time.Run(TimeSpan.FromMinutes(1), () => node.Dcs.AddMember(MemberWithoutSupport));
+        node.Time.Run(TimeSpan.FromHours(1) + WaitingPeriod - TimeSpan.FromSeconds(15), () =>
+            node.Dcs.RemoveMember(MemberWithoutSupport.Name)
+        );
         Assert.Equal(raised, node.EffectiveTiming.Ttl);
         node.Time.Run(TimeSpan.FromSeconds(30));
         Assert.Equal(configured, node.EffectiveTiming);
@@ -127,9 +129,9 @@ public class ShortTimingLoopTests
     [Fact]
     public void FencesInTime_WhenResponseForFirstShortLeaseIsLost()
     {
-        using var node = new VirtualNode(Config).Started();
-        node.Time.RunUntil(() => node.EffectiveTiming == Short, Wait + TimeSpan.FromSeconds(5));
-        node.Dcs.NetworkState = NetworkState.RepliesAreLost; // the request is in flight
+        using var node = new VirtualNode(Config).StartAsLeader();
+        node.Time.RunUntil(() => node.EffectiveTiming == Short, WaitingPeriod + TimeSpan.FromSeconds(5));
+        node.Dcs.NetworkState = NetworkState.ResponsesAreLost; // the request is in flight
         node.Time.Run(TimeSpan.FromMilliseconds(100));
         Assert.Equal(5, node.Dcs.LockTtl.TotalSeconds);
         node.Dcs.NetworkState = NetworkState.CutOff;
@@ -154,8 +156,8 @@ public class ShortTimingLoopTests
 
     private static VirtualNode StartWithShortTiming()
     {
-        var node = new VirtualNode(Config).Started();
-        node.Time.Run(Wait + TimeSpan.FromSeconds(2));
+        var node = new VirtualNode(Config).StartAsLeader();
+        node.Time.Run(WaitingPeriod + TimeSpan.FromSeconds(2));
         Assert.Equal(Short, node.EffectiveTiming);
         return node;
     }

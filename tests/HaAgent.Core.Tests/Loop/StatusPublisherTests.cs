@@ -45,7 +45,7 @@ public class StatusPublisherTests
         Assert.Equal(
             ReplicationState.None,
             Publish(
-                Given.Replica().NotResponding().WithState(s => s.With(new() { PromoteIssued = true }))
+                Given.Replica().NotResponding().WithState(s => s.With(new() { IsPromotionIssued = true }))
             ).LastReplicationState
         );
         Assert.Equal(
@@ -75,7 +75,7 @@ public class StatusPublisherTests
         var ended = Given
             .Stopped()
             .Paused()
-            .WithState(s => s.With(new() { RoleEstablished = true }))
+            .WithState(s => s.With(new() { HasResponded = true }))
             .With(current =>
                 current with
                 {

@@ -72,23 +72,26 @@ public class StandbyClusterTransitionTests
     public void ReceivesRemainingWalOnce_BeforePromotion()
     {
         var followed = StateAfter.Readings(Leader().InStandbyCluster());
-        Assert.Null(followed.FormerRemote);
+        Assert.Null(followed.FormerRemotePrimary);
 
         var promoting = StateAfter.Readings(Leader().WithState(_ => followed));
-        Assert.Equal("10.9.9.9:5432", promoting.FormerRemote?.Name.ToString());
-        Assert.Equal(promoting.FormerRemote, StateAfter.Readings(Leader().WithState(_ => promoting)).FormerRemote);
+        Assert.Equal("10.9.9.9:5432", promoting.FormerRemotePrimary?.Name.ToString());
+        Assert.Equal(
+            promoting.FormerRemotePrimary,
+            StateAfter.Readings(Leader().WithState(_ => promoting)).FormerRemotePrimary
+        );
 
         Assert.Null(
             StateAfter
                 .Job(
                     promoting,
-                    new JobSpec.ReceiveRemainingWal(promoting.FormerRemote!),
+                    new JobSpec.ReceiveRemainingWal(promoting.FormerRemotePrimary!),
                     new JobResult.Failed("nothing arrives")
                 )
-                .FormerRemote
+                .FormerRemotePrimary
         );
         // Another member is already the primary, so this node need not receive the remaining WAL.
-        Assert.Null(StateAfter.Readings(Given.Replica().WithState(_ => promoting)).FormerRemote);
+        Assert.Null(StateAfter.Readings(Given.Replica().WithState(_ => promoting)).FormerRemotePrimary);
     }
 
     [Fact]
@@ -96,15 +99,21 @@ public class StandbyClusterTransitionTests
     {
         var followed = StateAfter.Readings(Leader().InStandbyCluster());
         var promoting = StateAfter.Readings(Leader().NotResponding().WithState(_ => followed));
-        Assert.NotNull(promoting.FormerRemote);
+        Assert.NotNull(promoting.FormerRemotePrimary);
         Assert.NotNull(
             StateAfter
-                .Job(promoting, new JobSpec.ReceiveRemainingWal(promoting.FormerRemote), new JobResult.Canceled())
-                .FormerRemote
+                .Job(
+                    promoting,
+                    new JobSpec.ReceiveRemainingWal(promoting.FormerRemotePrimary),
+                    new JobResult.Canceled()
+                )
+                .FormerRemotePrimary
         );
 
         // The new leader c may fail before its promotion, so this node must still remember the source.
-        Assert.NotNull(StateAfter.Readings(Given.Replica().WithLeader("c").WithState(_ => promoting)).FormerRemote);
+        Assert.NotNull(
+            StateAfter.Readings(Given.Replica().WithLeader("c").WithState(_ => promoting)).FormerRemotePrimary
+        );
     }
 
     /// <summary>
@@ -117,16 +126,19 @@ public class StandbyClusterTransitionTests
         var diverged = StateAfter
             .Readings(Given.Replica().InStandbyCluster())
             .With(new() { Rewind = RewindState.Needed });
-        Assert.Equal((RewindState.Needed, RewindState.CheckDue), (Later(arrived: 0), Later(arrived: 100)));
+        Assert.Equal(
+            (RewindState.Needed, RewindState.CheckDue),
+            (GetStateAfterReceiving(receivedBytes: 0), GetStateAfterReceiving(receivedBytes: 100))
+        );
 
-        RewindState Later(ulong arrived) =>
+        RewindState GetStateAfterReceiving(ulong receivedBytes) =>
             StateAfter
                 .Readings(
                     Given
                         .Replica()
                         .InStandbyCluster()
                         .With(view => view with { At = view.At + view.Settings.LoopWait })
-                        .Running(inRecovery: true, Given.DefaultLsn.Value + arrived)
+                        .Running(inRecovery: true, Given.DefaultLsn.Value + receivedBytes)
                         .With(view =>
                             view with
                             {

@@ -39,42 +39,42 @@ public class StandbyTrustTests
     public static TheoryData<string> Kinds => [.. Impostors.Keys];
 
     [Fact]
-    public void KeepsTheMembersOwnConnection() => Assert.Null(SyncPolicy.GetNextChange(StrictPrimary().View));
+    public void TrustsTheMembersOwnConnection() => Assert.Null(SyncPolicy.GetNextChange(StrictPrimary().View));
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    public void EmptiesSync_WhenAnotherClientUsedTheName(string kind)
+    public void EmptiesSyncKey_WhenAnotherClientUsedTheMembersName(string kind)
     {
         var node = StrictPrimary().Probe(sql => sql with { WalSenders = [.. Impostors[kind]] });
         Assert.Contains("application_name b", node.View.State.Replication.Distrusted.Problem, StringComparison.Ordinal);
 
         // The other client may have acknowledged commits, even though it has disconnected.
-        AssertEmptiesSync(node.Probe(sql => sql with { WalSenders = [Member] }));
+        AssertEmptiesSyncKey(node.Probe(sql => sql with { WalSenders = [Member] }));
     }
 
     [Fact]
-    public void EmptiesSync_WhenTheMemberKeepsDenyingThatItStreams()
+    public void EmptiesSyncKey_WhenTheMemberKeepsReportingThatItIsNotStreaming()
     {
         var node = StrictPrimary()
             .WithDcs(c =>
-                WithB(c, b => b with { SupportsShortTiming = true, ReplicationState = ReplicationState.None })
+                WithMemberB(c, b => b with { SupportsShortTiming = true, ReplicationState = ReplicationState.None })
             );
         Assert.Null(node.Probe(sql => sql, seconds: 10).View.State.Replication.Distrusted.Problem);
-        AssertEmptiesSync(node.Probe(sql => sql, seconds: 10));
+        AssertEmptiesSyncKey(node.Probe(sql => sql, seconds: 10));
     }
 
     [Theory]
     [InlineData(PostgresState.CreatingReplica, false)]
     [InlineData(PostgresState.Running, true)]
-    public void EmptiesSyncInStrictMode_WhenStandbyDataIsUnverified(PostgresState state, bool isUnverified) =>
-        AssertEmptiesSync(
-            StrictPrimary().WithDcs(c => WithB(c, b => b with { State = state, IsDataUnverified = isUnverified }))
+    public void EmptiesSyncKeyInStrictMode_WhenStandbyDataIsUnverified(PostgresState state, bool isUnverified) =>
+        AssertEmptiesSyncKey(
+            StrictPrimary().WithDcs(c => WithMemberB(c, b => b with { State = state, IsDataUnverified = isUnverified }))
         );
 
-    private static void AssertEmptiesSync(ObservedNode node) =>
+    private static void AssertEmptiesSyncKey(ObservedNode node) =>
         Assert.Empty(Assert.IsType<SyncPolicy.SyncChange.WriteSyncKey>(SyncPolicy.GetNextChange(node.View)).Standbys);
 
-    private static ClusterState WithB(ClusterState cluster, Func<Member, Member> change) =>
+    private static ClusterState WithMemberB(ClusterState cluster, Func<Member, Member> change) =>
         cluster with
         {
             Members = cluster.Members.SetItem(1, change(cluster.Members[1])),
@@ -101,7 +101,7 @@ public class StandbyTrustTests
                 )
             )
             .WithState(s =>
-                s.After(new SyncStepStarted(null, "b")).After(new SyncStepEnded(IsWritten: false, Given.Now))
+                s.Apply(new SyncStepStarted(null, "b")).Apply(new SyncStepEnded(IsWritten: false, Given.Now))
             );
         return new ObservedNode(given)
             .Probe(sql => sql with { SynchronousStandbyNames = "b", IsCheckpointerIdle = true, WalSenders = [Member] })

@@ -9,16 +9,19 @@ namespace HaAgent.Core.Tests.Replication;
 /// <summary>Tests how the primary <c>a</c> chooses its synchronous standbys from <c>b</c> and <c>c</c>.</summary>
 public class SyncCandidatesTests
 {
-    private static readonly SyncSettings One = new(SyncMode.On, IsStrict: false, NodeCount: 1, MaximumLag: null);
-    private static readonly SyncSettings Quorum = One with { Mode = SyncMode.Quorum };
+    private static readonly SyncSettings OneStandby = new(SyncMode.On, IsStrict: false, NodeCount: 1, MaximumLag: null);
+    private static readonly SyncSettings Quorum = OneStandby with { Mode = SyncMode.Quorum };
 
     [Fact]
     public void ChoosesStandbyWithMostWal() =>
-        Assert.Equal("b", Choose(One, tags => tags, Sender("b"), Sender("c", behind: 1)));
+        Assert.Equal("b", Choose(OneStandby, tags => tags, Sender("b"), Sender("c", behind: 1)));
 
     [Fact]
     public void KeepsCurrentSynchronousStandby() =>
-        Assert.Equal("c", Choose(One, tags => tags, Sender("b"), Sender("c", behind: 1, WalSenderSyncState.Sync)));
+        Assert.Equal(
+            "c",
+            Choose(OneStandby, tags => tags, Sender("b"), Sender("c", behind: 1, WalSenderSyncState.Sync))
+        );
 
     [Fact]
     public void SkipsMemberWithNosyncTag()
@@ -26,7 +29,7 @@ public class SyncCandidatesTests
         Assert.Equal(
             "c",
             Choose(
-                One,
+                OneStandby,
                 tags => tags with { NoSync = true },
                 Sender("b", state: WalSenderSyncState.Sync),
                 Sender("c", behind: 1)
@@ -41,13 +44,13 @@ public class SyncCandidatesTests
         Assert.Equal(
             "b",
             Choose(
-                One,
+                OneStandby,
                 tags => tags with { SyncPriority = 2 },
                 Sender("b", behind: 1),
                 Sender("c", state: WalSenderSyncState.Sync)
             )
         );
-        Assert.Equal("", Choose(One, tags => tags with { SyncPriority = 0 }, Sender("b")));
+        Assert.Equal("", Choose(OneStandby, tags => tags with { SyncPriority = 0 }, Sender("b")));
     }
 
     [Theory]
@@ -57,7 +60,7 @@ public class SyncCandidatesTests
         Assert.Equal(
             chosen,
             Choose(
-                One with
+                OneStandby with
                 {
                     MaximumLag = new ByteCount(100),
                 },
@@ -70,11 +73,11 @@ public class SyncCandidatesTests
     [Theory]
     [InlineData(100, "b")]
     [InlineData(101, "")]
-    public void MeasuresLagAgainstPrimary_ForOnlyStandby(ulong behind, string chosen) =>
+    public void MeasuresLagAgainstPrimary_WhenThereIsOnlyOneStandby(ulong behind, string chosen) =>
         Assert.Equal(
             chosen,
             Choose(
-                One with
+                OneStandby with
                 {
                     MaximumLag = new ByteCount(100),
                 },

@@ -142,12 +142,12 @@ public class SyncPlanModelTests(ITestOutputHelper output)
 
     private static IEnumerable<SyncGoal> GetGoals(int others) =>
         from active in Enumerable.Range(0, 1 << others)
-        from wanted in Enumerable.Range(1, others + 1)
-        from each in (bool[])[false, true]
+        from nodeCount in Enumerable.Range(1, others + 1)
+        from requiresAll in (bool[])[false, true]
         from strict in (bool[])[false, true]
         let chosen = new MemberSet((ulong)active)
-        where !each || chosen.Count <= wanted // mode "on" lists at most the node count
-        select new SyncGoal(chosen, wanted, each, strict);
+        where !requiresAll || chosen.Count <= nodeCount // mode "on" lists at most the node count
+        select new SyncGoal(chosen, nodeCount, requiresAll, strict);
 
     private static IEnumerable<SyncModelState> GetSuccessors(SyncModelState state, int others, SyncGoal[] goals)
     {
@@ -193,7 +193,7 @@ public class SyncPlanModelTests(ITestOutputHelper output)
             if (Step(state, goal) is { } next)
             {
                 yield return next;
-                foreach (var meanwhile in CommitsDuring(state, next, others))
+                foreach (var meanwhile in GetCommitsDuringReload(state, next, others))
                 {
                     yield return meanwhile;
                 }
@@ -205,7 +205,11 @@ public class SyncPlanModelTests(ITestOutputHelper output)
     /// Returns the states in which a commit is acknowledged while only some PostgreSQL processes have reloaded
     /// <c>synchronous_standby_names</c>.
     /// </summary>
-    private static IEnumerable<SyncModelState> CommitsDuring(SyncModelState before, SyncModelState after, int others)
+    private static IEnumerable<SyncModelState> GetCommitsDuringReload(
+        SyncModelState before,
+        SyncModelState after,
+        int others
+    )
     {
         var (standbys, needed) = (
             before.Commit.Standbys | after.Commit.Standbys,

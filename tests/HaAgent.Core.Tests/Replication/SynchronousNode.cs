@@ -117,7 +117,7 @@ internal sealed class SynchronousNode
 
     public SynchronousNode Apply(NodeEvent nodeEvent)
     {
-        _view = _view with { State = _view.State.After(nodeEvent) };
+        _view = _view with { State = _view.State.Apply(nodeEvent) };
         return this;
     }
 

@@ -95,7 +95,7 @@ public class FailsafePromiseTests
         var background = new BackgroundTasks(wake, new(TimeProvider.System, NullLogger.Instance));
         var effects = new FailsafeEffects(
             new UnreachablePeers(),
-            new InMemoryPromiseFile { IsFull = true },
+            new InMemoryPromiseFile { IsDiskFull = true },
             node,
             background,
             TimeProvider.System,
@@ -143,8 +143,8 @@ public class FailsafePromiseTests
     public void IsNotShortenedByLaterPromise()
     {
         var state = new NodeState()
-            .After(new PromiseGiven(new(new("a"), Given.Now, Given.Now + Ttl)))
-            .After(new PromiseGiven(new(new("a"), Given.Now, Given.Now + TimeSpan.FromSeconds(5))));
+            .Apply(new PromiseGiven(new(new("a"), Given.Now, Given.Now + Ttl)))
+            .Apply(new PromiseGiven(new(new("a"), Given.Now, Given.Now + TimeSpan.FromSeconds(5))));
         Assert.Equal(Given.Now + Ttl, state.Failsafe.Promise!.Until);
     }
 

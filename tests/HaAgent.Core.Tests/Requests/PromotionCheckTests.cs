@@ -15,14 +15,14 @@ public class PromotionCheckTests
     public void IsAdmitted_OnIdleStandbyLeader() => Assert.IsType<Decision.AdmitRequest>(Decide(StandbyLeader()));
 
     [Fact]
-    public void IsRefused_OnOtherMembers()
+    public void IsRejected_OnOtherMembers()
     {
         Assert.IsType<Decision.RejectRequest>(Decide(Given.Replica().InStandbyCluster()));
         Assert.IsType<Decision.RejectRequest>(Decide(Given.Primary()));
     }
 
     [Fact]
-    public void IsRefused_WhileAnotherJobRuns() =>
+    public void IsRejected_WhileAnotherJobRuns() =>
         Assert.IsType<Decision.RejectRequest>(Decide(StandbyLeader().WithJob(new JobSpec.StopForRestart(false))));
 
     private static Given StandbyLeader() => Given.Replica("a").WithLease(TimeSpan.Zero).InStandbyCluster();

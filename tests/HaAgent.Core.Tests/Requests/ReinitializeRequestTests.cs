@@ -64,7 +64,7 @@ public class ReinitializeRequestTests
     }
 
     [Fact]
-    public void PublishesCreatingReplicaFromTheStart() =>
+    public void PublishesCreatingReplicaState_WhileServerIsStillStopping() =>
         Assert.Equal(
             PostgresState.CreatingReplica,
             PublishedState.GetState(

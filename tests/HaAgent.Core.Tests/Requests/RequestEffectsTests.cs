@@ -11,7 +11,7 @@ namespace HaAgent.Core.Tests.Requests;
 public class RequestEffectsTests
 {
     [Fact]
-    public async Task AnswersStatusUnknown_WhenWriteOutlastsRequest()
+    public async Task Returns503_WhenRequestTimesOutBeforeDcsWriteCompletes()
     {
         using var time = new VirtualClock();
         var write = new TaskCompletionSource<WriteOutcome>();

@@ -116,7 +116,7 @@ public class SwitchoverRequestTests
             .AssertDecision<Decision.AdmitRequest>(ReasonId.RequestAdmitted);
 
     [Fact]
-    public void IsRejected_WhileAnotherIsBeingWritten() =>
+    public void IsRejected_WhileAnotherRequestIsBeingWritten() =>
         AssertRejected(
             "switchover already in progress",
             RequestSwitchover("a", "b")
@@ -136,7 +136,7 @@ public class SwitchoverRequestTests
         );
 
     [Fact]
-    public void IsRejectedByLeader_WhileAnotherIsInDcs() =>
+    public void IsRejectedByLeader_WhileAnotherRequestIsInDcs() =>
         AssertRejected("manual failover already in progress", RequestSwitchover("a", "b").WithFailoverRequest("", "c"));
 
     /// <summary>
@@ -157,7 +157,7 @@ public class SwitchoverRequestTests
             .AssertDecision<Decision.PollPeers>(ReasonId.RequestPollingCandidates);
 
     [Fact]
-    public void IsRejectedByReplica_WhileAnotherIsInDcs() =>
+    public void IsRejectedByReplica_WhileAnotherRequestIsInDcs() =>
         AssertRejected(
             "switchover already in progress",
             Given

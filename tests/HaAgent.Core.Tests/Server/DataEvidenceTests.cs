@@ -20,41 +20,43 @@ public class DataEvidenceTests
     [Fact]
     public void IsBehind_UntilTheRecordedPositionIsReachedAgain()
     {
-        var node = new ObservedNode(Given.Replica()).ReplayTo(Start + 80).StopAt(Start);
+        var node = new ObservedNode(Given.Replica()).ReplayTo(StartLsn + 80).StopAt(StartLsn);
         Assert.Equal(ReasonId.DataBehind, GetIneligibility(node));
 
-        node.Observe(given => given.Running(inRecovery: true, Start + 72));
+        node.Observe(given => given.Running(inRecovery: true, StartLsn + 72));
         Assert.Equal(ReasonId.DataBehind, GetIneligibility(node));
-        Assert.Null(GetIneligibility(node.ReplayTo(Start + 80)));
+        Assert.Null(GetIneligibility(node.ReplayTo(StartLsn + 80)));
     }
 
     [Fact]
     public void IsBehind_WhenOnlyStatusShowsTheHigherPosition()
     {
-        var node = new ObservedNode(Given.Replica()).ReplayTo(Start).WithDcs(c => Flushed(c, "b", Start + 80));
+        var node = new ObservedNode(Given.Replica())
+            .ReplayTo(StartLsn)
+            .WithDcs(c => WithFlushedLsn(c, "b", StartLsn + 80));
         Assert.Null(GetIneligibility(node)); // the probe is older than /status
-        Assert.Equal(ReasonId.DataBehind, GetIneligibility(node.ReplayTo(Start)));
+        Assert.Equal(ReasonId.DataBehind, GetIneligibility(node.ReplayTo(StartLsn)));
     }
 
     [Fact]
     public void IsNotBehind_WhileARestartedReplicaReplaysItsOwnWal()
     {
-        var node = new ObservedNode(Given.Replica()).ReplayTo(Start + 80);
-        node.Probe(sql => sql with { Received = default, Replayed = new(Start), IsReplayingLocalWal = true });
+        var node = new ObservedNode(Given.Replica()).ReplayTo(StartLsn + 80);
+        node.Probe(sql => sql with { Received = default, Replayed = new(StartLsn), IsReplayingLocalWal = true });
         Assert.Null(GetIneligibility(node));
     }
 
     [Fact]
     public void IsNotBehind_WhenTheLastFlushEndedInsideARecord()
     {
-        var node = new ObservedNode(Given.Primary()).FlushTo(Start).FlushTo(Given.DefaultLsn.Value + Lsn.PageSize);
-        Assert.Null(GetIneligibility(node.Observe(given => given.Running(inRecovery: true, Start))));
+        var node = new ObservedNode(Given.Primary()).FlushTo(StartLsn).FlushTo(Given.DefaultLsn.Value + Lsn.PageSize);
+        Assert.Null(GetIneligibility(node.Observe(given => given.Running(inRecovery: true, StartLsn))));
     }
 
     [Fact]
     public void IsNotBehind_OnANewerTimeline() =>
         Assert.Null(
-            GetIneligibility(new ObservedNode(Given.Replica()).ReplayTo(Start + 80).StopAt(Start, timeline: 2))
+            GetIneligibility(new ObservedNode(Given.Replica()).ReplayTo(StartLsn + 80).StopAt(StartLsn, timeline: 2))
         );
 
     [Fact]
@@ -62,7 +64,7 @@ public class DataEvidenceTests
     {
         var node = new ObservedNode(Given.Stopped("a")).WithDirectory(d => d with { HasStandbySignal = false });
         Assert.Null(GetIneligibility(node));
-        node.WithDcs(c => c with { Status = c.Status with { Optime = new(Start) } });
+        node.WithDcs(c => c with { Status = c.Status with { Optime = new(StartLsn) } });
         Assert.Equal(ReasonId.DataBehind, GetIneligibility(node));
     }
 
@@ -82,34 +84,36 @@ public class DataEvidenceTests
     }
 
     [Fact]
-    public void NewCopyNeedNotReachTheNewerHistoryThatItReplaces()
+    public void RecreatedReplicaNeedNotReachPositionOfDiscardedHistory()
     {
         var node = new ObservedNode(Given.Replica())
-            .ReplayTo(Start + 80)
+            .ReplayTo(StartLsn + 80)
             .Observe(given =>
                 given.WithState(s =>
                     s.With(new() { Record = s.Data.Record with { HasNewerHistory = true, ClusterTimeline = new(3) } })
                 )
             );
-        node.StopAt(Start).WithDirectory(d => d with { CopyId = "second" });
-        Assert.Null(GetIneligibility(node.Observe(given => given.Running(inRecovery: true, Start))));
+        node.StopAt(StartLsn).WithDirectory(d => d with { CopyId = "second" });
+        Assert.Null(GetIneligibility(node.Observe(given => given.Running(inRecovery: true, StartLsn))));
     }
 
     [Fact]
-    public void FencesPrimaryAndKeepsStatus_WhenItsPositionWentBack()
+    public void FencesPrimaryAndKeepsStatus_WhenWalPositionRegressed()
     {
-        var node = new ObservedNode(Given.Primary()).FlushTo(Start).WithDcs(c => Flushed(c, "a", Start + 80));
+        var node = new ObservedNode(Given.Primary())
+            .FlushTo(StartLsn)
+            .WithDcs(c => WithFlushedLsn(c, "a", StartLsn + 80));
         Assert.Null(StatusRecordTask.GetIfDue(node.View with { IsTick = true }));
-        Assert.Equal(ReasonId.DataBehind, Assert.IsType<Decision.Fence>(node.FlushTo(Start).Decision).Reason.Id);
+        Assert.Equal(ReasonId.DataBehind, Assert.IsType<Decision.Fence>(node.FlushTo(StartLsn).Decision).Reason.Id);
     }
 
     [Fact]
-    public void ReplacedDirectoryIsUnverified_UntilSyncHasDroppedItsName()
+    public void ReplacedDirectoryIsUnverified_UntilSyncKeyHasDroppedTheMember()
     {
-        var node = new ObservedNode(Given.Replica().WithSyncStandbys(0, "b")).ReplayTo(Start);
+        var node = new ObservedNode(Given.Replica().WithSyncStandbys(0, "b")).ReplayTo(StartLsn);
         Assert.Null(GetIneligibility(node));
 
-        node.WithDirectory(d => d with { CopyId = "second" }).RestartAgent(given => given).ReplayTo(Start + 80);
+        node.WithDirectory(d => d with { CopyId = "second" }).RestartAgent(given => given).ReplayTo(StartLsn + 80);
         Assert.Equal(ReasonId.DataUnverified, GetIneligibility(node));
         Assert.True(Eligibility.MustWithholdPosition(node.View));
 
@@ -120,7 +124,7 @@ public class DataEvidenceTests
     [Fact]
     public void RewoundDirectoryIsUnverified()
     {
-        var node = new ObservedNode(Given.Replica().WithSyncStandbys(0, "b")).ReplayTo(Start);
+        var node = new ObservedNode(Given.Replica().WithSyncStandbys(0, "b")).ReplayTo(StartLsn);
         var rewind = new JobSpec.Rewind(new(new("a"), "postgres://a"));
         node.Observe(given =>
             given.WithState(s => StateAfter.Job(s, rewind, new JobResult.Rewound(RewindOutcome.Done, "")))
@@ -138,19 +142,23 @@ public class DataEvidenceTests
     [InlineData(3u, true, true)]
     [InlineData(2u, false, true)]
     [InlineData(1u, true, false)]
-    public void HistoryIsNewer_WhenTheLeaderCannotHaveKnownIt(uint local, bool isSameTimeline, bool isNewer)
+    public void LocalHistoryIsNewer_WhenItsTimelineIsHigherOrCollidesWithLeaders(
+        uint local,
+        bool isSameTimeline,
+        bool isNewer
+    )
     {
         var facts = new DivergenceFacts
         {
             LeaderTimeline = new(2),
             LeaderHistory = [new(new(1), Given.DefaultLsn, "", null, null)],
-            Local = new(new(local), new(Start)),
+            Local = new(new(local), new(StartLsn)),
             LocalInRecovery = true,
             IsSameTimeline = isSameTimeline,
         };
-        var compare = new JobSpec.CheckDivergence(new(new("a"), "postgres://a"));
+        var check = new JobSpec.CheckDivergence(new(new("a"), "postgres://a"));
         var node = new ObservedNode(Given.Replica()).Observe(given =>
-            given.WithState(s => StateAfter.Job(s, compare, new JobResult.DivergenceChecked(facts)))
+            given.WithState(s => StateAfter.Job(s, check, new JobResult.DivergenceChecked(facts)))
         );
 
         Assert.Equal(isNewer, node.RestartAgent(given => given).Record.HasNewerHistory);
@@ -159,7 +167,7 @@ public class DataEvidenceTests
 
     private static ReasonId? GetIneligibility(ObservedNode node) => Eligibility.CheckData(node.View)?.Id;
 
-    private static ClusterState Flushed(ClusterState cluster, string name, ulong lsn) =>
+    private static ClusterState WithFlushedLsn(ClusterState cluster, string name, ulong lsn) =>
         cluster with
         {
             Status = cluster.Status with

@@ -51,7 +51,7 @@ public class DivergenceCheckSchedulingTests
     }
 
     [Fact]
-    public void IsNotRepeated_WhileDcsShowsLocalTimelineAndLeaderHasNext()
+    public void IsNotRepeated_WhileDcsShowsLocalTimelineAndLeaderIsOnNextTimeline()
     {
         var afterCheck = AfterCheck(Observe(Fresh, local: 3, published: 3), leaderTimeline: 4);
 

@@ -60,9 +60,13 @@ public class CheckedConfigTests
     [InlineData("""{"pause":"maybe"}""", false, true)]
     [InlineData("""{"synchronous_mode":"qorum"}""", true, false)]
     [InlineData("""{"ttl":"x","maximum_lag_on_failover":"1MB"}""", false, false)]
-    public void MakesMemberIneligible_WhenCriticalSettingIsGuessed(string json, bool hasLastGood, bool isIneligible)
+    public void MakesMemberIneligible_WhenCriticalSettingIsInvalidWithoutLastGoodValue(
+        string json,
+        bool hasLastGood,
+        bool isIneligible
+    )
     {
-        var view = Given.Replica().WithSettings(settings => Check(json).Annotate(settings, hasLastGood));
+        var view = Given.Replica().WithSettings(settings => Check(json).ApplyTo(settings, hasLastGood));
         Assert.Equal(isIneligible, Disqualification.Find(view) is not null);
     }
 
@@ -71,7 +75,7 @@ public class CheckedConfigTests
     {
         var view = Given.Replica("c").WithSyncStandbys(0, "b").WithSettings(s => s with { Sync = SyncSettings.Off });
         Assert.False(SyncElection.MayLackCommits(view));
-        view.WithSettings(settings => Check("""{"synchronous_mode":"qorum"}""").Annotate(settings, hasLastGood: true));
+        view.WithSettings(settings => Check("""{"synchronous_mode":"qorum"}""").ApplyTo(settings, hasLastGood: true));
         Assert.True(SyncElection.MayLackCommits(view));
     }
 
@@ -80,12 +84,12 @@ public class CheckedConfigTests
     [InlineData("""{"slots":["x"]}""", null)]
     [InlineData("""{"ignore_slots":"x"}""", null)]
     public void KeepsSlots_WhenInvalidSettingMayReferToThem(string json, string? name) =>
-        Assert.Equal([new IgnoredSlot(name)], Check(json).Annotate(HaSettings.Default, hasLastGood: true).IgnoredSlots);
+        Assert.Equal([new IgnoredSlot(name)], Check(json).ApplyTo(HaSettings.Default, hasLastGood: true).IgnoredSlots);
 
     [Theory]
     [InlineData(1000, true)]
     [InlineData(1001, false)]
-    public void KeepsTheLastGoodSection_WhenItHasTooManyKeys(int count, bool isValid)
+    public void KeepsTheLastGoodSection_WhenStoredSectionHasTooManyKeys(int count, bool isValid)
     {
         const string LastGood = """{"postgresql":{"parameters":{"a.b":1}}}""";
         var parameters = string.Join(',', Enumerable.Range(0, count).Select(i => $"\"a.b{i}\":1"));
@@ -102,7 +106,7 @@ public class CheckedConfigTests
     {
         const string Longest = """{"ttl":86400,"loop_wait":86400,"retry_timeout":43199}""";
         Assert.Empty(Check(Longest).Invalid);
-        using var node = new VirtualNode("""{"ttl":30}""").Started();
+        using var node = new VirtualNode("""{"ttl":30}""").StartAsLeader();
         node.Time.Run(TimeSpan.FromMinutes(2), () => node.Dcs.WriteConfig(Longest));
         Assert.Equal((TimeSpan.FromDays(1), null), (node.Dcs.LockTtl, node.Server.StoppedAt));
     }

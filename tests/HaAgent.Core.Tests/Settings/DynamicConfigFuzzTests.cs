@@ -26,10 +26,13 @@ public class DynamicConfigFuzzTests
 
             var result = CheckedConfig.Validate(stored, lastGood);
 
-            foreach (var setting in result.Invalid.Where(setting => !IsRaised(setting)))
+            foreach (var setting in result.Invalid.Where(setting => !IsRaisedToMinimum(setting)))
             {
-                var expected = At(lastGood, setting.Path.Select(name => name == "Work_Mem" ? "work_mem" : name));
-                Assert.True(JsonNode.DeepEquals(expected, At(result.Document, setting.Path)), setting.Key);
+                var expected = GetValueAt(
+                    lastGood,
+                    setting.Path.Select(name => name == "Work_Mem" ? "work_mem" : name)
+                );
+                Assert.True(JsonNode.DeepEquals(expected, GetValueAt(result.Document, setting.Path)), setting.Key);
                 Assert.Matches(@"^[ -~]{1,600}\z", setting.Message);
             }
 
@@ -38,7 +41,7 @@ public class DynamicConfigFuzzTests
 
             var cachedCopy = DynamicDocument.Parse(JsonText.Compact(result.Document))!;
             Assert.True(JsonNode.DeepEquals(result.Document, cachedCopy));
-            Assert.All(CheckedConfig.Validate(cachedCopy).Invalid, setting => Assert.True(IsRaised(setting)));
+            Assert.All(CheckedConfig.Validate(cachedCopy).Invalid, setting => Assert.True(IsRaisedToMinimum(setting)));
         });
 
     [Fact]
@@ -53,8 +56,8 @@ public class DynamicConfigFuzzTests
 
             var accepted = Assert.IsType<HaSettingsResult.Accepted>(reading);
             Assert.All(accepted.Notices, notice => Assert.Matches("^Violated the rule|adjusting...$", notice));
-            var settings = config.Annotate(accepted.Settings, hasLastGood);
-            AssertTimersCanRun(settings);
+            var settings = config.ApplyTo(accepted.Settings, hasLastGood);
+            AssertDurationsAreUsable(settings);
             Decide(RandomViews.Create(new Random(seed)) with { Settings = settings, IsTick = true });
         });
 
@@ -90,13 +93,13 @@ public class DynamicConfigFuzzTests
         });
     }
 
-    private static bool IsRaised(InvalidSetting setting) =>
+    private static bool IsRaisedToMinimum(InvalidSetting setting) =>
         setting is { IsBelowMinimum: true, Path: ["ttl" or "loop_wait" or "retry_timeout"] };
 
-    private static JsonNode? At(JsonNode? document, IEnumerable<string> path) =>
+    private static JsonNode? GetValueAt(JsonNode? document, IEnumerable<string> path) =>
         path.Aggregate(document, (node, name) => (node as JsonObject)?[name]);
 
-    private static void AssertTimersCanRun(HaSettings settings)
+    private static void AssertDurationsAreUsable(HaSettings settings)
     {
         TimeSpan[] times =
         [
@@ -120,7 +123,7 @@ public class DynamicConfigFuzzTests
     private static void Decide(NodeView view)
     {
         var identity = new NodeIdentity(view.Self, "demo", "postgres://a:5432/postgres", "http://a:8008/patroni", null);
-        view = view with { State = view.State.After(new Observed(view)) };
+        view = view with { State = view.State.Apply(new Observed(view)) };
         Assert.NotEmpty(
             ReasonText.Render(view.Self, Decider.Decide(view).Decision.Reason, view.At, view.Settings.Pause)
         );

@@ -8,16 +8,16 @@ namespace HaAgent.Core.Tests.Settings;
 
 public class HaSettingsReaderTests
 {
-    private static readonly LocalSettings NothingLocal = new(null, null, HasBootstrap: false);
+    private static readonly LocalSettings NoLocalSettings = new(null, null, HasBootstrap: false);
 
     [Fact]
     public void UsesDefaults_WhenNothingIsSet()
     {
-        var read = Accepted("{}");
+        var read = ReadAccepted("{}");
         Assert.Equal(HaSettings.Default, read.Settings with { Unsupported = HaSettings.Default.Unsupported });
         Assert.Empty(read.Notices);
         Assert.Empty(read.Settings.Unsupported);
-        Assert.IsType<HaSettingsResult.Accepted>(HaSettingsReader.Read(null, NothingLocal));
+        Assert.IsType<HaSettingsResult.Accepted>(HaSettingsReader.Read(null, NoLocalSettings));
     }
 
     [Theory]
@@ -29,7 +29,7 @@ public class HaSettingsReaderTests
     [InlineData("""{"ttl":30.9}""", 30, 10, 10, null)]
     public void RaisesValuesBelowMinimum(string json, int ttl, int loopWait, int retryTimeout, string? notice)
     {
-        var read = Accepted(json);
+        var read = ReadAccepted(json);
         if (notice is not null)
         {
             Assert.Contains(notice, read.Notices);
@@ -49,7 +49,7 @@ public class HaSettingsReaderTests
     [InlineData("{}", "30 10 10", null)]
     public void ComputesShortTiming(string json, string patroniTiming, string? shorter)
     {
-        var settings = Accepted(json).Settings;
+        var settings = ReadAccepted(json).Settings;
         Assert.Equal(patroniTiming, Text(settings.Timing));
         Assert.Equal(shorter, settings.ShortTiming is { } given ? Text(given) : null);
 
@@ -70,7 +70,7 @@ public class HaSettingsReaderTests
     [InlineData("""{"synchronous_mode":"on","standby_cluster":{"host":"10.0.0.1"}}""", SyncMode.Off)]
     [InlineData("""{"synchronous_mode":"on","standby_cluster":{"host":""}}""", SyncMode.On)]
     public void ParsesSynchronousMode(string json, SyncMode mode) =>
-        Assert.Equal(mode, Accepted(json).Settings.Sync.Mode);
+        Assert.Equal(mode, ReadAccepted(json).Settings.Sync.Mode);
 
     [Theory]
     [InlineData("{}", false, 1, null)]
@@ -89,14 +89,14 @@ public class HaSettingsReaderTests
     [InlineData("""{"synchronous_node_count":"all","maximum_lag_on_syncnode":-1}""", false, 1, null)]
     public void ParsesSynchronousSettings(string json, bool isStrict, int count, long? lag)
     {
-        var sync = Accepted(json).Settings.Sync;
+        var sync = ReadAccepted(json).Settings.Sync;
         Assert.Equal((isStrict, count, lag), (sync.IsStrict, sync.NodeCount, sync.MaximumLag?.Value));
     }
 
     [Fact]
     public void LowersLoopWaitBeforeRetryTimeout()
     {
-        var read = Accepted("""{"ttl":30,"loop_wait":15,"retry_timeout":10}""");
+        var read = ReadAccepted("""{"ttl":30,"loop_wait":15,"retry_timeout":10}""");
         Assert.Equal((30, 10, 10), Seconds(read.Settings));
         Assert.StartsWith(
             "Violated the rule \"loop_wait + 2*retry_timeout <= ttl\", where ttl=30",
@@ -108,7 +108,7 @@ public class HaSettingsReaderTests
     [Fact]
     public void LowersBoth_WhenLoopWaitOfOneSecondDoesNotFit()
     {
-        var read = Accepted("""{"ttl":30,"loop_wait":10,"retry_timeout":20}""");
+        var read = ReadAccepted("""{"ttl":30,"loop_wait":10,"retry_timeout":20}""");
         Assert.Equal((30, 1, 14), Seconds(read.Settings));
         Assert.StartsWith(
             "Violated the rule \"loop_wait + 2*retry_timeout <= ttl\", where ttl=30",
@@ -129,7 +129,7 @@ public class HaSettingsReaderTests
                 ["loop_wait"] = random.Next(-5, 100),
                 ["retry_timeout"] = random.Next(-5, 100),
             };
-            var settings = Accepted(json.ToJsonString()).Settings;
+            var settings = ReadAccepted(json.ToJsonString()).Settings;
             Assert.True(settings.LoopWait + (2 * settings.RetryTimeout) <= settings.Ttl, json.ToJsonString());
             Assert.True(
                 settings is { Ttl.TotalSeconds: >= 20, LoopWait.TotalSeconds: >= 1, RetryTimeout.TotalSeconds: >= 3 },
@@ -155,7 +155,7 @@ public class HaSettingsReaderTests
     public void RejectsDocument_WhenTimingIsNotAnInteger(string json, string starts)
     {
         var rejected = Assert.IsType<HaSettingsResult.Rejected>(
-            HaSettingsReader.Read(JsonNode.Parse(json)!.AsObject(), NothingLocal)
+            HaSettingsReader.Read(JsonNode.Parse(json)!.AsObject(), NoLocalSettings)
         );
         Assert.StartsWith(starts, rejected.Problem, StringComparison.Ordinal);
     }
@@ -163,7 +163,7 @@ public class HaSettingsReaderTests
     [Fact]
     public void AcceptsPatroniFormatsAndAliases()
     {
-        var settings = Accepted(
+        var settings = ReadAccepted(
             """
             {"maximum_lag_on_failover":"1MB","master_start_timeout":60,
             "primary_stop_timeout":"30","master_stop_timeout":99,
@@ -216,7 +216,7 @@ public class HaSettingsReaderTests
     public void ReadsStandbyClusterSource(string section, string address, string? slot) =>
         Assert.Equal(
             new StandbyCluster(address, slot),
-            Accepted($$"""{"standby_cluster":{{section}}}""").Settings.Standby
+            ReadAccepted($$"""{"standby_cluster":{{section}}}""").Settings.Standby
         );
 
     [Theory]
@@ -224,13 +224,13 @@ public class HaSettingsReaderTests
     [InlineData("{}")]
     [InlineData("""{"host":"","port":null,"primary_slot_name":"dr","create_replica_methods":["basebackup"]}""")]
     public void IgnoresStandbyClusterSection_WithoutSource(string section) =>
-        Assert.Null(Accepted($$"""{"standby_cluster":{{section}}}""").Settings.Standby);
+        Assert.Null(ReadAccepted($$"""{"standby_cluster":{{section}}}""").Settings.Standby);
 
     /// <summary>These settings concern a primary, which a standby cluster does not have.</summary>
     [Fact]
     public void DisablesPrimarySettings_InStandbyCluster() =>
         Assert.True(
-            Accepted(
+            ReadAccepted(
                 """
 {"standby_cluster":{"host":"h"},"synchronous_mode":"on","failsafe_mode":true,
 "check_timeline":true,"primary_race_backoff":5}
@@ -248,7 +248,7 @@ public class HaSettingsReaderTests
     )]
     [InlineData("""{"failsafe_mode":true,"primary_race_backoff":5}""")]
     [InlineData("""{"standby_cluster":null,"slots":null,"primary_race_backoff":0,"member_slots_ttl":0}""")]
-    public void ReportsNoUnsupportedSettings(string json) => Assert.Empty(Accepted(json).Settings.Unsupported);
+    public void ReportsNoUnsupportedSettings(string json) => Assert.Empty(ReadAccepted(json).Settings.Unsupported);
 
     [Theory]
     [InlineData("""{"ignore_slots":[{"name":"x"}]}""", true)]
@@ -279,7 +279,7 @@ public class HaSettingsReaderTests
             null,
             IsLost: false
         );
-        Assert.Equal(isIgnored, Accepted(json).Settings.IgnoredSlots.Any(slot.MatchesPattern));
+        Assert.Equal(isIgnored, ReadAccepted(json).Settings.IgnoredSlots.Any(slot.MatchesPattern));
     }
 
     [Theory]
@@ -295,7 +295,7 @@ public class HaSettingsReaderTests
     [InlineData("""{"slots":{"x":{"type":"logical","database":"app","plugin":"pgoutput"}}}""", "app", "pgoutput")]
     [InlineData("""{"slots":{"y":null},"permanent_slots":{"x":{}}}""", null, null)] // the legacy name wins
     public void ReadsPermanentSlots(string json, string? database, string? plugin) =>
-        Assert.Equal([new PermanentSlot("x", database, plugin)], Accepted(json).Settings.PermanentSlots);
+        Assert.Equal([new PermanentSlot("x", database, plugin)], ReadAccepted(json).Settings.PermanentSlots);
 
     [Theory]
     [InlineData("""{"slots":{"Not-a-slot":null}}""")]
@@ -305,13 +305,15 @@ public class HaSettingsReaderTests
     [InlineData("""{"slots":"x"}""")]
     public void ReportsInvalidPermanentSlots(string json)
     {
-        var accepted = Accepted(json);
+        var accepted = ReadAccepted(json);
         Assert.Empty(accepted.Settings.PermanentSlots);
         Assert.Single(accepted.Notices);
     }
 
-    private static HaSettingsResult.Accepted Accepted(string json) =>
-        Assert.IsType<HaSettingsResult.Accepted>(HaSettingsReader.Read(JsonNode.Parse(json)!.AsObject(), NothingLocal));
+    private static HaSettingsResult.Accepted ReadAccepted(string json) =>
+        Assert.IsType<HaSettingsResult.Accepted>(
+            HaSettingsReader.Read(JsonNode.Parse(json)!.AsObject(), NoLocalSettings)
+        );
 
     private static (int, int, int) Seconds(HaSettings settings) =>
         ((int)settings.Ttl.TotalSeconds, (int)settings.LoopWait.TotalSeconds, (int)settings.RetryTimeout.TotalSeconds);

@@ -23,7 +23,7 @@ public class OperatorCommandsTests
     [InlineData("it 'secret", "the quote ' is not closed")]
     [InlineData("it \0 secret", "NUL")]
     [InlineData("'' secret", "the executable name is empty")]
-    public void RejectsMalformedLocalCommandWithoutShowingIt(string command, string reason)
+    public void RejectsMalformedLocalCommandWithoutRevealingIt(string command, string reason)
     {
         var local = new JsonObject { ["callbacks"] = new JsonObject { ["on_role_change"] = command } };
         var refused = Assert.IsType<HaSettingsResult.Rejected>(

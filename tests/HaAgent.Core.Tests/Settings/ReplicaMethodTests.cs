@@ -26,7 +26,7 @@ public class ReplicaMethodTests
         Assert.Equal(expected.Split('|'), ReadSingle(section).BuildArguments("demo", "/d", "host=a"));
 
     [Fact]
-    public void UsesMethodName_WithoutCommand() => Assert.Equal(["restore"], ReadSingle("{}").Program!.Command);
+    public void UsesMethodName_WithoutCommand() => Assert.Equal(["restore"], ReadSingle("{}").Invocation!.Command);
 
     [Fact]
     public void DefaultsToBaseBackup() => Assert.Equal([ReplicaMethod.BaseBackup], ReplicaMethod.Read([], FailOnError));

@@ -4,7 +4,7 @@ namespace HaAgent.Ctl.Tests.Commands;
 
 public class CtlInvalidInputTests
 {
-    private const string LastSecond = "9999-12-31T23:59:59+00:00";
+    private const string MaxTimestamp = "9999-12-31T23:59:59+00:00";
 
     [Theory]
     [InlineData("switchover")]
@@ -13,10 +13,16 @@ public class CtlInvalidInputTests
     {
         var cluster = SampleClusters.ThreeMembers(FakeMemberApi.UnreachableUrl);
 
-        var outcome = await new InProcessCtl(cluster).RunAsync(command, "batman", "--scheduled", LastSecond, "--force");
+        var outcome = await new InProcessCtl(cluster).RunAsync(
+            command,
+            "batman",
+            "--scheduled",
+            MaxTimestamp,
+            "--force"
+        );
 
         Assert.Equal(
-            (1, $"Error: The scheduled timestamp ({LastSecond}) is out of range: give a time from 1970 to 2199\n"),
+            (1, $"Error: The scheduled timestamp ({MaxTimestamp}) is out of range: give a time from 1970 to 2199\n"),
             (outcome.ExitCode, outcome.Error)
         );
         Assert.Equal(0, cluster.Writes);
@@ -40,7 +46,7 @@ public class CtlInvalidInputTests
     public async Task FlushRemovesUnreadableRequest()
     {
         var cluster = SampleClusters.ThreeMembers(FakeMemberApi.UnreachableUrl);
-        cluster["failover"] = $$"""{"leader":"n0","scheduled_at":"{{LastSecond}}"}""";
+        cluster["failover"] = $$"""{"leader":"n0","scheduled_at":"{{MaxTimestamp}}"}""";
 
         var outcome = await new InProcessCtl(cluster).RunAsync("flush", "batman", "switchover");
 

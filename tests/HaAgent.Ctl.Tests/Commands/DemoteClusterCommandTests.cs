@@ -9,15 +9,15 @@ public class DemoteClusterCommandTests
     {
         await using var leader = new FakeMemberApi((200, "{}"));
         var cluster = SampleClusters.ThreeMembers(leader.Url);
-        cluster.BeforeRead(_ => { });
-        cluster.BeforeRead(dcs => dcs["leader"] = null);
-        cluster.BeforeRead(dcs =>
+        cluster.QueueChangeBeforeRead(_ => { });
+        cluster.QueueChangeBeforeRead(dcs => dcs["leader"] = null);
+        cluster.QueueChangeBeforeRead(dcs =>
         {
             dcs["leader"] = "n1";
-            dcs["members/n1"] = StandbyLeaderKey("10.0.0.2");
+            dcs["members/n1"] = StandbyLeaderJson("10.0.0.2");
             dcs["members/n0"] = """{"state":"stopped","role":"replica"}""";
         });
-        cluster.BeforeRead(dcs => dcs["members/n0"] = SampleClusters.ReplicaKey("10.0.0.1"));
+        cluster.QueueChangeBeforeRead(dcs => dcs["members/n0"] = SampleClusters.ReplicaMemberJson("10.0.0.1"));
         var result = await new InProcessCtl(cluster) { Input = "y\n" }.RunAsync(
             "demote-cluster",
             "batman",
@@ -71,6 +71,6 @@ public class DemoteClusterCommandTests
         Assert.Empty(leader.Requests);
     }
 
-    private static string StandbyLeaderKey(string host) =>
-        SampleClusters.ReplicaKey(host).Replace("\"replica\"", "\"standby_leader\"", Ordinal);
+    private static string StandbyLeaderJson(string host) =>
+        SampleClusters.ReplicaMemberJson(host).Replace("\"replica\"", "\"standby_leader\"", Ordinal);
 }

@@ -11,15 +11,15 @@ public class DemoteClusterFallbackTests
     private const string UnprotectedApiError = "standby_cluster.host ... set haagent.allow_unauthenticated_commands";
 
     [Fact]
-    public async Task WritesTheDcs_WhenAnUnprotectedApiRefuses()
+    public async Task WritesToDcs_WhenUnauthenticatedApiRefuses()
     {
         await using var leader = new FakeMemberApi((403, UnprotectedApiError));
         var cluster = SampleClusters.ThreeMembers(leader.Url);
-        cluster.BeforeRead(_ => { });
-        cluster.BeforeRead(dcs => dcs["config"] = """{"ttl":40}""");
-        cluster.BeforeRead(dcs =>
+        cluster.QueueChangeBeforeRead(_ => { });
+        cluster.QueueChangeBeforeRead(dcs => dcs["config"] = """{"ttl":40}""");
+        cluster.QueueChangeBeforeRead(dcs =>
             dcs["members/n0"] = SampleClusters
-                .PrimaryKey("10.0.0.1")
+                .PrimaryMemberJson("10.0.0.1")
                 .Replace("\"primary\"", "\"standby_leader\"", Ordinal)
         );
 

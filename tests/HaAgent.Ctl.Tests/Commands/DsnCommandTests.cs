@@ -31,7 +31,7 @@ public class DsnCommandTests
     public async Task PrintsIpv6AddressWithoutBrackets()
     {
         var cluster = SampleClusters.ThreeMembers();
-        cluster["members/n0"] = SampleClusters.PrimaryKey("[fd00::1]");
+        cluster["members/n0"] = SampleClusters.PrimaryMemberJson("[fd00::1]");
         var result = await new InProcessCtl(cluster).RunAsync("dsn", "batman");
         Assert.Equal("host=fd00::1 port=5432\n", result.Out);
     }

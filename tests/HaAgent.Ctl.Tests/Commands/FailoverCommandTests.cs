@@ -28,7 +28,7 @@ public class FailoverCommandTests
         await using var candidate = new FakeMemberApi((200, "done"));
         var cluster = SampleClusters.ThreeMembers(other.Url);
         cluster["leader"] = null;
-        cluster["members/n1"] = SampleClusters.ReplicaKey("10.0.0.2", candidate.Url);
+        cluster["members/n1"] = SampleClusters.ReplicaMemberJson("10.0.0.2", candidate.Url);
         var result = await new InProcessCtl(cluster) { Input = "y\n" }.RunAsync(
             "failover",
             "batman",

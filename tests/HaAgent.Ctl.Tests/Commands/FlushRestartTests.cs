@@ -4,14 +4,18 @@ namespace HaAgent.Ctl.Tests.Commands;
 
 public class FlushRestartTests
 {
-    private const string Scheduled = ""","scheduled_restart":{"schedule":"2098-01-01T00:00:00+00:00"}""";
+    private const string ScheduledRestartField = ""","scheduled_restart":{"schedule":"2098-01-01T00:00:00+00:00"}""";
 
     [Fact]
     public async Task ContactsOnlyMembersWithScheduledRestart()
     {
         await using var member = new FakeMemberApi((200, "scheduled restart deleted"));
         var cluster = SampleClusters.ThreeMembers(member.Url);
-        cluster["members/n1"] = SampleClusters.ReplicaKey("10.0.0.2", member.Url, extraFields: Scheduled);
+        cluster["members/n1"] = SampleClusters.ReplicaMemberJson(
+            "10.0.0.2",
+            member.Url,
+            extraFields: ScheduledRestartField
+        );
         var result = await new InProcessCtl(cluster) { Input = "y\n" }.RunAsync(
             "flush",
             "batman",
@@ -37,7 +41,11 @@ public class FlushRestartTests
     {
         await using var member = new FakeMemberApi((code, body));
         var cluster = SampleClusters.ThreeMembers(member.Url);
-        cluster["members/n1"] = SampleClusters.ReplicaKey("10.0.0.2", member.Url, extraFields: Scheduled);
+        cluster["members/n1"] = SampleClusters.ReplicaMemberJson(
+            "10.0.0.2",
+            member.Url,
+            extraFields: ScheduledRestartField
+        );
         var result = await new InProcessCtl(cluster).RunAsync("flush", "batman", "restart", "-r", "replica", "--force");
         Assert.EndsWith(
             $"+\nFailed: flush scheduled restart for member n1, status code={code}, ({body})\nNo scheduled restart for member n2\n",
@@ -64,10 +72,10 @@ public class FlushRestartTests
     public async Task ReportsUnreachableMembers()
     {
         var cluster = SampleClusters.ThreeMembers();
-        cluster["members/n1"] = SampleClusters.ReplicaKey(
+        cluster["members/n1"] = SampleClusters.ReplicaMemberJson(
             "10.0.0.2",
             FakeMemberApi.UnreachableUrl,
-            extraFields: Scheduled
+            extraFields: ScheduledRestartField
         );
         var result = await new InProcessCtl(cluster).RunAsync("flush", "batman", "restart", "--force");
         Assert.Equal(

@@ -28,7 +28,7 @@ public class FlushSwitchoverTests
         var cluster = SampleClusters.ThreeMembers(other.Url);
         cluster["failover"] = Request;
         cluster["leader"] = "n2";
-        cluster["members/n2"] = SampleClusters.ReplicaKey("10.0.0.3", leader.Url);
+        cluster["members/n2"] = SampleClusters.ReplicaMemberJson("10.0.0.3", leader.Url);
         var result = await new InProcessCtl(cluster).RunAsync("flush", "batman", "switchover");
         Assert.Equal((0, expectedOutput, ""), (result.ExitCode, result.Out, result.Error));
         Assert.Equal(["DELETE /switchover"], leader.Requests);
@@ -55,7 +55,7 @@ public class FlushSwitchoverTests
     {
         await using var member = new FakeMemberApi((503, "no"));
         var cluster = SampleClusters.ThreeMembers(FakeMemberApi.UnreachableUrl);
-        cluster["members/n2"] = SampleClusters.ReplicaKey("10.0.0.3", member.Url);
+        cluster["members/n2"] = SampleClusters.ReplicaMemberJson("10.0.0.3", member.Url);
         cluster["failover"] = Request;
         var result = await new InProcessCtl(cluster).RunAsync("flush", "batman", "switchover");
         Assert.Equal(

@@ -66,9 +66,9 @@ public class ListCommandTests
     {
         var cluster = SampleClusters.TwoMembers();
         var runner = new InProcessCtl(cluster) { OutputIsTerminal = true };
-        cluster.BeforeRead(_ => { });
-        cluster.BeforeRead(_ => { });
-        cluster.BeforeRead(_ => runner.Interrupts.Interrupt());
+        cluster.QueueChangeBeforeRead(_ => { });
+        cluster.QueueChangeBeforeRead(_ => { });
+        cluster.QueueChangeBeforeRead(_ => runner.Interrupts.Interrupt());
         var result = await runner.RunAsync("list", "batman", watch);
         Assert.Equal(3, result.Out.Split("\u001b[2J\u001b[1;1H+ Cluster: batman ").Length - 1);
         Assert.Equal((1, "Aborted!\n"), (result.ExitCode, result.Error));

@@ -55,7 +55,7 @@ public class LogicalSlotCommandTests
         var cluster = SampleClusters.ThreeMembers(api);
         cluster["config"] = """{"slots":{"cdc":{"database":"app","plugin":"pgoutput"}}}""";
         cluster["status"] = """{"optime":67108960,"slots":{"cdc":67108960}}""";
-        cluster["members/n1"] = SampleClusters.ReplicaKey("10.0.0.2", api, extraFields: ",\"haagent\":{}");
+        cluster["members/n1"] = SampleClusters.ReplicaMemberJson("10.0.0.2", api, extraFields: ",\"haagent\":{}");
         return cluster;
     }
 }

@@ -24,7 +24,7 @@ public class PauseAndResumeCommandTests
         var cluster = SampleClusters.ThreeMembers(other.Url);
         cluster["config"] = config;
         cluster["leader"] = "n1";
-        cluster["members/n1"] = SampleClusters.ReplicaKey("10.0.0.2", leader.Url);
+        cluster["members/n1"] = SampleClusters.ReplicaMemberJson("10.0.0.2", leader.Url);
         var result = await new InProcessCtl(cluster).RunAsync(command, "batman");
         Assert.Equal((0, expectedOutput, ""), (result.ExitCode, result.Out, result.Error));
         Assert.Equal([request], leader.Requests);
@@ -47,7 +47,7 @@ public class PauseAndResumeCommandTests
     {
         await using var other = new FakeMemberApi((200, "{}"));
         var cluster = SampleClusters.ThreeMembers(other.Url);
-        cluster["members/n0"] = SampleClusters.PrimaryKey("10.0.0.1", FakeMemberApi.UnreachableUrl);
+        cluster["members/n0"] = SampleClusters.PrimaryMemberJson("10.0.0.1", FakeMemberApi.UnreachableUrl);
         var result = await new InProcessCtl(cluster).RunAsync("pause", "batman");
         Assert.Equal((0, "Success: cluster management is paused\n"), (result.ExitCode, result.Out));
         Assert.Contains(" - WARNING - Member n0 is not accessible: ", result.Error, Ordinal);
@@ -88,15 +88,15 @@ public class PauseAndResumeCommandTests
         var cluster = SampleClusters.ThreeMembers(member.Url);
         // The command does not wait for n3, which has no REST API.
         cluster["members/n3"] = """{"conn_url":"postgres://10.0.0.4:5432/postgres","state":"stopped"}""";
-        cluster.BeforeRead(_ => { });
-        cluster.BeforeRead(dcs =>
-            dcs["members/n0"] = SampleClusters.PrimaryKey("10.0.0.1", member.Url, ",\"pause\":true")
+        cluster.QueueChangeBeforeRead(_ => { });
+        cluster.QueueChangeBeforeRead(dcs =>
+            dcs["members/n0"] = SampleClusters.PrimaryMemberJson("10.0.0.1", member.Url, ",\"pause\":true")
         );
-        cluster.BeforeRead(dcs =>
-            dcs["members/n1"] = SampleClusters.ReplicaKey("10.0.0.2", member.Url, extraFields: ",\"pause\":true")
+        cluster.QueueChangeBeforeRead(dcs =>
+            dcs["members/n1"] = SampleClusters.ReplicaMemberJson("10.0.0.2", member.Url, extraFields: ",\"pause\":true")
         );
-        cluster.BeforeRead(dcs =>
-            dcs["members/n2"] = SampleClusters.ReplicaKey("10.0.0.3", member.Url, extraFields: ",\"pause\":true")
+        cluster.QueueChangeBeforeRead(dcs =>
+            dcs["members/n2"] = SampleClusters.ReplicaMemberJson("10.0.0.3", member.Url, extraFields: ",\"pause\":true")
         );
         var result = await new InProcessCtl(cluster).RunAsync("pause", "batman", "--wait");
         Assert.Equal(
@@ -112,8 +112,16 @@ public class PauseAndResumeCommandTests
         await using var member = new FakeMemberApi((200, "{}"));
         var cluster = SampleClusters.ThreeMembers(member.Url);
         cluster["config"] = """{"pause":true,"loop_wait":3}""";
-        cluster["members/n1"] = SampleClusters.ReplicaKey("10.0.0.2", member.Url, extraFields: ",\"pause\":true");
-        cluster["members/n2"] = SampleClusters.ReplicaKey("10.0.0.3", member.Url, extraFields: ",\"pause\":true");
+        cluster["members/n1"] = SampleClusters.ReplicaMemberJson(
+            "10.0.0.2",
+            member.Url,
+            extraFields: ",\"pause\":true"
+        );
+        cluster["members/n2"] = SampleClusters.ReplicaMemberJson(
+            "10.0.0.3",
+            member.Url,
+            extraFields: ",\"pause\":true"
+        );
         var result = await new InProcessCtl(cluster).RunAsync("resume", "batman", "--wait");
         Assert.Equal(
             "'resume' request sent, waiting until it is recognized by all nodes\nn1, n2 members didn't recognized pause state after 3 seconds\n",

@@ -9,10 +9,12 @@ public class PromoteClusterCommandTests
     {
         await using var leader = new FakeMemberApi((200, "all received"), (200, "{}"));
         var cluster = CreateStandbyCluster(leader.Url);
-        cluster.BeforeRead(_ => { });
-        cluster.BeforeRead(_ => { });
-        cluster.BeforeRead(_ => { });
-        cluster.BeforeRead(dcs => dcs["members/n0"] = SampleClusters.PrimaryKey("10.0.0.1", leader.Url));
+        cluster.QueueChangeBeforeRead(_ => { });
+        cluster.QueueChangeBeforeRead(_ => { });
+        cluster.QueueChangeBeforeRead(_ => { });
+        cluster.QueueChangeBeforeRead(dcs =>
+            dcs["members/n0"] = SampleClusters.PrimaryMemberJson("10.0.0.1", leader.Url)
+        );
         var result = await new InProcessCtl(cluster).RunAsync("promote-cluster", "batman", "--force");
         Assert.Equal(["POST /check-promotion", """PATCH /config {"standby_cluster":null}"""], leader.Requests);
         Assert.Contains(
@@ -109,8 +111,8 @@ public class PromoteClusterCommandTests
     {
         await using var leader = new FakeMemberApi((200, "all received"));
         var cluster = CreateStandbyCluster(leader.Url);
-        cluster.BeforeRead(_ => { });
-        cluster.BeforeRead(dcs => dcs["leader"] = "n1");
+        cluster.QueueChangeBeforeRead(_ => { });
+        cluster.QueueChangeBeforeRead(dcs => dcs["leader"] = "n1");
 
         var result = await new InProcessCtl(cluster).RunAsync("promote-cluster", "batman", "--force");
 
@@ -123,8 +125,10 @@ public class PromoteClusterCommandTests
     {
         await using var leader = new FakeMemberApi((200, "{}"));
         var cluster = CreateStandbyCluster(leader.Url);
-        cluster.BeforeRead(_ => { });
-        cluster.BeforeRead(dcs => dcs["members/n0"] = SampleClusters.PrimaryKey("10.0.0.1", leader.Url));
+        cluster.QueueChangeBeforeRead(_ => { });
+        cluster.QueueChangeBeforeRead(dcs =>
+            dcs["members/n0"] = SampleClusters.PrimaryMemberJson("10.0.0.1", leader.Url)
+        );
 
         var result = await new InProcessCtl(cluster).RunAsync(
             "promote-cluster",
@@ -142,7 +146,7 @@ public class PromoteClusterCommandTests
         var cluster = SampleClusters.ThreeMembers(api);
         cluster["config"] = """{"standby_cluster":{"host":"x"}}""";
         cluster["members/n0"] = SampleClusters
-            .PrimaryKey("10.0.0.1", api)
+            .PrimaryMemberJson("10.0.0.1", api)
             .Replace("\"primary\"", "\"standby_leader\"", Ordinal);
         return cluster;
     }

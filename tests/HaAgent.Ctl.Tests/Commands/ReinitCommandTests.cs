@@ -159,8 +159,8 @@ public class ReinitCommandTests
             (503, """{"state":"starting"}""")
         );
         var cluster = SampleClusters.ThreeMembers();
-        cluster["members/n1"] = SampleClusters.ReplicaKey("10.0.0.2", first.Url);
-        cluster["members/n2"] = SampleClusters.ReplicaKey("10.0.0.3", second.Url);
+        cluster["members/n1"] = SampleClusters.ReplicaMemberJson("10.0.0.2", first.Url);
+        cluster["members/n2"] = SampleClusters.ReplicaMemberJson("10.0.0.3", second.Url);
         var result = await new InProcessCtl(cluster).RunAsync("reinit", "batman", "n1", "n2", "--force", "--wait");
         Assert.EndsWith(
             """

@@ -30,7 +30,7 @@ public class ReloadCommandTests
     {
         await using var member = new FakeMemberApi((202, ""));
         var cluster = SampleClusters.ThreeMembers(member.Url);
-        cluster["members/n0"] = SampleClusters.PrimaryKey("10.0.0.1", FakeMemberApi.UnreachableUrl);
+        cluster["members/n0"] = SampleClusters.PrimaryMemberJson("10.0.0.1", FakeMemberApi.UnreachableUrl);
         var result = await new InProcessCtl(cluster).RunAsync("reload", "batman", "n0", "n1", "gone", "--force");
         Assert.Contains("Failed: reload for member n0, ", result.Out, Ordinal);
         Assert.Contains("Reload request received for member n1 ", result.Out, Ordinal);

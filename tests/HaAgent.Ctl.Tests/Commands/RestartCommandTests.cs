@@ -212,7 +212,7 @@ public class RestartCommandTests
         await using var pending = new FakeMemberApi((200, ""));
         await using var other = new FakeMemberApi();
         var cluster = SampleClusters.ThreeMembers(other.Url);
-        cluster["members/n1"] = SampleClusters.ReplicaKey(
+        cluster["members/n1"] = SampleClusters.ReplicaMemberJson(
             "10.0.0.2",
             pending.Url,
             extraFields: ",\"pending_restart\":true"
@@ -269,7 +269,7 @@ public class RestartCommandTests
     {
         await using var member = new FakeMemberApi([.. expectedRequests.Select(_ => (202, ""))]);
         var cluster = SampleClusters.ThreeMembers(member.Url);
-        cluster["members/n1"] = SampleClusters.ReplicaKey(
+        cluster["members/n1"] = SampleClusters.ReplicaMemberJson(
             "10.0.0.2",
             member.Url,
             extraFields: ""","scheduled_restart":{"schedule":"2098-01-01T00:00:00+00:00"}"""
@@ -292,7 +292,7 @@ public class RestartCommandTests
     {
         await using var member = new FakeMemberApi((404, "no restarts are scheduled"), (202, ""));
         var cluster = SampleClusters.ThreeMembers(member.Url);
-        cluster["members/n1"] = SampleClusters.ReplicaKey(
+        cluster["members/n1"] = SampleClusters.ReplicaMemberJson(
             "10.0.0.2",
             member.Url,
             extraFields: ""","scheduled_restart":{"schedule":"2098-01-01T00:00:00+00:00"}"""
@@ -317,7 +317,7 @@ public class RestartCommandTests
     {
         await using var member = new FakeMemberApi((200, ""));
         var cluster = SampleClusters.ThreeMembers(member.Url);
-        cluster["members/n0"] = SampleClusters.PrimaryKey("10.0.0.1", FakeMemberApi.UnreachableUrl);
+        cluster["members/n0"] = SampleClusters.PrimaryMemberJson("10.0.0.1", FakeMemberApi.UnreachableUrl);
         var result = await new InProcessCtl(cluster).RunAsync("restart", "batman", "n0", "n1", "--force");
         Assert.Contains("Failed: restart for member n0, ", result.Out, Ordinal);
         Assert.EndsWith("Success: restart on member n1\n", result.Out, Ordinal);

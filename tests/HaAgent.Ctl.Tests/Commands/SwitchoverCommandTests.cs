@@ -194,8 +194,11 @@ public class SwitchoverCommandTests
     public async Task Fails_WhenNoMemberIsEligible()
     {
         var cluster = SampleClusters.ThreeMembers();
-        cluster["members/n1"] = SampleClusters.ReplicaKey("10.0.0.2", extraFields: ""","tags":{"nofailover":true}""");
-        cluster["members/n2"] = SampleClusters.ReplicaKey(
+        cluster["members/n1"] = SampleClusters.ReplicaMemberJson(
+            "10.0.0.2",
+            extraFields: ""","tags":{"nofailover":true}"""
+        );
+        cluster["members/n2"] = SampleClusters.ReplicaMemberJson(
             "10.0.0.3",
             extraFields: ""","tags":{"failover_priority":0}"""
         );

@@ -8,15 +8,15 @@ public class TopologyCommandTests
     public async Task PrintsReplicationTree()
     {
         var cluster = SampleClusters.ThreeMembers();
-        cluster["members/n1"] = SampleClusters.ReplicaKey(
+        cluster["members/n1"] = SampleClusters.ReplicaMemberJson(
             "10.0.0.2",
             extraFields: ""","tags":{"replicatefrom":"n2","nofailover":true}"""
         );
-        cluster["members/n3"] = SampleClusters.ReplicaKey(
+        cluster["members/n3"] = SampleClusters.ReplicaMemberJson(
             "10.0.0.4",
             extraFields: ""","tags":{"replicatefrom":"n0"}"""
         );
-        cluster["members/n4"] = SampleClusters.ReplicaKey(
+        cluster["members/n4"] = SampleClusters.ReplicaMemberJson(
             "10.0.0.5",
             extraFields: ""","tags":{"replicatefrom":"gone"}"""
         );
@@ -42,11 +42,11 @@ public class TopologyCommandTests
     public async Task OmitsMembersInReplicationLoop()
     {
         var cluster = SampleClusters.ThreeMembers();
-        cluster["members/n1"] = SampleClusters.ReplicaKey(
+        cluster["members/n1"] = SampleClusters.ReplicaMemberJson(
             "10.0.0.2",
             extraFields: ""","tags":{"replicatefrom":"n2"}"""
         );
-        cluster["members/n2"] = SampleClusters.ReplicaKey(
+        cluster["members/n2"] = SampleClusters.ReplicaMemberJson(
             "10.0.0.3",
             extraFields: ""","tags":{"replicatefrom":"n1"}"""
         );

@@ -21,7 +21,7 @@ public class VersionCommandTests
             (503, """{"server_version":90624,"patroni":{"version":"2.0.0"}}""")
         );
         var cluster = SampleClusters.ThreeMembers(member.Url);
-        cluster["members/n2"] = SampleClusters.ReplicaKey("10.0.0.3", FakeMemberApi.UnreachableUrl);
+        cluster["members/n2"] = SampleClusters.ReplicaMemberJson("10.0.0.3", FakeMemberApi.UnreachableUrl);
         cluster["members/n3"] = """{"state":"stopped"}""";
         var result = await new InProcessCtl(cluster).RunAsync("version", "batman");
         Assert.StartsWith(

@@ -131,10 +131,17 @@ public sealed class EtcdClusterDcsTests : IAsyncLifetime
         await PutAsync("initialize", "7710413840860529352");
         await PutAsync("config", Config);
         await PutAsync("leader", "n0");
-        await PutAsync("members/n0", SampleClusters.PrimaryKey("10.0.0.1", Api, ""","tags":{"datacenter":"dc1"}"""));
+        await PutAsync(
+            "members/n0",
+            SampleClusters.PrimaryMemberJson("10.0.0.1", Api, ""","tags":{"datacenter":"dc1"}""")
+        );
         await PutAsync(
             "members/n1",
-            SampleClusters.ReplicaKey("10.0.0.2", Api, extraFields: ""","tags":{"clonefrom":true,"datacenter":"dc1"}""")
+            SampleClusters.ReplicaMemberJson(
+                "10.0.0.2",
+                Api,
+                extraFields: ""","tags":{"clonefrom":true,"datacenter":"dc1"}"""
+            )
         );
         await PutAsync(
             "members/n2",

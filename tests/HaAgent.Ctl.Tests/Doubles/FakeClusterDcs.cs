@@ -43,7 +43,7 @@ internal sealed class FakeClusterDcs : IClusterDcs
     /// <summary>
     /// Queues a change to the keys. Each read applies one queued change before it returns the cluster state.
     /// </summary>
-    public void BeforeRead(Action<FakeClusterDcs> change) => _changesBeforeRead.Enqueue(change);
+    public void QueueChangeBeforeRead(Action<FakeClusterDcs> change) => _changesBeforeRead.Enqueue(change);
 
     public Task<ClusterState> ReadAsync(CancellationToken cancellationToken)
     {

@@ -32,20 +32,25 @@ internal static class SampleClusters
             ["initialize"] = "7710413840860529352",
             ["config"] = DefaultConfig,
             ["leader"] = "n0",
-            ["members/n0"] = PrimaryKey("10.0.0.1", apiUrl),
-            ["members/n1"] = ReplicaKey("10.0.0.2", apiUrl),
-            ["members/n2"] = ReplicaKey("10.0.0.3", apiUrl),
+            ["members/n0"] = PrimaryMemberJson("10.0.0.1", apiUrl),
+            ["members/n1"] = ReplicaMemberJson("10.0.0.2", apiUrl),
+            ["members/n2"] = ReplicaMemberJson("10.0.0.3", apiUrl),
             ["status"] =
                 """{"optime":67108960,"slots":{"n1":67108960,"n2":67108960,"n0":67108960},"retain_slots":["n0","n1","n2"]}""",
         };
 
-    public static string PrimaryKey(string host, string? apiUrl = null, string extraFields = "") =>
+    public static string PrimaryMemberJson(string host, string? apiUrl = null, string extraFields = "") =>
         $$"""{{{FormatUrlFields(host, apiUrl)}},"state":"running","role":"primary","version":"4.1.4"{{extraFields}},"xlog_location":67108960,"timeline":1}""";
 
     /// <summary>Returns the JSON value of a streaming replica's member key.</summary>
     /// <param name="lsn">The receive and replay LSN.</param>
     /// <param name="extraFields">Additional JSON fields, each preceded by a comma.</param>
-    public static string ReplicaKey(string host, string? apiUrl = null, long lsn = 67108960, string extraFields = "") =>
+    public static string ReplicaMemberJson(
+        string host,
+        string? apiUrl = null,
+        long lsn = 67108960,
+        string extraFields = ""
+    ) =>
         string.Create(
             CultureInfo.InvariantCulture,
             $$"""{{{FormatUrlFields(host, apiUrl)}},"state":"running","role":"replica","version":"4.1.4"{{extraFields}},"xlog_location":{{lsn}},"replay_lsn":{{lsn}},"receive_lsn":{{lsn}},"replication_state":"streaming","timeline":1}"""

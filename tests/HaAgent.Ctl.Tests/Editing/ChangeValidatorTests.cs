@@ -20,7 +20,7 @@ public class ChangeValidatorTests
     }
 
     [Fact]
-    public async Task Warns_WhenAnotherSettingIsInvalid()
+    public async Task Warns_WhenUnchangedSettingIsInvalid()
     {
         var cluster = SampleClusters.ThreeMembers();
         cluster["config"] = """{"ttl":1e999,"loop_wait":"x","a":"\ud800"}""";
@@ -32,14 +32,14 @@ public class ChangeValidatorTests
     [Theory]
     [InlineData(200, 0, "")]
     [InlineData(422, 1, "Error: The configuration was not changed:\nverdict\n")]
-    public async Task AsksTheNextMember_WhenTheLeaderCannotCheckParameters(int statusCode, int code, string error)
+    public async Task QueriesNextMember_WhenLeaderCannotCheckParameters(int statusCode, int code, string error)
     {
         await using var leader = new FakeMemberApi((503, ""));
         await using var replica = new FakeMemberApi((statusCode, "verdict"));
         var cluster = SampleClusters.ThreeMembers();
         cluster["config"] = """{"postgresql":{"parameters":{"archive_command":"secret"}}}""";
-        cluster["members/n0"] = SampleClusters.PrimaryKey("10.0.0.1", leader.Url, HaAgentField);
-        cluster["members/n2"] = SampleClusters.ReplicaKey("10.0.0.3", replica.Url, extraFields: HaAgentField);
+        cluster["members/n0"] = SampleClusters.PrimaryMemberJson("10.0.0.1", leader.Url, HaAgentField);
+        cluster["members/n2"] = SampleClusters.ReplicaMemberJson("10.0.0.3", replica.Url, extraFields: HaAgentField);
 
         var result = await new InProcessCtl(cluster).RunAsync("edit-config", "batman", "--force", "-p", "work_mem=x");
 
@@ -52,7 +52,7 @@ public class ChangeValidatorTests
     {
         await using var leader = new FakeMemberApi((422, "forbidden"));
         var cluster = SampleClusters.ThreeMembers();
-        cluster["members/n0"] = SampleClusters.PrimaryKey("10.0.0.1", leader.Url, HaAgentField);
+        cluster["members/n0"] = SampleClusters.PrimaryMemberJson("10.0.0.1", leader.Url, HaAgentField);
 
         var result = await new InProcessCtl(cluster).RunAsync(
             "edit-config",
@@ -71,7 +71,7 @@ public class ChangeValidatorTests
     {
         var cluster = SampleClusters.ThreeMembers();
         cluster["config"] = """{"pause":"maybe"}""";
-        cluster["members/n0"] = SampleClusters.PrimaryKey(
+        cluster["members/n0"] = SampleClusters.PrimaryMemberJson(
             "h",
             extraFields: ""","pause":true,"haagent":{"invalid_settings":["a"]}"""
         );
@@ -87,7 +87,7 @@ public class ChangeValidatorTests
     [Theory]
     [InlineData("pause")]
     [InlineData("resume")]
-    public async Task SwitchesMaintenanceMode_WhenPauseIsInvalid(string command)
+    public async Task SendsPauseOrResumeRequest_WhenPauseSettingIsInvalid(string command)
     {
         await using var member = new FakeMemberApi((200, "{}"));
         var cluster = SampleClusters.ThreeMembers(member.Url);

@@ -70,14 +70,14 @@ public class ExternalEditorTests
             "editor",
             $"touch '{directory.Path}/open'; while [ -e '{directory.Path}/open' ]; do sleep 0.01; done"
         );
-        var call = new InProcessCtl(SampleClusters.ThreeMembers()) { Environment = new() { ["EDITOR"] = editor } };
-        var running = call.RunAsync("edit-config", "batman");
+        var runner = new InProcessCtl(SampleClusters.ThreeMembers()) { Environment = new() { ["EDITOR"] = editor } };
+        var running = runner.RunAsync("edit-config", "batman");
         var markerFile = Path.Combine(directory.Path, "open");
         Assert.True(
             SpinWait.SpinUntil(() => File.Exists(markerFile), TimeSpan.FromSeconds(30)),
             "the editor did not start within 30 s"
         );
-        call.Interrupts.Interrupt();
+        runner.Interrupts.Interrupt();
         File.Delete(markerFile);
         var result = await running;
         Assert.Equal((0, "Not changed\n"), (result.ExitCode, result.Out));

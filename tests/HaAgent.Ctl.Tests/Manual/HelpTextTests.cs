@@ -20,7 +20,7 @@ public class HelpTextTests
 
     [Theory]
     [MemberData(nameof(CommandNames))]
-    public async Task ShowsCommandHelp_WhenRequiredArgumentsAreMissing(string commandName)
+    public async Task ShowsCommandHelp_EvenIfRequiredArgumentsAreMissing(string commandName)
     {
         var result = await new InProcessCtl { ProgramName = "patronictl" }.RunAsync(commandName, "--help");
         Assert.Equal((0, ""), (result.ExitCode, result.Error));

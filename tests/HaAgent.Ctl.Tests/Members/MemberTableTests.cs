@@ -39,7 +39,7 @@ public class MemberTableTests
     public async Task ShowsDefaultPorts_WhenMembersShareHost()
     {
         var cluster = SampleClusters.ThreeMembers();
-        cluster["members/n2"] = SampleClusters.ReplicaKey("10.0.0.2");
+        cluster["members/n2"] = SampleClusters.ReplicaMemberJson("10.0.0.2");
         var result = await new InProcessCtl(cluster).RunAsync("list", "batman");
         Assert.Contains("| 10.0.0.1:5432 |", result.Out, Ordinal);
     }
@@ -87,7 +87,7 @@ public class MemberTableTests
     public async Task RoundsLagToMebibytesHalfToEven(long lagBytes, long expected)
     {
         var cluster = SampleClusters.ThreeMembers();
-        cluster["members/n1"] = SampleClusters.ReplicaKey("10.0.0.2", lsn: 67108960 - lagBytes);
+        cluster["members/n1"] = SampleClusters.ReplicaMemberJson("10.0.0.2", lsn: 67108960 - lagBytes);
         var result = await new InProcessCtl(cluster).RunAsync("list", "batman", "-f", "json");
         var member = System.Text.Json.Nodes.JsonNode.Parse(result.Out)!.AsArray()[1]!;
         Assert.Equal(
@@ -119,7 +119,11 @@ public class MemberTableTests
     [Theory]
     [InlineData("\"replication_state\":\"streaming\",", "0/4000060", "unknown")]
     [InlineData("", "unknown", "0/4000060")]
-    public async Task PlacesSingleLsnByReplicationState(string state, string received, string replayed)
+    public async Task ChoosesColumnByReplicationState_WhenMemberHasOnlyOneLsn(
+        string state,
+        string received,
+        string replayed
+    )
     {
         var cluster = SampleClusters.ThreeMembers();
         cluster["members/n1"] =
@@ -188,7 +192,7 @@ public class MemberTableTests
     public async Task ShowsPendingRestartAndHidesLongReasons()
     {
         var cluster = SampleClusters.ThreeMembers();
-        cluster["members/n1"] = SampleClusters.ReplicaKey(
+        cluster["members/n1"] = SampleClusters.ReplicaMemberJson(
             "10.0.0.2",
             extraFields: """
             ,"pending_restart":true,"pending_restart_reason":{"wal_level":{"old_value":"replica","new_value":"logical"},"shared_preload_libraries":{"old_value":"a_long_name,another_long_name","new_value":"x"}}
@@ -211,7 +215,7 @@ public class MemberTableTests
     public async Task ShowsScheduledRestart()
     {
         var cluster = SampleClusters.ThreeMembers();
-        cluster["members/n2"] = SampleClusters.ReplicaKey(
+        cluster["members/n2"] = SampleClusters.ReplicaMemberJson(
             "10.0.0.3",
             extraFields: ""","scheduled_restart":{"schedule":"2099-01-01T00:00:00+00:00","role":"replica","postgres_version":"16.1"}"""
         );
@@ -223,7 +227,7 @@ public class MemberTableTests
     public async Task FormatsTagsForEachOutputFormat()
     {
         var cluster = SampleClusters.ThreeMembers();
-        cluster["members/n1"] = SampleClusters.ReplicaKey(
+        cluster["members/n1"] = SampleClusters.ReplicaMemberJson(
             "10.0.0.2",
             extraFields: ""","tags":{"nofailover":true,"clonefrom":true}"""
         );

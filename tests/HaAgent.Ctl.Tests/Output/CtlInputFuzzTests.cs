@@ -42,8 +42,8 @@ public class CtlInputFuzzTests
                 ["initialize"] = "7710413840860529352",
                 ["config"] = SampleClusters.DefaultConfig,
                 ["leader"] = "a",
-                ["members/a"] = SampleClusters.PrimaryKey("10.0.0.1"),
-                ["members/b"] = SampleClusters.ReplicaKey("10.0.0.2"),
+                ["members/a"] = SampleClusters.PrimaryMemberJson("10.0.0.1"),
+                ["members/b"] = SampleClusters.ReplicaMemberJson("10.0.0.2"),
             };
             Array.ForEach(records, record => cluster[record.Key] = record.Value);
 

@@ -82,7 +82,7 @@ public class ListingTests
     private static FakeClusterDcs CreateClusterWithMember(string name)
     {
         var cluster = SampleClusters.TwoMembers();
-        cluster["members/" + name] = SampleClusters.ReplicaKey("10.0.0.9");
+        cluster["members/" + name] = SampleClusters.ReplicaMemberJson("10.0.0.9");
         return cluster;
     }
 }

@@ -19,10 +19,10 @@ public sealed class CredentialsTests : IDisposable
     [Fact]
     public async Task SendsNothing_WhenCertificateIsUntrusted()
     {
-        using var authority = CreateSelfSignedCertificate();
+        using var caCertificate = CreateSelfSignedCertificate();
         using var impostor = CreateSelfSignedCertificate();
         await using var member = new FakeMemberApi(impostor, (200, "{}"));
-        var file = _directory.Write("ca.pem", authority.ExportCertificatePem());
+        var file = _directory.Write("ca.pem", caCertificate.ExportCertificatePem());
         var result = await RunAsync(member, $"ctl: {{cacert: '{file}', {Credentials}}}", "pause", "batman");
         Assert.Empty(member.Requests);
         Assert.Contains("ctl.cacert must hold the CA", result.Error, Ordinal);
@@ -92,7 +92,7 @@ public sealed class CredentialsTests : IDisposable
         var cluster = new FakeClusterDcs
         {
             ["leader"] = "n0",
-            ["members/n0"] = SampleClusters.PrimaryKey("10.0.0.1", member.Url),
+            ["members/n0"] = SampleClusters.PrimaryMemberJson("10.0.0.1", member.Url),
         };
         return new InProcessCtl(cluster) { Configuration = Yaml11.Parse(yaml, "test")!.ToJsonString() }.RunAsync(
             arguments

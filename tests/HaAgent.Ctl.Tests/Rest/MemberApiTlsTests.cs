@@ -10,8 +10,8 @@ namespace HaAgent.Ctl.Tests.Rest;
 public sealed class MemberApiTlsTests : IDisposable
 {
     private readonly CtlTestDirectory _directory = new();
-    private readonly X509Certificate2 _authority;
-    private readonly string _authorityFile;
+    private readonly X509Certificate2 _caCertificate;
+    private readonly string _caFile;
 
     public MemberApiTlsTests()
     {
@@ -25,21 +25,18 @@ public sealed class MemberApiTlsTests : IDisposable
                 critical: true
             )
         );
-        _authority = request.CreateSelfSigned(Past, Future);
-        _authorityFile = _directory.Write("ca.pem", _authority.ExportCertificatePem());
+        _caCertificate = request.CreateSelfSigned(Yesterday, Tomorrow);
+        _caFile = _directory.Write("ca.pem", _caCertificate.ExportCertificatePem());
     }
 
-    private static DateTimeOffset Past => DateTimeOffset.UtcNow.AddDays(-1);
-    private static DateTimeOffset Future => DateTimeOffset.UtcNow.AddDays(1);
+    private static DateTimeOffset Yesterday => DateTimeOffset.UtcNow.AddDays(-1);
+    private static DateTimeOffset Tomorrow => DateTimeOffset.UtcNow.AddDays(1);
 
     [Fact]
     public async Task TrustsCertificateFromConfiguredCa()
     {
         await using var member = new FakeMemberApi(CreateServerCertificate("127.0.0.1"), (200, "{}"));
-        var result = await PauseAsync(
-            member,
-            new JsonObject { ["restapi"] = new JsonObject { ["cafile"] = _authorityFile } }
-        );
+        var result = await PauseAsync(member, new JsonObject { ["restapi"] = new JsonObject { ["cafile"] = _caFile } });
         Assert.Equal((0, "Success: cluster management is paused\n"), (result.ExitCode, result.Out));
     }
 
@@ -57,7 +54,7 @@ public sealed class MemberApiTlsTests : IDisposable
     public async Task RejectsCertificate_WhenHostNameDiffers()
     {
         await using var member = new FakeMemberApi(CreateServerCertificate("10.9.9.9"), (200, "{}"));
-        var result = await PauseAsync(member, CreateCtlSection(("cacert", _authorityFile)));
+        var result = await PauseAsync(member, CreateCtlSection(("cacert", _caFile)));
         Assert.Equal(1, result.ExitCode);
         Assert.Empty(member.Requests);
     }
@@ -91,12 +88,7 @@ public sealed class MemberApiTlsTests : IDisposable
         await using var member = new FakeMemberApi(CreateServerCertificate("10.9.9.9"), (200, "{}"));
         var result = await PauseAsync(
             member,
-            CreateCtlSection(
-                ("certfile", file),
-                ("keyfile", key),
-                ("keyfile_password", "secret"),
-                ("cacert", _authorityFile)
-            ),
+            CreateCtlSection(("certfile", file), ("keyfile", key), ("keyfile_password", "secret"), ("cacert", _caFile)),
             "-k"
         );
         Assert.Equal((0, "CN=operator"), (result.ExitCode, member.ClientCertificates[^1]));
@@ -122,7 +114,7 @@ public sealed class MemberApiTlsTests : IDisposable
 
     public void Dispose()
     {
-        _authority.Dispose();
+        _caCertificate.Dispose();
         _directory.Dispose();
     }
 
@@ -146,7 +138,7 @@ public sealed class MemberApiTlsTests : IDisposable
         var cluster = new FakeClusterDcs
         {
             ["leader"] = "n0",
-            ["members/n0"] = SampleClusters.PrimaryKey("10.0.0.1", member.Url),
+            ["members/n0"] = SampleClusters.PrimaryMemberJson("10.0.0.1", member.Url),
         };
         return new InProcessCtl(cluster) { Configuration = configuration.ToJsonString() }.RunAsync([
             .. globals,
@@ -171,7 +163,12 @@ public sealed class MemberApiTlsTests : IDisposable
             request.CertificateExtensions.Add(san);
         }
 
-        using var withoutKey = request.Create(_authority, Past, Future.AddHours(-1), RandomNumberGenerator.GetBytes(8));
+        using var withoutKey = request.Create(
+            _caCertificate,
+            Yesterday,
+            Tomorrow.AddHours(-1),
+            RandomNumberGenerator.GetBytes(8)
+        );
         return withoutKey.CopyWithPrivateKey(key);
     }
 }

@@ -12,7 +12,7 @@ public sealed class AttemptPlanTests
     [InlineData(3, 5, 3, 1)]
     [InlineData(2, 1, 2, 1)]
     [InlineData(0.5, 3, 1, 0.5)]
-    public void DividesBudgetIntoAttemptsOfAtLeastOneSecond(
+    public void DividesTimeoutIntoAttemptsOfAtLeastOneSecond(
         double seconds,
         int endpoints,
         int attempts,

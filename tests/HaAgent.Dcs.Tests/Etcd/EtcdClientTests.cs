@@ -33,7 +33,7 @@ public sealed class EtcdClientTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task ReadsAgentWritesAndUpdatesByVersion()
+    public async Task ReadsKeysWrittenByAgentAndUpdatesThemByVersion()
     {
         await using var agent = await EtcdTestAgent.StartReadyAsync("a", _etcd.Hosts);
         await agent.AcquireAsync();

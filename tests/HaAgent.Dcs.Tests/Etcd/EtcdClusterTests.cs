@@ -42,9 +42,9 @@ public sealed class EtcdClusterTests : IAsyncLifetime
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public async Task RenewsWithinRetryTimeout_WhenFollowerFreezes(int afterLeader)
+    public async Task RenewsWithinRetryTimeout_WhenFollowerFreezes(int offsetFromLeader)
     {
-        var frozen = (await FindLeaderIndexAsync() + afterLeader) % 3;
+        var frozen = (await FindLeaderIndexAsync() + offsetFromLeader) % 3;
         await using var agent = await EtcdTestAgent.StartReadyAsync("a", HostsStartingWith(frozen), Timing);
         Assert.Equal(LeaseOutcome.Held, (await agent.AcquireAsync()).Outcome);
         _etcd.Members[frozen].Freeze();

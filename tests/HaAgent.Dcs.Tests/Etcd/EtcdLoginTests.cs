@@ -152,14 +152,14 @@ public sealed class EtcdTokenTests
         var status = await login.AuthenticateAsync(CreateCalls(Task.FromResult(first)));
         Assert.True(status.IsOk);
 
-        var answer = new TaskCompletionSource<GrpcReply<AuthenticateResponse>>();
-        var secondLogin = login.AuthenticateAsync(CreateCalls(answer.Task));
+        var response = new TaskCompletionSource<GrpcReply<AuthenticateResponse>>();
+        var secondLogin = login.AuthenticateAsync(CreateCalls(response.Task));
         Assert.Equal("first", login.Token);
-        answer.SetResult(GrpcReply<AuthenticateResponse>.Failed(GrpcStatus.TimedOut("late")));
+        response.SetResult(GrpcReply<AuthenticateResponse>.Failed(GrpcStatus.TimedOut("late")));
         Assert.False((await secondLogin).IsOk);
         Assert.Equal("first", login.Token);
     }
 
-    private static LoginCalls CreateCalls(Task<GrpcReply<AuthenticateResponse>> answer) =>
-        new(_ => answer, _ => Task.FromResult(GrpcStatus.Ok));
+    private static LoginCalls CreateCalls(Task<GrpcReply<AuthenticateResponse>> response) =>
+        new(_ => response, _ => Task.FromResult(GrpcStatus.Ok));
 }

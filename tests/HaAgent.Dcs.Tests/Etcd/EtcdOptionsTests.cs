@@ -69,12 +69,12 @@ public sealed class EtcdOptionsTests
     [Fact]
     public void RejectsInvalidCertificateFiles()
     {
-        var folder = Directory.CreateTempSubdirectory("haagent-options-").FullName;
+        var directory = Directory.CreateTempSubdirectory("haagent-options-").FullName;
         try
         {
-            var garbage = Path.Combine(folder, "garbage.pem");
+            var garbage = Path.Combine(directory, "garbage.pem");
             File.WriteAllText(garbage, "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n");
-            var certificates = TestCertificates.Create(folder);
+            var certificates = TestCertificates.Create(directory);
             Assert.Equal("etcd3.cacert", GetInvalidSetting(new() { ["cacert"] = garbage }));
             Assert.Equal("etcd3.cacert", GetInvalidSetting(new() { ["cacert"] = certificates.ClientKey }));
             Assert.Equal("etcd3.cert", GetInvalidSetting(new() { ["cert"] = certificates.ClientCertificate }));
@@ -85,7 +85,7 @@ public sealed class EtcdOptionsTests
         }
         finally
         {
-            Directory.Delete(folder, recursive: true);
+            Directory.Delete(directory, recursive: true);
         }
 
         static string? GetInvalidSetting(JsonObject section)

@@ -25,17 +25,17 @@ public sealed class EtcdRestoreTests : IAsyncLifetime
         TimeSpan.FromSeconds(10)
     );
 
-    private readonly TempDirectory _folder = TempDirectory.Create("snapshot");
+    private readonly TempDirectory _directory = TempDirectory.Create("snapshot");
     private EtcdServers _etcd = null!;
 
-    private string Snapshot => _folder.GetFilePath("snapshot.db");
+    private string Snapshot => _directory.GetFilePath("snapshot.db");
 
     public async ValueTask InitializeAsync() => _etcd = await EtcdServers.StartAsync();
 
     public async ValueTask DisposeAsync()
     {
         await _etcd.DisposeAsync();
-        _folder.Dispose();
+        _directory.Dispose();
     }
 
     [Theory]
@@ -117,7 +117,7 @@ public sealed class EtcdRestoreTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task StartsEpoch_WhenKeyWentBackButGlobalRevisionDidNot()
+    public async Task StartsEpoch_WhenKeyRevisionDecreasedButGlobalRevisionDidNot()
     {
         await _etcd.WriteAsync(Status, """{"optime":100}""");
         await AdvanceRevisionAsync();
@@ -156,7 +156,7 @@ public sealed class EtcdRestoreTests : IAsyncLifetime
         );
 
         // Each watch follows one read. A third read would mean that only the periodic refresh had detected the restore.
-        Assert.Equal((2, 1L), (hook.AnsweredReads, agent.State.Epoch));
+        Assert.Equal((2, 1L), (hook.CompletedReads, agent.State.Epoch));
         await _etcd.WriteAsync(Leader, "b");
 
         await Eventually.HoldsAsync(
@@ -212,7 +212,7 @@ public sealed class EtcdRestoreTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task DoesNotReclaim_FromPossibleAgentOfSameName()
+    public async Task DoesNotReclaim_WhenAnotherAgentMayHaveSameName()
     {
         await using var leader = await StartLeaderAsync("a");
         await using var duplicate = await EtcdTestAgent.StartReadyAsync("a", _etcd.Hosts, Timing);
@@ -239,9 +239,9 @@ public sealed class EtcdRestoreTests : IAsyncLifetime
     /// </summary>
     private static async Task<LeaseResult> ReclaimAsync(EtcdTestAgent agent)
     {
-        var answer = await agent.ReclaimAsync(agent.State.Leader?.Version ?? DcsVersion.Absent);
-        Assert.True(answer.Outcome == LeaseOutcome.Held, answer.Detail);
-        Assert.Equal(answer.LeaseId, (await agent.RenewAsync()).LeaseId);
+        var result = await agent.ReclaimAsync(agent.State.Leader?.Version ?? DcsVersion.Absent);
+        Assert.True(result.Outcome == LeaseOutcome.Held, result.Detail);
+        Assert.Equal(result.LeaseId, (await agent.RenewAsync()).LeaseId);
         var written = await agent.Dcs.WriteIfLeaderAsync(
             DcsRecord.Sync,
             "{}",
@@ -251,7 +251,7 @@ public sealed class EtcdRestoreTests : IAsyncLifetime
         );
         Assert.Equal(WriteOutcome.Written, written);
         Assert.Equal("a", agent.State.LeaderName.Value);
-        return answer;
+        return result;
     }
 
     private async Task<EtcdTestAgent> StartLeaderAsync(string name, JsonObject? section = null)
@@ -295,7 +295,7 @@ public sealed class EtcdRestoreTests : IAsyncLifetime
     {
         public int Watches { get; private set; }
 
-        public int AnsweredReads { get; private set; }
+        public int CompletedReads { get; private set; }
 
         public IGrpcChannel Wrap(Uri address, IGrpcChannel channel) => new HookedChannel(this, channel);
 
@@ -313,7 +313,7 @@ public sealed class EtcdRestoreTests : IAsyncLifetime
                 where TResponse : class
             {
                 var reply = await inner.UnaryAsync(method, request, call, cancellationToken);
-                hook.AnsweredReads += reply.Message is RangeResponse ? 1 : 0;
+                hook.CompletedReads += reply.Message is RangeResponse ? 1 : 0;
                 return reply;
             }
 

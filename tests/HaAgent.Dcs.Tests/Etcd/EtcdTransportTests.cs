@@ -17,16 +17,16 @@ public sealed class EtcdTransportTests : IDisposable
         TimeSpan.FromSeconds(3)
     );
 
-    private readonly TempDirectory _folder = TempDirectory.Create("tls");
+    private readonly TempDirectory _directory = TempDirectory.Create("tls");
 
-    public void Dispose() => _folder.Dispose();
+    public void Dispose() => _directory.Dispose();
 
     [Theory]
     [InlineData("127.0.0.1", false)]
     [InlineData("localhost", true)]
     public async Task ConnectsOverTlsWithClientCertificate(string host, bool keyInCertificateFile)
     {
-        var certificates = TestCertificates.Create(_folder.Path);
+        var certificates = TestCertificates.Create(_directory.Path);
         await using var etcd = await EtcdServers.StartAsync(new() { Certificates = certificates });
         var section = TlsSection(certificates.CaCertificate);
         section["hosts"] = $"{host}:{etcd.Members[0].ClientPort}";
@@ -40,8 +40,8 @@ public sealed class EtcdTransportTests : IDisposable
     [Fact]
     public async Task RejectsServer_WhenSignedByAnotherCa()
     {
-        var certificates = TestCertificates.Create(_folder.Path);
-        var other = TestCertificates.Create(_folder.GetFilePath("other"));
+        var certificates = TestCertificates.Create(_directory.Path);
+        var other = TestCertificates.Create(_directory.GetFilePath("other"));
         await using var etcd = await EtcdServers.StartAsync(new() { Certificates = certificates });
         var section = TlsSection(other.CaCertificate);
         section["cert"] = certificates.ClientCertificateWithKey;
@@ -61,7 +61,7 @@ public sealed class EtcdTransportTests : IDisposable
     [Fact]
     public async Task Fails_WhenRequiredClientCertificateIsMissing()
     {
-        var certificates = TestCertificates.Create(_folder.Path);
+        var certificates = TestCertificates.Create(_directory.Path);
         await using var etcd = await EtcdServers.StartAsync(new() { Certificates = certificates });
         await using var agent = EtcdTestAgent.Start(
             "a",

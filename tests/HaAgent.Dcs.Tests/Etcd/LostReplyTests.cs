@@ -60,10 +60,10 @@ public sealed class LostReplyTests : IAsyncLifetime
             () => _observer.State.LeaderName == new NodeName("a"),
             EtcdTestAgent.Cancellation
         );
-        _proxy.HealNewConnections();
-        var answer = await acquiring;
-        Assert.Equal(LeaseOutcome.Held, answer.Outcome);
-        Assert.Equal(answer.LeaseId, _observer.State.Leader!.LeaseId);
+        _proxy.StopDroppingResponses();
+        var result = await acquiring;
+        Assert.Equal(LeaseOutcome.Held, result.Outcome);
+        Assert.Equal(result.LeaseId, _observer.State.Leader!.LeaseId);
     }
 
     [Fact]
@@ -81,7 +81,7 @@ public sealed class LostReplyTests : IAsyncLifetime
         var before = await _agent.AcquireAsync();
         _proxy.DropResponses();
         Assert.Equal(WriteOutcome.Unknown, await _agent.Dcs.ReleaseAsync(_agent.Deadline, EtcdTestAgent.Cancellation));
-        _proxy.HealNewConnections();
+        _proxy.StopDroppingResponses();
         var again = await _agent.AcquireAsync();
         Assert.Equal(LeaseOutcome.Held, again.Outcome);
         Assert.NotEqual(before.LeaseId, again.LeaseId);
@@ -103,7 +103,7 @@ public sealed class LostReplyTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task ReadsBackLeaderWrite()
+    public async Task ConfirmsLeaderWriteByReadingItBack()
     {
         await _agent.AcquireAsync();
         _proxy.DropResponses();
@@ -120,7 +120,7 @@ public sealed class LostReplyTests : IAsyncLifetime
             () => _observer.State.Sync.IsActive,
             EtcdTestAgent.Cancellation
         );
-        _proxy.HealNewConnections();
+        _proxy.StopDroppingResponses();
         Assert.Equal(WriteOutcome.Written, await writing);
     }
 
@@ -171,7 +171,7 @@ public sealed class LostReplyTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task DatesRenewalFromRetry_WhenKeepaliveReplyIsLost()
+    public async Task CountsLeaseFromRetry_WhenKeepaliveResponseIsLost()
     {
         await _agent.AcquireAsync();
         var endpoint = _agent.Connection.Endpoints.Current;
@@ -185,7 +185,7 @@ public sealed class LostReplyTests : IAsyncLifetime
             () => endpoint.GetChannel(EtcdChannelKind.Lease) != channel,
             EtcdTestAgent.Cancellation
         );
-        _proxy.HealNewConnections();
+        _proxy.StopDroppingResponses();
         var renewed = await renewing;
         Assert.Equal(LeaseOutcome.Held, renewed.Outcome);
         // The first attempt times out after 2 of the 6 seconds. The lease must count from the retry.
@@ -196,7 +196,7 @@ public sealed class LostReplyTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task ReadsBackConfigWrite()
+    public async Task ConfirmsConfigWriteByReadingItBack()
     {
         await _agent.WriteAsync(DcsRecord.Config, """{"ttl":30}""");
         await Eventually.HoldsAsync(
@@ -213,12 +213,12 @@ public sealed class LostReplyTests : IAsyncLifetime
             () => _observer.State.Config!.Json.Contains("20", StringComparison.Ordinal),
             EtcdTestAgent.Cancellation
         );
-        _proxy.HealNewConnections();
+        _proxy.StopDroppingResponses();
         Assert.Equal(WriteOutcome.Written, await writing);
     }
 
     [Fact]
-    public async Task RecognizesOwnBootstrapClaim()
+    public async Task RecognizesOwnInitializeKey()
     {
         await _agent.WriteMemberAsync("""{"state":"stopped","role":"uninitialized"}""");
         _proxy.DropResponses();
@@ -229,12 +229,12 @@ public sealed class LostReplyTests : IAsyncLifetime
             () => _observer.State.Initialize is not null,
             EtcdTestAgent.Cancellation
         );
-        _proxy.HealNewConnections();
+        _proxy.StopDroppingResponses();
         Assert.Equal(WriteOutcome.Written, await claiming);
     }
 
     [Fact]
-    public async Task DoesNotMistakeOtherBootstrapClaimForOwn()
+    public async Task DoesNotMistakeAnotherNodesInitializeKeyForItsOwn()
     {
         await _agent.WriteMemberAsync("""{"state":"stopped","role":"uninitialized"}""");
         await _observer.Dcs.CreateAsync(DcsRecord.Initialize, "", _observer.Deadline, EtcdTestAgent.Cancellation);
@@ -248,7 +248,7 @@ public sealed class LostReplyTests : IAsyncLifetime
             () => endpoint.GetChannel(EtcdChannelKind.Bulk) != channel,
             EtcdTestAgent.Cancellation
         );
-        _proxy.HealNewConnections();
+        _proxy.StopDroppingResponses();
         Assert.NotEqual(WriteOutcome.Written, await claiming);
     }
 
@@ -272,7 +272,7 @@ public sealed class LostReplyTests : IAsyncLifetime
         TestContext.Current.TestOutputHelper?.WriteLine(
             $"half-open watch: cache expired after {untilUnavailable.TotalSeconds:F1} s"
         );
-        _proxy.HealNewConnections();
+        _proxy.StopDroppingResponses();
         var untilAvailable = await Eventually.HoldsAsync(
             "the cache to be current again",
             EtcdTestAgent.WaitTimeout,

@@ -14,12 +14,12 @@ public sealed class RaftTermTrackerTests
     public void KeepsEpoch_OnFirstContactAndElections()
     {
         Assert.True(Accepts(term: 5));
-        Assert.True(Accepts(term: 6, isRead: true));
+        Assert.True(Accepts(term: 6, isLinearizableRead: true));
         Assert.Equal(new KnownTerm(Epoch: 0, Term: 6), _tracker.Known);
     }
 
     [Fact]
-    public void RejectsLowerTerm_WhenAnswerIsNotLinearizable()
+    public void RejectsLowerTerm_WhenResponseIsNotLinearizable()
     {
         Accepts(term: 6);
         Assert.False(Accepts(term: 5));
@@ -30,22 +30,22 @@ public sealed class RaftTermTrackerTests
     public void StartsEpoch_WhenLinearizableReadHasLowerTerm()
     {
         Accepts(term: 50);
-        Assert.True(Accepts(term: 2, isRead: true));
+        Assert.True(Accepts(term: 2, isLinearizableRead: true));
         Assert.Equal(new KnownTerm(Epoch: 1, Term: 2), _tracker.Known);
     }
 
     [Fact]
-    public void KeepsEpoch_WhenElectionOvertookRead()
+    public void KeepsEpoch_WhenElectionHappenedDuringRead()
     {
         Accepts(term: 5);
         var sent = _tracker.Known;
         Accepts(term: 6);
-        Assert.False(Accepts(term: 5, isRead: true, sent: sent));
+        Assert.False(Accepts(term: 5, isLinearizableRead: true, sent: sent));
         Assert.Equal(new KnownTerm(Epoch: 0, Term: 6), _tracker.Known);
     }
 
     [Fact]
-    public void StartsEpoch_WhenAnotherClusterAnswers()
+    public void StartsEpoch_WhenAnotherClusterResponds()
     {
         Accepts(term: 5);
         Assert.True(Accepts(term: 1, cluster: 2));
@@ -53,17 +53,17 @@ public sealed class RaftTermTrackerTests
     }
 
     [Fact]
-    public void RejectsLateAnswer_FromPreviousEpoch()
+    public void RejectsLateResponse_FromPreviousEpoch()
     {
         Accepts(term: 50);
         var sent = _tracker.Known;
-        Accepts(term: 2, isRead: true);
-        Assert.False(Accepts(term: 50, isRead: true, sent: sent));
+        Accepts(term: 2, isLinearizableRead: true);
+        Assert.False(Accepts(term: 50, isLinearizableRead: true, sent: sent));
         Assert.Equal(new KnownTerm(Epoch: 1, Term: 2), _tracker.Known);
     }
 
     [Fact]
-    public void StartsOneEpoch_WhenTwoReadsProveTheSameLoss()
+    public void StartsOneEpoch_WhenTwoReadsProveTheSameDataLoss()
     {
         var proof = new ResponseHeader { ClusterId = 1, RaftTerm = 2 };
         _tracker.EndEpoch(0, proof);
@@ -71,11 +71,11 @@ public sealed class RaftTermTrackerTests
         Assert.Equal(1, _tracker.Epoch);
     }
 
-    private bool Accepts(ulong term, bool isRead = false, ulong cluster = 1, KnownTerm? sent = null) =>
+    private bool Accepts(ulong term, bool isLinearizableRead = false, ulong cluster = 1, KnownTerm? sent = null) =>
         _tracker.CheckHeader(
             new ResponseHeader { ClusterId = cluster, RaftTerm = term },
             sent ?? _tracker.Known,
-            isRead
+            isLinearizableRead
         )
             is null;
 }

@@ -15,8 +15,8 @@ public sealed class SrvResolverTests
     [Fact]
     public async Task TriesNextServer_OnlyAfterServerFailure()
     {
-        await using var failing = new ScriptedNameServer(question => CreateResponse(question, ServerFailure));
-        await using var working = new ScriptedNameServer(question => CreateResponse(question, NoSuchName));
+        await using var failing = new ScriptedNameServer(query => CreateResponse(query, ServerFailure));
+        await using var working = new ScriptedNameServer(query => CreateResponse(query, NoSuchName));
         await using var unresponsive = new ScriptedNameServer(_ => null);
         Assert.Empty(await FindAsync(failing, working, unresponsive));
         Assert.Equal((1, 1, 0), (failing.QueryCount, working.QueryCount, unresponsive.QueryCount));
@@ -30,16 +30,16 @@ public sealed class SrvResolverTests
         var records = Convert.FromHexString(
             "C00C00050001000000090002C00C" + "C00C0021000100000009000A00010002094B0161C017"
         );
-        byte[] CreateValidResponse(byte[] question) => [.. CreateResponse(question, code: 0, answers: 2), .. records];
+        byte[] CreateValidResponse(byte[] query) => [.. CreateResponse(query, code: 0, answers: 2), .. records];
         await using (var valid = new ScriptedNameServer(CreateValidResponse))
         {
             Assert.Equal([new("a.example.test", 2379)], await FindAsync(valid));
         }
 
         var random = new Random(42);
-        await using var corrupting = new ScriptedNameServer(question =>
+        await using var corrupting = new ScriptedNameServer(query =>
         {
-            var response = CreateValidResponse(question);
+            var response = CreateValidResponse(query);
             response[random.Next(2, response.Length)] = (byte)random.Next(256);
             return response[..random.Next(response.Length - records.Length, response.Length + 1)];
         });
@@ -63,11 +63,11 @@ public sealed class SrvResolverTests
         new SrvResolver([.. servers.Select(server => server.Address)]).ResolveAsync(Name, EtcdTestAgent.Cancellation);
 
     /// <summary>Returns the header and the question section of a response to the query.</summary>
-    private static byte[] CreateResponse(byte[] question, int code, byte answers = 0)
+    private static byte[] CreateResponse(byte[] query, int code, byte answers = 0)
     {
         const int Header = 12;
-        var answer = question[..(Header + Name.Length + 2 + 4)];
-        (answer[2], answer[3], answer[7], answer[11]) = ((byte)(answer[2] | 0x80), (byte)code, answers, 0);
-        return answer;
+        var response = query[..(Header + Name.Length + 2 + 4)];
+        (response[2], response[3], response[7], response[11]) = ((byte)(response[2] | 0x80), (byte)code, answers, 0);
+        return response;
     }
 }

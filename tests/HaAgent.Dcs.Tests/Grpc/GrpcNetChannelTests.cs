@@ -64,7 +64,7 @@ public sealed class GrpcNetChannelTests
     public async Task TimesOutOnInjectedClock()
     {
         var clock = new FakeTimeProvider();
-        var server = new FakeGrpcServer(answer: null, clock);
+        var server = new FakeGrpcServer(respond: null, clock);
         var pendingCall = server.CallAsync(new GrpcCallOptions(TimeSpan.FromHours(1), Token: null));
         clock.Advance(TimeSpan.FromHours(1));
         var reply = await pendingCall.WaitAsync(EtcdTestAgent.WaitTimeout, EtcdTestAgent.Cancellation);
@@ -75,7 +75,7 @@ public sealed class GrpcNetChannelTests
     [Fact]
     public async Task EndsCalls_WhenDisposed()
     {
-        var server = new FakeGrpcServer(answer: null);
+        var server = new FakeGrpcServer(respond: null);
         var pendingCall = server.CallAsync(new GrpcCallOptions(TimeSpan.FromHours(1), Token: null));
         server.Channel.Dispose();
         Assert.Equal(
@@ -95,21 +95,25 @@ public sealed class GrpcNetChannelTests
             BinaryPrimitives.WriteInt32BigEndian(frame.AsSpan(1), frame.Length - 5);
         }
 
-        var answer = new HttpResponseMessage { Version = HttpVersion.Version20, Content = new ByteArrayContent(frame) };
-        answer.Content.Headers.ContentType = new MediaTypeHeaderValue("application/grpc");
+        var response = new HttpResponseMessage
+        {
+            Version = HttpVersion.Version20,
+            Content = new ByteArrayContent(frame),
+        };
+        response.Content.Headers.ContentType = new MediaTypeHeaderValue("application/grpc");
         if (status is { } code)
         {
-            answer.TrailingHeaders.Add("grpc-status", $"{(int)code}");
-            answer.TrailingHeaders.Add("grpc-message", "the%20message");
+            response.TrailingHeaders.Add("grpc-status", $"{(int)code}");
+            response.TrailingHeaders.Add("grpc-message", "the%20message");
         }
 
-        return answer;
+        return response;
     }
 
     /// <summary>Replaces the HTTP connection to etcd.</summary>
-    /// <param name="answer">Creates the response. If null, the server never responds.</param>
+    /// <param name="respond">Creates the response. If null, the server never responds.</param>
     private sealed class FakeGrpcServer(
-        Func<HttpRequestMessage, HttpResponseMessage>? answer,
+        Func<HttpRequestMessage, HttpResponseMessage>? respond,
         TimeProvider? clock = null
     ) : HttpMessageHandler
     {
@@ -131,13 +135,13 @@ public sealed class GrpcNetChannelTests
         )
         {
             Requests.Add(request);
-            if (answer is null)
+            if (respond is null)
             {
                 _pendingRequestToken = cancellationToken;
                 await Task.Delay(Timeout.Infinite, cancellationToken);
             }
 
-            return answer!(request);
+            return respond!(request);
         }
     }
 }

@@ -64,14 +64,14 @@ public sealed class RollbackEvidenceTests
     [InlineData("older", 6, 5, true)]
     [InlineData("other value", 7, 5, true)]
     [InlineData("older key, rewritten", 8, 3, true)]
-    public void ComparesKeys_WhenGlobalRevisionIsHigher(string value, long modified, long created, bool wentBack)
+    public void ComparesKeys_WhenGlobalRevisionIsHigher(string value, long modified, long created, bool isRolledBack)
     {
         var cached = new KeyCacheSnapshot(Epoch: 0, Revision: 7, [new("status", "same", 7, 5, Lease: 0)]);
         var read = new PrefixReadResult(
             [new("status", value, modified, created, Lease: 0)],
             new Etcdserverpb.ResponseHeader { Revision = 1000 }
         );
-        Assert.Equal(wentBack, cached.IsNewerThan(read));
+        Assert.Equal(isRolledBack, cached.IsNewerThan(read));
     }
 
     [Fact]

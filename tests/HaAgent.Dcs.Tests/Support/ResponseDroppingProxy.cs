@@ -38,7 +38,7 @@ internal sealed class ResponseDroppingProxy : IAsyncDisposable
     }
 
     /// <summary>Stops dropping responses. A connection that has already lost data stays half-open.</summary>
-    public void HealNewConnections() => _dropsResponses = false;
+    public void StopDroppingResponses() => _dropsResponses = false;
 
     public async ValueTask DisposeAsync()
     {

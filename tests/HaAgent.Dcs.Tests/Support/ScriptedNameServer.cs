@@ -8,14 +8,14 @@ internal sealed class ScriptedNameServer : IAsyncDisposable
 {
     private readonly UdpClient _socket = new(new IPEndPoint(IPAddress.Loopback, 0));
     private readonly CancellationTokenSource _stop = new();
-    private readonly Func<byte[], byte[]?> _answer;
+    private readonly Func<byte[], byte[]?> _respond;
     private readonly Task _serving;
 
     /// <summary>Starts the server.</summary>
     /// <param name="answer">Returns the response to a query, or null to send none.</param>
     public ScriptedNameServer(Func<byte[], byte[]?> answer)
     {
-        _answer = answer;
+        _respond = answer;
         _serving = ServeAsync();
     }
 
@@ -35,11 +35,11 @@ internal sealed class ScriptedNameServer : IAsyncDisposable
     {
         while (true)
         {
-            var question = await _socket.ReceiveAsync(_stop.Token);
+            var query = await _socket.ReceiveAsync(_stop.Token);
             QueryCount++;
-            if (_answer(question.Buffer) is { } answer)
+            if (_respond(query.Buffer) is { } response)
             {
-                await _socket.SendAsync(answer, question.RemoteEndPoint, _stop.Token);
+                await _socket.SendAsync(response, query.RemoteEndPoint, _stop.Token);
             }
         }
     }

@@ -9,7 +9,7 @@ namespace HaAgent.Dcs.Tests.Support;
 /// <summary>A real name server (dnsmasq) for the domain <c>example.test</c>.</summary>
 internal sealed class TestDomain : IAsyncDisposable
 {
-    private readonly TempDirectory _folder = TempDirectory.Create("dns");
+    private readonly TempDirectory _directory = TempDirectory.Create("dns");
     private readonly int _port = Ports.Lease();
     private ChildProcess? _process;
 
@@ -22,7 +22,7 @@ internal sealed class TestDomain : IAsyncDisposable
     public async Task ServeAsync(params string[] records)
     {
         await StopAsync();
-        string[] known =
+        string[] recordOptions =
         [
             .. records.Select(record => record.Split(' ')).Select(r => $"--srv-host={r[0]}.example.test,{r[1]},{r[2]}"),
         ];
@@ -40,12 +40,12 @@ internal sealed class TestDomain : IAsyncDisposable
                     "--pid-file=",
                     $"--user={ServiceUser.Name}",
                     $"--port={_port}",
-                    .. known,
+                    .. recordOptions,
                 ]
             )
             {
-                LogFile = Path.Combine(_folder.Path, "dnsmasq.log"),
-                WorkingDirectory = _folder.Path,
+                LogFile = Path.Combine(_directory.Path, "dnsmasq.log"),
+                WorkingDirectory = _directory.Path,
             }
         );
         var dns = new SrvResolver(NameServers);
@@ -80,6 +80,6 @@ internal sealed class TestDomain : IAsyncDisposable
     {
         await StopAsync();
         Ports.Release(_port);
-        _folder.Dispose();
+        _directory.Dispose();
     }
 }

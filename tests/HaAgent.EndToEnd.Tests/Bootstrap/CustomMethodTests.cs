@@ -73,7 +73,7 @@ public sealed class CustomMethodTests : ClusterTestBase
     }
 
     [Fact]
-    public async Task BootstrapsElsewhereAndUsesClonefrom_WhenPostInitFails()
+    public async Task BootstrapsOnAnotherNodeAndUsesClonefrom_WhenPostInitFails()
     {
         await PrepareAsync(
             new ClusterOptions { LocalOverrides = new() { ["tags"] = new JsonObject { ["clonefrom"] = true } } }
@@ -108,7 +108,7 @@ public sealed class CustomMethodTests : ClusterTestBase
     public async Task ReportsCopiedBytes_WhileReplicaIsBeingCreated()
     {
         using var directory = TempDirectory.Create("programs");
-        var slow = CreateScript(
+        var slowScript = CreateScript(
             directory,
             "slow",
             """mkdir -p "$to"; head -c 7000000 /dev/zero >"$to/part"; exec tail -f /dev/null"""
@@ -123,7 +123,7 @@ public sealed class CustomMethodTests : ClusterTestBase
                     ["postgresql"] = new JsonObject
                     {
                         ["create_replica_methods"] = new JsonArray("slow"),
-                        ["slow"] = new JsonObject { ["command"] = slow },
+                        ["slow"] = new JsonObject { ["command"] = slowScript },
                     },
                 },
             }

@@ -128,23 +128,23 @@ public class ConfigurationCommandsTests(SharedClusterFixture fixture) : SharedCl
     [Fact]
     public async Task RemoveDeletesCluster_OnlyAfterConfirmation()
     {
-        const string OldScope = "old";
-        await Cluster.Etcd.WriteAsync($"/service/{OldScope}/initialize", "7");
-        await Cluster.Etcd.WriteAsync($"/service/{OldScope}/config", "{}");
+        const string OtherScope = "old";
+        await Cluster.Etcd.WriteAsync($"/service/{OtherScope}/initialize", "7");
+        await Cluster.Etcd.WriteAsync($"/service/{OtherScope}/config", "{}");
         AssertContains(
             "Error: Cluster names specified do not match",
-            await RunCtlWithInputAsync("new\n", 1, "remove", OldScope)
+            await RunCtlWithInputAsync("new\n", 1, "remove", OtherScope)
         );
-        await using (var removing = Cluster.Ctl.Start("remove", OldScope))
+        await using (var removing = Cluster.Ctl.Start("remove", OtherScope))
         {
-            await removing.TypeLineAsync(OldScope);
+            await removing.TypeLineAsync(OtherScope);
             await removing.WaitForOutputAsync("please type: \"Yes I am aware\": ", ShortTimeout);
             await InterruptAsync(removing);
         }
 
-        Assert.Equal(2, (await Cluster.Etcd.ReadAllAsync($"/service/{OldScope}/")).Count);
-        await RunCtlWithInputAsync($"{OldScope}\nYes I am aware\n", 0, "remove", OldScope);
-        Assert.Empty(await Cluster.Etcd.ReadAllAsync($"/service/{OldScope}/"));
+        Assert.Equal(2, (await Cluster.Etcd.ReadAllAsync($"/service/{OtherScope}/")).Count);
+        await RunCtlWithInputAsync($"{OtherScope}\nYes I am aware\n", 0, "remove", OtherScope);
+        Assert.Empty(await Cluster.Etcd.ReadAllAsync($"/service/{OtherScope}/"));
         Assert.NotNull(await Cluster.ReadDcsKeyAsync("leader"));
     }
 }

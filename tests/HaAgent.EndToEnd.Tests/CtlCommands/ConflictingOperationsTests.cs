@@ -40,10 +40,10 @@ public class ConflictingOperationsTests(SharedClusterFixture fixture) : SharedCl
         Suspend(Leader, "walwriter");
         var switching = SwitchOverAsync(OtherReplica.Name);
         await WaitForStateAsync(Leader, "stopping");
-        await PauseAsync();
+        await PauseClusterAsync();
         ResumeAll();
         Assert.Equal((200, $"Successfully switched over to \"{OtherReplica.Name}\""), await switching);
-        await ResumeAsync();
+        await ResumeClusterAsync();
     }
 
     [Fact]
@@ -52,11 +52,11 @@ public class ConflictingOperationsTests(SharedClusterFixture fixture) : SharedCl
         Suspend(Leader, "walwriter");
         var switching = SwitchOverAsync(candidate: null);
         await WaitForStateAsync(Leader, "stopping");
-        await PauseAsync();
+        await PauseClusterAsync();
         ResumeAll();
         Assert.Equal((503, "Switchover failed"), await switching);
         await Cluster.WaitForLeaderAsync(Leader, LongTimeout);
-        await ResumeAsync();
+        await ResumeClusterAsync();
     }
 
     [Fact]
@@ -77,7 +77,7 @@ public class ConflictingOperationsTests(SharedClusterFixture fixture) : SharedCl
     }
 
     [Fact]
-    public async Task RejectsReinitializeAndRestart_WhileTheOtherRuns()
+    public async Task RejectsReinitializeDuringRestartAndRestartDuringReinitialize()
     {
         Suspend(Replica, "checkpointer");
         var restarting = Replica.Rest.PostAsync("/restart", []);
@@ -105,13 +105,13 @@ public class ConflictingOperationsTests(SharedClusterFixture fixture) : SharedCl
             await Leader.Rest.PostAsync("/switchover", new() { ["leader"] = Leader.Name, ["candidate"] = candidate })
         );
 
-    private async Task PauseAsync()
+    private async Task PauseClusterAsync()
     {
         Assert.Equal(200, (await Replica.Rest.PatchConfigAsync(new JsonObject { ["pause"] = true })).StatusCode);
         await WaitForStatusAsync(Leader, "is paused", p => (bool?)p["pause"] == true);
         await WaitForStatusAsync(OtherReplica, "is paused", p => (bool?)p["pause"] == true);
     }
 
-    private async Task ResumeAsync() =>
+    private async Task ResumeClusterAsync() =>
         AssertContains("Success: cluster management is resumed", await RunCtlAsync(0, "resume", "--wait"));
 }

@@ -36,7 +36,7 @@ public class ReadOnlyCommandsTests(SharedClusterFixture fixture) : SharedCluster
         AssertContains($"{OtherReplica.Name}: Patroni 4.1", await RunCtlAsync(0, "version", Scope));
         Assert.Equal(
             "pg_is_in_recovery\nTrue\n",
-            await QueryAsync("-r", "replica", "-c", "SELECT pg_is_in_recovery()")
+            await RunQueryCommandAsync("-r", "replica", "-c", "SELECT pg_is_in_recovery()")
         );
     }
 
@@ -44,10 +44,10 @@ public class ReadOnlyCommandsTests(SharedClusterFixture fixture) : SharedCluster
     public async Task ReportsUnknownMembersAndInvalidArguments()
     {
         AssertContains("Error: Can not find a suitable member", await RunCtlAsync(1, "dsn", "-m", "unknown"));
-        AssertContains("ERROR, SQLSTATE: 42601", await QueryAsync("-c", "SELEKT 1"));
+        AssertContains("ERROR, SQLSTATE: 42601", await RunQueryCommandAsync("-c", "SELEKT 1"));
         AssertContains(
             "No connection to member unknown is available",
-            await QueryAsync("-m", "unknown", "-c", "SELECT 1")
+            await RunQueryCommandAsync("-m", "unknown", "-c", "SELECT 1")
         );
         AssertContains("(uninitialized)", await RunCtlAsync(0, "list", "nocluster"));
         AssertContains("is not one of 'pretty'", await RunCtlAsync(2, "list", "-f", "topology"));
@@ -84,7 +84,7 @@ public class ReadOnlyCommandsTests(SharedClusterFixture fixture) : SharedCluster
                 RunCtlAsync(1, "history"),
                 RunCtlAsync(1, "show-config"),
                 RunCtlAsync(1, "version", Scope),
-                QueryAsync(1, "-c", "SELECT 1")
+                RunQueryCommandAsync(1, "-c", "SELECT 1")
             );
             Assert.All(outputs, text => AssertContains("Error: ", text));
         }
@@ -98,9 +98,9 @@ public class ReadOnlyCommandsTests(SharedClusterFixture fixture) : SharedCluster
 
     private string[] QueryArguments => ["query", "-U", AgentConfiguration.Superuser, "-d", "postgres"];
 
-    private Task<string> QueryAsync(params string[] arguments) => QueryAsync(0, arguments);
+    private Task<string> RunQueryCommandAsync(params string[] arguments) => RunQueryCommandAsync(0, arguments);
 
-    private Task<string> QueryAsync(int exitCode, params string[] arguments) =>
+    private Task<string> RunQueryCommandAsync(int exitCode, params string[] arguments) =>
         RunCtlAsync(exitCode, [.. QueryArguments, .. arguments]);
 
     private Task<string?> CountSleepingQueriesAsync() =>

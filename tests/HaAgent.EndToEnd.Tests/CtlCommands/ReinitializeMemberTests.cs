@@ -30,16 +30,16 @@ public class ReinitializeMemberTests(SharedClusterFixture fixture) : SharedClust
     }
 
     [Fact]
-    public async Task ContinuesReinitialize_WhenRestartIsDeclinedOrCtlIsInterrupted()
+    public async Task ContinuesReinitialize_WhenSecondReinitIsDeclinedOrCtlIsInterrupted()
     {
         var markerFile = await CreateMarkerFileAsync();
         await using var waiting = await SuspendBaseBackupAsync(Replica, () =>
             Task.FromResult(Cluster.Ctl.Start("reinit", Scope, Replica.Name, "--force", "--wait"))
         );
         await waiting.WaitForOutputAsync($"Waiting for reinitialize to complete on: {Replica.Name}", ShortTimeout);
-        var again = await RunCtlWithInputAsync("y\nn\n", 0, "reinit", Scope, Replica.Name);
-        AssertContains("(reinitialize already in progress)", again);
-        AssertContains("Do you want to cancel it and reinitialize anyway? [y/N]: ", again);
+        var secondReinitOutput = await RunCtlWithInputAsync("y\nn\n", 0, "reinit", Scope, Replica.Name);
+        AssertContains("(reinitialize already in progress)", secondReinitOutput);
+        AssertContains("Do you want to cancel it and reinitialize anyway? [y/N]: ", secondReinitOutput);
         await InterruptAsync(waiting);
         ResumeAll();
         await Cluster.WaitUntilStreamingAsync(Replica, LongTimeout);

@@ -11,8 +11,8 @@ namespace HaAgent.EndToEnd.Tests.DcsFailures;
 /// </summary>
 public class CorruptDcsKeyTests : ClusterTestBase
 {
-    private const string Surrogate = """{"state":"\ud800"}""";
-    private const string LastSecond = "9999-12-31T23:59:59+00:00";
+    private const string UnpairedSurrogateJson = """{"state":"\ud800"}""";
+    private const string MaxTimestamp = "9999-12-31T23:59:59+00:00";
 
     private static readonly ClusterOptions Options = new()
     {
@@ -44,8 +44,8 @@ public class CorruptDcsKeyTests : ClusterTestBase
 
     private async Task WriteRecordsWithoutOwnerAsync(TestNode leader)
     {
-        await WriteAsync("failover", $$"""{"leader":"{{leader.Name}}","scheduled_at":"{{LastSecond}}"}""");
-        await WriteAsync("members/ghost", Surrogate);
+        await WriteAsync("failover", $$"""{"leader":"{{leader.Name}}","scheduled_at":"{{MaxTimestamp}}"}""");
+        await WriteAsync("members/ghost", UnpairedSurrogateJson);
         await WriteAsync("members/\u001b[2J\nforged", "{}");
 
         // Write two member names that are not valid UTF-8. A lenient decoder would treat them as the same name.
@@ -65,7 +65,7 @@ public class CorruptDcsKeyTests : ClusterTestBase
         Dictionary<string, string> records = new()
         {
             [$"members/{leader.Name}"] = """{"conn_url":"postgres://evil%0Ahost:5432/postgres","role":"primary"}""",
-            [$"members/{replica.Name}"] = Surrogate,
+            [$"members/{replica.Name}"] = UnpairedSurrogateJson,
             ["initialize"] = new string('9', 30),
             ["sync"] = $$"""{"leader":"{{leader.Name}}","sync_standby":"{{replica.Name}}","quorum":2147483647}""",
             ["status"] = """{"optime":1e999}""",
@@ -110,7 +110,7 @@ public class CorruptDcsKeyTests : ClusterTestBase
     private async Task AssertScheduleCanBeFlushedAsync()
     {
         (await Cluster.Ctl.RunAsync(["flush", Cluster.Scope, "switchover"])).EnsureSuccess();
-        var refused = await Cluster.Ctl.RunAsync(["switchover", "--scheduled", LastSecond, "--force"]);
+        var refused = await Cluster.Ctl.RunAsync(["switchover", "--scheduled", MaxTimestamp, "--force"]);
 
         Assert.Equal(1, refused.ExitCode);
         Assert.Equal("{}", (await Cluster.ReadDcsKeyAsync("failover"))?.Value);

@@ -86,7 +86,7 @@ public class EtcdOutageTests : ClusterTestBase
             .Count(line => line.Contains("did not confirm the leader lock", StringComparison.Ordinal));
 
     [Fact]
-    public async Task DoesNotInterruptWrites_WhenMembersHangOneAtATime()
+    public async Task DoesNotInterruptWrites_WhenEtcdMembersHangOneAtATime()
     {
         var leader = await StartAsync(new ClusterOptions { EtcdMembers = 3 });
         await using var writer = Cluster.StartWriter(WriteInterval);

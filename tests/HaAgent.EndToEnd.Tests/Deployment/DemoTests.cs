@@ -14,26 +14,26 @@ public class DemoTests
     private static readonly int[] PreferredPorts = [8008, 8009, 8010, 5432, 5433, 5434, 2379, 5000, 5001, 7000];
 
     [Fact]
-    public async Task FailsOver_WithPortsInUseASpaceInThePathAndNoRoot()
+    public async Task FailsOver_WithBusyPortsAndSpaceInPathAsUnprivilegedUser()
     {
         // These properties skip the test if etcd, HAProxy or PostgreSQL is not installed. The demo runs in a separate
         // process and could only fail.
         _ = (InstalledPrograms.Etcd, InstalledPrograms.HaProxy, PostgresInstallation.BinDirectory);
         using var directory = TempDirectory.Create("demo", withSpace: true);
         Assert.Contains(' ', directory.Path);
-        var program = CopyProgram(directory, AgentBinaries.Demo);
+        var executable = CopyExecutable(directory, AgentBinaries.Demo);
         var listeners = PreferredPorts.Select(TryListen).ToList();
         CommandResult result;
         try
         {
             result = await CommandRunner.RunAsync(
-                program,
+                executable,
                 ["--failover"],
                 TimeSpan.FromSeconds(150),
                 environment: new Dictionary<string, string?>
                 {
-                    ["HAAGENT_BIN"] = CopyProgram(directory, AgentBinaries.Agent),
-                    ["HAAGENTCTL_BIN"] = CopyProgram(directory, AgentBinaries.Ctl),
+                    ["HAAGENT_BIN"] = CopyExecutable(directory, AgentBinaries.Agent),
+                    ["HAAGENTCTL_BIN"] = CopyExecutable(directory, AgentBinaries.Ctl),
                     ["HAAGENT_TEST_ROOT"] = directory.CreateSubdirectory("run"),
                 },
                 unprivileged: true
@@ -79,14 +79,14 @@ public class DemoTests
     /// Copies an executable and the files that it needs to a world-readable subdirectory. Returns the path of the
     /// copied executable.
     /// </summary>
-    private static string CopyProgram(TempDirectory directory, string program)
+    private static string CopyExecutable(TempDirectory directory, string executable)
     {
-        var target = directory.CreateSubdirectory(Path.GetFileName(program));
-        foreach (var file in AgentBinaries.GetProgramFiles(program))
+        var target = directory.CreateSubdirectory(Path.GetFileName(executable));
+        foreach (var file in AgentBinaries.GetProgramFiles(executable))
         {
             File.Copy(file, Path.Combine(target, Path.GetFileName(file)));
         }
 
-        return Path.Combine(target, Path.GetFileName(program));
+        return Path.Combine(target, Path.GetFileName(executable));
     }
 }

@@ -10,7 +10,7 @@ namespace HaAgent.EndToEnd.Tests.Deployment;
 public class NativeExecutableTests : ClusterTestBase
 {
     /// <summary>Arguments for <c>env</c> that create an environment in which no .NET SDK can be found.</summary>
-    private static readonly string[] NoSdk = ["-i", "PATH=/usr/bin:/bin", "HOME=/nonexistent"];
+    private static readonly string[] NoSdkEnvArguments = ["-i", "PATH=/usr/bin:/bin", "HOME=/nonexistent"];
 
     private const int MaxResidentMebibytes = 80;
 
@@ -25,11 +25,19 @@ public class NativeExecutableTests : ClusterTestBase
     [Fact]
     public async Task RunsWithoutDotNetSdk()
     {
-        var agent = await CommandRunner.RunAsync("env", [.. NoSdk, AgentBinaries.Agent, "--version"], ShortTimeout);
+        var agent = await CommandRunner.RunAsync(
+            "env",
+            [.. NoSdkEnvArguments, AgentBinaries.Agent, "--version"],
+            ShortTimeout
+        );
         Assert.Equal(0, agent.ExitCode);
         Assert.Matches(@"^haagent (?!0\.0\.0)\d+\.\d+\.\d+", agent.Out);
 
-        var ctl = await CommandRunner.RunAsync("env", [.. NoSdk, AgentBinaries.Ctl, "version"], ShortTimeout);
+        var ctl = await CommandRunner.RunAsync(
+            "env",
+            [.. NoSdkEnvArguments, AgentBinaries.Ctl, "version"],
+            ShortTimeout
+        );
         Assert.Equal(0, ctl.ExitCode);
         Assert.Matches(@"^haagentctl version (?!0\.0\.0)\d+\.\d+\.\d+", ctl.Out);
     }

@@ -11,7 +11,7 @@ namespace HaAgent.EndToEnd.Tests.Failover;
 public class EditedLeaderKeyTests : DataLossTestBase
 {
     [Fact]
-    public async Task KeepsRows_WhenTheKeyNamesALaggingReplica()
+    public async Task KeepsRows_WhenLeaderKeyNamesLaggingReplica()
     {
         var primary = await StartAsync(TwoNodes);
         var replica = GetOtherNode(primary);
@@ -23,7 +23,7 @@ public class EditedLeaderKeyTests : DataLossTestBase
 
         await WriteLeaderKeyAsync(replica);
         var wasPromoted = await BecomesWritableAsync(replica);
-        await WaitUntilKeyHasALeaseAsync();
+        await WaitUntilLeaderKeyHasLeaseAsync();
         await writer.WaitForCommitAsync(RecoveryTimeout);
 
         var leader = await AssertLeaderHasAllRowsAsync(writer);
@@ -33,7 +33,7 @@ public class EditedLeaderKeyTests : DataLossTestBase
     }
 
     [Fact]
-    public async Task KeepsOneWriter_WhenThePrimaryNoticesTheKeyLate()
+    public async Task KeepsOneWritableServer_WhenPrimaryNoticesTheEditLate()
     {
         var primary = await StartAsync(TwoNodes);
         var replica = GetOtherNode(primary);
@@ -49,7 +49,7 @@ public class EditedLeaderKeyTests : DataLossTestBase
         await writer.StopAsync();
         await TestCluster.WaitUntilCaughtUpAsync(primary, wasPromoted ? [] : [replica], LongTimeout);
         primary.Agent.Send(Signal.Continue);
-        await WaitUntilKeyHasALeaseAsync();
+        await WaitUntilLeaderKeyHasLeaseAsync();
         await Cluster.WaitForReplicasAsync(1, RecoveryTimeout);
 
         await AssertLeaderHasAllRowsAsync(writer);
@@ -60,7 +60,7 @@ public class EditedLeaderKeyTests : DataLossTestBase
     private Task WriteLeaderKeyAsync(TestNode node) =>
         Cluster.Etcd.WriteAsync($"/service/{Cluster.Scope}/leader", node.Name);
 
-    private Task WaitUntilKeyHasALeaseAsync() =>
+    private Task WaitUntilLeaderKeyHasLeaseAsync() =>
         Eventually.HoldsAsync("a primary holds the leader key with a lease", RecoveryTimeout, async () =>
             await Cluster.ReadDcsKeyAsync("leader") is { Lease: not 0 } key
             && await Cluster[key.Value].IsWritableAsync()

@@ -13,7 +13,7 @@ namespace HaAgent.EndToEnd.Tests.Failover;
 public class FullDiskTests : ClusterTestBase
 {
     [Fact]
-    public async Task FailsOverOnlyForFullPrimary_AndRejoinsWhenSpaceIsFreed()
+    public async Task FailsOverOnlyWhenPrimaryDiskIsFull_AndRejoinsWhenSpaceIsFreed()
     {
         var leader = await StartAsync(new ClusterOptions { LoopWaitSeconds = 1, VolumeMebibytes = 400 });
         await Cluster.EnableQuorumCommitAsync();

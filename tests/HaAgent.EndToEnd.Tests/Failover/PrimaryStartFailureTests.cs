@@ -33,10 +33,10 @@ public class PrimaryStartFailureTests : ClusterTestBase
         await writer.WaitForCommitAsync(ShortTimeout);
 
         File.SetUnixFileMode(second.DataDirectory, WorldWritable);
-        await using var stuckSession = await second.ConnectAsync();
+        await using var suspendedSession = await second.ConnectAsync();
 
         // The suspended backend blocks the shutdown. The agent aborts the switchover and tries to restart the primary.
-        LinuxProcesses.Send(stuckSession.ProcessID, Signal.Stop);
+        LinuxProcesses.Send(suspendedSession.ProcessID, Signal.Stop);
         var switchover = second.Rest.PostAsync("/switchover", new() { ["leader"] = second.Name });
         await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: second);
         await switchover;

@@ -34,9 +34,9 @@ public class StalePositionElectionTests : ClusterTestBase
         await oldLeader.QueryAsync("CREATE TABLE bulk (payload text)");
         await oldLeader.QueryAsync("ALTER TABLE bulk ALTER payload SET STORAGE EXTERNAL"); // disables compression
 
-        using var stoppedReceiver = await CreateUnpublishedLagAsync(oldLeader, ahead, behind);
+        using var suspendedReceiver = await CreateUnpublishedLagAsync(oldLeader, ahead, behind);
         await oldLeader.KillHostAsync();
-        stoppedReceiver.Dispose(); // the lagging replica is healthy when the election begins
+        suspendedReceiver.Dispose(); // the lagging replica is healthy when the election begins
 
         const string Receivers = "SELECT count(*) FROM pg_stat_wal_receiver WHERE status = 'streaming'";
         await Eventually.HoldsAsync($"{behind.Name} has received the WAL that was in transit", ShortTimeout, async () =>

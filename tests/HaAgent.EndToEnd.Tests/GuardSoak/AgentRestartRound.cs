@@ -10,12 +10,12 @@ namespace HaAgent.EndToEnd.Tests.GuardSoak;
 /// The time from the kill until the new agent has set its own deadline and is the leader.
 /// </param>
 /// <param name="TimeToOldDeadline">The time from the end of the restart until the killed agent's deadline.</param>
-/// <param name="HasFired">Whether the lease guard fired.</param>
+/// <param name="HasGuardFired">Whether the lease guard fired.</param>
 /// <param name="KeptPrimary">Whether the same postmaster was running before and after the round.</param>
 internal sealed record AgentRestartRound(
     TimeSpan RestartTime,
     TimeSpan TimeToOldDeadline,
-    bool HasFired,
+    bool HasGuardFired,
     bool KeptPrimary
 )
 {

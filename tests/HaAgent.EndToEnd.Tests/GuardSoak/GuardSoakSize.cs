@@ -6,22 +6,22 @@ namespace HaAgent.EndToEnd.Tests.GuardSoak;
 /// How much work the lease guard soak tests do: a few rounds by default, and many with <c>./build.sh soak guard</c>.
 /// The deadline below is the time at which the guard stops PostgreSQL unless the agent renews its lease.
 /// </summary>
-/// <param name="PastDeadline">
+/// <param name="MissedDeadlineRounds">
 /// The number of rounds in which the agent stays suspended or dead (half of the rounds each) beyond the deadline.
 /// </param>
-/// <param name="UpToDeadline">
+/// <param name="NearDeadlineRounds">
 /// The number of rounds in which the agent is suspended until one second before the deadline.
 /// </param>
-/// <param name="Restarts">The number of rounds in which the agent is killed and restarted immediately.</param>
-/// <param name="Switchovers">The number of rounds with a switchover whose shutdown checkpoint is slow.</param>
-/// <param name="BusySeconds">The duration of the test with CPU and memory pressure.</param>
+/// <param name="RestartRounds">The number of rounds in which the agent is killed and restarted immediately.</param>
+/// <param name="SwitchoverRounds">The number of rounds with a switchover whose shutdown checkpoint is slow.</param>
+/// <param name="PressureSeconds">The duration of the test with CPU and memory pressure.</param>
 /// <param name="Clusters">The number of clusters that run rounds in parallel.</param>
 internal sealed record GuardSoakSize(
-    int PastDeadline,
-    int UpToDeadline,
-    int Restarts,
-    int Switchovers,
-    int BusySeconds,
+    int MissedDeadlineRounds,
+    int NearDeadlineRounds,
+    int RestartRounds,
+    int SwitchoverRounds,
+    int PressureSeconds,
     int Clusters
 )
 {

@@ -28,7 +28,7 @@ public class LeaseGuardSoakTests(ClusterPool pool) : IClassFixture<ClusterPool>,
         var rounds = new List<MissedDeadlineRound>();
         try
         {
-            await pool.RunAsync(GuardSoakSize.Configured.PastDeadline, rounds, (cluster, index) =>
+            await pool.RunAsync(GuardSoakSize.Configured.MissedDeadlineRounds, rounds, (cluster, index) =>
                 MissedDeadlineRound.RunAsync(cluster, kill: index % 2 == 1)
             );
         }
@@ -40,7 +40,7 @@ public class LeaseGuardSoakTests(ClusterPool pool) : IClassFixture<ClusterPool>,
         Assert.All(rounds, round =>
         {
             Assert.True(round.Margin > TimeSpan.Zero, $"{round}");
-            Assert.True(round.Handover > TimeSpan.Zero, $"{round}");
+            Assert.True(round.HandoverGap > TimeSpan.Zero, $"{round}");
         });
     }
 
@@ -48,14 +48,14 @@ public class LeaseGuardSoakTests(ClusterPool pool) : IClassFixture<ClusterPool>,
     public async Task DoesNotFire_WhenAgentResumesOneSecondBeforeDeadline()
     {
         var rounds = new List<NearDeadlineRound>();
-        var discarded = await pool.RunAsync(GuardSoakSize.Configured.UpToDeadline, rounds, (cluster, _) =>
+        var discarded = await pool.RunAsync(GuardSoakSize.Configured.NearDeadlineRounds, rounds, (cluster, _) =>
             NearDeadlineRound.RunAsync(cluster)
         );
         const string Prefix = "suspended until 1 s before the deadline: ";
         SoakReport.AddCount(
             Prefix + "firings",
             rounds.Count,
-            rounds.Count(round => round.HasFired),
+            rounds.Count(round => round.HasGuardFired),
             $"limit 0, except in {rounds.Count(round => round.IsServerSlow)} rounds with a slow shutdown; {discarded} rounds discarded because the agent was resumed too late"
         );
         SoakReport.AddCount(
@@ -91,7 +91,7 @@ public class LeaseGuardSoakTests(ClusterPool pool) : IClassFixture<ClusterPool>,
             [.. rounds.Select(round => round.Margin).OfType<TimeSpan>()],
             "limit above 0"
         );
-        Assert.All(rounds, round => Assert.False(round.HasFired && !round.IsServerSlow, $"{round}"));
+        Assert.All(rounds, round => Assert.False(round.HasGuardFired && !round.IsServerSlow, $"{round}"));
         Assert.All(rounds, round => Assert.True(round.Margin is null || round.Margin > TimeSpan.Zero, $"{round}"));
     }
 
@@ -99,11 +99,11 @@ public class LeaseGuardSoakTests(ClusterPool pool) : IClassFixture<ClusterPool>,
     public async Task DoesNotFire_WhenAgentIsKilledAndRestarted()
     {
         var rounds = new List<AgentRestartRound>();
-        await pool.RunAsync(GuardSoakSize.Configured.Restarts, rounds, (cluster, _) =>
+        await pool.RunAsync(GuardSoakSize.Configured.RestartRounds, rounds, (cluster, _) =>
             AgentRestartRound.RunAsync(cluster)
         );
         const string Prefix = "agent killed and restarted: ";
-        SoakReport.AddCount(Prefix + "firings", rounds.Count, rounds.Count(round => round.HasFired), "limit 0");
+        SoakReport.AddCount(Prefix + "firings", rounds.Count, rounds.Count(round => round.HasGuardFired), "limit 0");
         SoakReport.AddCount(Prefix + "primary kept", rounds.Count, rounds.Count(round => round.KeptPrimary), "all");
         SoakReport.AddDistribution(
             Prefix + "time until it is leader",
@@ -115,24 +115,28 @@ public class LeaseGuardSoakTests(ClusterPool pool) : IClassFixture<ClusterPool>,
             [.. rounds.Select(round => round.TimeToOldDeadline)],
             "limit above 0"
         );
-        Assert.All(rounds, round => Assert.True(round is { HasFired: false, KeptPrimary: true }, $"{round}"));
+        Assert.All(rounds, round => Assert.True(round is { HasGuardFired: false, KeptPrimary: true }, $"{round}"));
     }
 
     [Fact]
     public async Task DoesNotFire_WhenShutdownCheckpointOfSwitchoverIsSlow()
     {
         var rounds = new List<SlowSwitchoverRound>();
-        var discarded = await pool.RunAsync(GuardSoakSize.Configured.Switchovers, rounds, (cluster, _) =>
+        var discarded = await pool.RunAsync(GuardSoakSize.Configured.SwitchoverRounds, rounds, (cluster, _) =>
             SlowSwitchoverRound.RunAsync(cluster)
         );
         const string Prefix = "switchover, checkpoint of 10 s: ";
         SoakReport.AddCount(
             Prefix + "firings",
             rounds.Count,
-            rounds.Count(round => round.HasFired),
+            rounds.Count(round => round.HasGuardFired),
             $"limit 0; {discarded} rounds discarded because the checkpoint finished too early"
         );
-        SoakReport.AddDistribution(Prefix + "shutdown", [.. rounds.Select(round => round.Shutdown)], "10 s at least");
+        SoakReport.AddDistribution(
+            Prefix + "shutdown",
+            [.. rounds.Select(round => round.ShutdownDuration)],
+            "10 s at least"
+        );
         SoakReport.AddDistribution(
             Prefix + "last write to first write",
             [.. rounds.Select(round => round.Interruption)],
@@ -140,10 +144,10 @@ public class LeaseGuardSoakTests(ClusterPool pool) : IClassFixture<ClusterPool>,
         );
         Assert.All(rounds, round =>
         {
-            Assert.False(round.HasFired, $"{round}");
+            Assert.False(round.HasGuardFired, $"{round}");
             Assert.True(round.Interruption > TimeSpan.Zero, $"{round}");
             Assert.InRange(
-                round.Shutdown,
+                round.ShutdownDuration,
                 TimeSpan.FromSeconds(SlowSwitchoverRound.CheckpointSeconds),
                 TimeSpan.MaxValue
             );
@@ -176,7 +180,7 @@ public class LeaseGuardSoakTests(ClusterPool pool) : IClassFixture<ClusterPool>,
             );
             SoakReport.AddDistribution(
                 $"agent {fault}: last write to the new primary's first",
-                [.. group.Select(round => round.Handover)],
+                [.. group.Select(round => round.HandoverGap)],
                 "limit above 0"
             );
         }
@@ -206,7 +210,7 @@ public class LeaseGuardSoakTests(ClusterPool pool) : IClassFixture<ClusterPool>,
         SoakReport.AddCount(
             "two writable servers",
             rounds.Count,
-            rounds.Count(round => round.Handover <= TimeSpan.Zero),
+            rounds.Count(round => round.HandoverGap <= TimeSpan.Zero),
             "limit 0 rounds, 0 s"
         );
     }

@@ -40,7 +40,7 @@ public class LeaseGuardUnderPressureTests : ClusterTestBase
         {
             var limitHitsBefore = memory?.CountLimitHits();
             await BoottimeNanoseconds.WaitUntilAsync(
-                BoottimeNanoseconds.Now + (GuardSoakSize.Configured.BusySeconds * BoottimeNanoseconds.Second)
+                BoottimeNanoseconds.Now + (GuardSoakSize.Configured.PressureSeconds * BoottimeNanoseconds.Second)
             );
             cpuLoad.AssertActive();
             Assert.True(
@@ -53,7 +53,7 @@ public class LeaseGuardUnderPressureTests : ClusterTestBase
         var firings = Cluster.Nodes.Sum(monitor.CountFirings) + log.GetFirings().Count;
         var rows = writer.AcknowledgedRows.Count;
         var prefix =
-            $"{2 * Environment.ProcessorCount} busy loops on {Environment.ProcessorCount} CPUs, {GuardSoakSize.Configured.BusySeconds} s: ";
+            $"{2 * Environment.ProcessorCount} busy loops on {Environment.ProcessorCount} CPUs, {GuardSoakSize.Configured.PressureSeconds} s: ";
         SoakReport.AddCount(prefix + "firings", 1, firings, $"limit 0; {memoryReport}");
         SoakReport.Add(
             prefix + "fences",

@@ -13,8 +13,8 @@ namespace HaAgent.EndToEnd.Tests.GuardSoak;
 /// </remarks>
 internal sealed class MemoryPressure : IAsyncDisposable
 {
-    private const string Root = "/sys/fs/cgroup/memory";
-    private const string FileSize = "256M";
+    private const string RootCgroupDirectory = "/sys/fs/cgroup/memory";
+    private const string LargeFileSize = "256M";
 
     private readonly string _cgroupDirectory;
     private ChildProcess? _reader;
@@ -24,10 +24,10 @@ internal sealed class MemoryPressure : IAsyncDisposable
     /// <summary>Creates the cgroup. Returns null if cgroup v1 is unavailable or not writable.</summary>
     public static MemoryPressure? TryCreate()
     {
-        var directory = Path.Combine(Root, $"haagent-test-{Environment.ProcessId}");
+        var directory = Path.Combine(RootCgroupDirectory, $"haagent-test-{Environment.ProcessId}");
         try
         {
-            if (!File.Exists(Path.Combine(Root, "memory.limit_in_bytes")))
+            if (!File.Exists(Path.Combine(RootCgroupDirectory, "memory.limit_in_bytes")))
             {
                 return null;
             }
@@ -48,9 +48,9 @@ internal sealed class MemoryPressure : IAsyncDisposable
     /// Evicts an executable and its files from the page cache, so that their pages are charged to the cgroup that reads
     /// them next.
     /// </summary>
-    public static async Task DropFromPageCacheAsync(string program)
+    public static async Task DropFromPageCacheAsync(string executable)
     {
-        foreach (var file in AgentBinaries.GetProgramFiles(program))
+        foreach (var file in AgentBinaries.GetProgramFiles(executable))
         {
             (
                 await CommandRunner.RunAsync("dd", [$"if={file}", "iflag=nocache", "count=0"], TimeSpan.FromSeconds(30))
@@ -72,7 +72,7 @@ internal sealed class MemoryPressure : IAsyncDisposable
         _reader = ChildProcess.Start(
             new ChildProcessSpec(
                 "/bin/sh",
-                ["-c", Script, file, Path.Combine(_cgroupDirectory, "cgroup.procs"), FileSize]
+                ["-c", Script, file, Path.Combine(_cgroupDirectory, "cgroup.procs"), LargeFileSize]
             )
             {
                 LogFile = file + ".log",
@@ -104,7 +104,7 @@ internal sealed class MemoryPressure : IAsyncDisposable
         {
             if (LinuxProcesses.IsAlive(int.Parse(pid, CultureInfo.InvariantCulture)))
             {
-                await File.WriteAllTextAsync(Path.Combine(Root, "cgroup.procs"), pid);
+                await File.WriteAllTextAsync(Path.Combine(RootCgroupDirectory, "cgroup.procs"), pid);
             }
         }
 

@@ -13,7 +13,7 @@ namespace HaAgent.EndToEnd.Tests.GuardSoak;
 /// connection open.
 /// </param>
 /// <param name="NewConnectionMargin">The same margin for the client that reconnects for each write.</param>
-/// <param name="Handover">
+/// <param name="HandoverGap">
 /// The time from the old primary's last acknowledged write until the new primary's first write was sent.
 /// </param>
 /// <param name="FirstWriteAfterExpiry">
@@ -24,7 +24,7 @@ internal sealed record MissedDeadlineRound(
     bool WasKilled,
     TimeSpan OpenConnectionMargin,
     TimeSpan NewConnectionMargin,
-    TimeSpan Handover,
+    TimeSpan HandoverGap,
     TimeSpan FirstWriteAfterExpiry,
     LoggedFiring GuardFiring
 )

@@ -7,7 +7,7 @@ namespace HaAgent.EndToEnd.Tests.GuardSoak;
 /// would stop PostgreSQL.
 /// </summary>
 /// <param name="ResumeDelay">How much later than planned the agent was resumed.</param>
-/// <param name="HasFired">Whether the lease guard fired.</param>
+/// <param name="HasGuardFired">Whether the lease guard fired.</param>
 /// <param name="KeptPrimary">Whether the same postmaster was the primary before and after the round.</param>
 /// <param name="HasSameLeader">Whether the same node is the leader after the round.</param>
 /// <param name="FenceModes">How the agent fenced PostgreSQL, or an empty string if the agent did not fence.</param>
@@ -18,7 +18,7 @@ namespace HaAgent.EndToEnd.Tests.GuardSoak;
 /// </param>
 internal sealed record NearDeadlineRound(
     TimeSpan ResumeDelay,
-    bool HasFired,
+    bool HasGuardFired,
     bool KeptPrimary,
     bool HasSameLeader,
     string FenceModes,
@@ -29,13 +29,13 @@ internal sealed record NearDeadlineRound(
     /// <summary>
     /// If the agent resorts to SIGKILL after less than this time, the agent started fencing too late.
     /// </summary>
-    private static readonly TimeSpan MinFenceAttempt = TimeSpan.FromMilliseconds(300);
+    private static readonly TimeSpan MinFenceDuration = TimeSpan.FromMilliseconds(300);
 
     /// <summary>
     /// Whether the agent started fencing in time, but the machine was too busy for PostgreSQL to close its sessions
     /// before the deadline.
     /// </summary>
-    public bool IsServerSlow => FenceModes == "kill" && FenceDuration >= MinFenceAttempt;
+    public bool IsServerSlow => FenceModes == "kill" && FenceDuration >= MinFenceDuration;
 
     private static readonly TimeSpan MaxResumeDelay = TimeSpan.FromMilliseconds(100);
 

@@ -5,17 +5,17 @@ using HaAgent.Testing.Processes;
 namespace HaAgent.EndToEnd.Tests.GuardSoak;
 
 /// <summary>The result of one switchover in which the old primary's shutdown checkpoint takes ten seconds.</summary>
-/// <param name="Shutdown">The time from the start of the shutdown until the postmaster exited.</param>
+/// <param name="ShutdownDuration">The time from the start of the shutdown until the postmaster exited.</param>
 /// <param name="Interruption">
 /// The time from the old primary's last acknowledged write until the new primary's first write was sent.
 /// </param>
-/// <param name="HasFired">
+/// <param name="HasGuardFired">
 /// Whether the lease guard fired, that is, stopped PostgreSQL because the agent missed its deadline.
 /// </param>
 /// <remarks>
 /// The test suspends the checkpointer as soon as the shutdown starts, and resumes it ten seconds later.
 /// </remarks>
-internal sealed record SlowSwitchoverRound(TimeSpan Shutdown, TimeSpan Interruption, bool HasFired)
+internal sealed record SlowSwitchoverRound(TimeSpan ShutdownDuration, TimeSpan Interruption, bool HasGuardFired)
 {
     public const int CheckpointSeconds = 10;
 

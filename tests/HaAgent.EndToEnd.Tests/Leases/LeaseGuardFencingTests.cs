@@ -99,7 +99,7 @@ public class LeaseGuardFencingTests : ClusterTestBase
     [Theory]
     [InlineData(Signal.Kill)]
     [InlineData(Signal.Stop)]
-    public async Task IsReplacedWithoutInterruption_WhenItDiesOrHangs(Signal signal)
+    public async Task IsReplacedWithoutInterruptingWrites_WhenGuardDiesOrHangs(Signal signal)
     {
         var leader = await StartAsync(new ClusterOptions());
         await using var writer = Cluster.StartWriter(WriteInterval);

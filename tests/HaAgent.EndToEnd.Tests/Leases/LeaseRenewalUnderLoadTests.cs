@@ -28,7 +28,7 @@ public class LeaseRenewalUnderLoadTests : ClusterTestBase
     );
 
     [Fact]
-    public async Task RenewsOnTime_WhenPostgresLogThreadPoolCpuAndClientsAreBlocked()
+    public async Task RenewsOnTime_WhenAgentIsUnderEveryKindOfLoad()
     {
         var leader = await StartAsync(Options);
         var key = await Cluster.ReadLeaderKeyAsync();

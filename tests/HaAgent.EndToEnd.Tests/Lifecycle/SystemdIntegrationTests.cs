@@ -27,7 +27,7 @@ public sealed class SystemdIntegrationTests : ClusterTestBase
     public async Task ReportsReady_AfterFirstCycle()
     {
         await PrepareAsync(Options);
-        await using var systemd = Listen();
+        await using var systemd = OpenNotifySocket();
         Node.Start(systemd.GetEnvironment(WatchdogSec));
         var ready = await systemd.WaitForAsync("that it is ready", 0, ShortTimeout, n => n.IsSet("READY"));
 
@@ -49,8 +49,8 @@ public sealed class SystemdIntegrationTests : ClusterTestBase
     public async Task ReportsRoleInStatus()
     {
         await PrepareAsync(Options with { Nodes = 2 });
-        await using var first = Listen();
-        await using var second = Listen();
+        await using var first = OpenNotifySocket();
+        await using var second = OpenNotifySocket();
         Cluster.Nodes[0].Start(first.GetEnvironment(WatchdogSec));
         await Cluster.WaitForLeaderAsync(Cluster.Nodes[0], LongTimeout);
         Cluster.Nodes[1].Start(second.GetEnvironment(WatchdogSec));
@@ -71,7 +71,7 @@ public sealed class SystemdIntegrationTests : ClusterTestBase
     {
         await PrepareAsync(Options);
         await Cluster.Etcd.KillAllAsync();
-        await using var systemd = Listen();
+        await using var systemd = OpenNotifySocket();
         Node.Start(systemd.GetEnvironment(WatchdogSec));
         var ready = await systemd.WaitForAsync("that it is ready without the DCS", 0, ShortTimeout, n =>
             n.IsSet("READY")
@@ -94,7 +94,7 @@ public sealed class SystemdIntegrationTests : ClusterTestBase
     public async Task KeepsSendingWatchdogPings_DuringEtcdOutage()
     {
         await PrepareAsync(Options);
-        await using var systemd = Listen();
+        await using var systemd = OpenNotifySocket();
         Node.Start(systemd.GetEnvironment(WatchdogSec));
         await Cluster.WaitForLeaderAsync(LongTimeout);
 
@@ -124,7 +124,7 @@ public sealed class SystemdIntegrationTests : ClusterTestBase
     [Fact]
     public async Task DelaysExit_WhenStartupFails()
     {
-        var began = TimeProvider.System.GetTimestamp();
+        var started = TimeProvider.System.GetTimestamp();
         var refused = await CommandRunner.RunAsync(
             AgentBinaries.Agent,
             ["/no/such/file.yml"],
@@ -134,14 +134,14 @@ public sealed class SystemdIntegrationTests : ClusterTestBase
         );
 
         Assert.Equal(1, refused.ExitCode);
-        Assert.InRange(TimeProvider.System.GetElapsedTime(began).TotalSeconds, 2, ShortTimeout.TotalSeconds);
+        Assert.InRange(TimeProvider.System.GetElapsedTime(started).TotalSeconds, 2, ShortTimeout.TotalSeconds);
     }
 
     [Fact]
     public async Task ReportsStartAndEndOfReload()
     {
         await PrepareAsync(Options);
-        await using var systemd = Listen();
+        await using var systemd = OpenNotifySocket();
         Node.Start(systemd.GetEnvironment(WatchdogSec));
         await Cluster.WaitForLeaderAsync(LongTimeout);
 
@@ -160,7 +160,7 @@ public sealed class SystemdIntegrationTests : ClusterTestBase
     public async Task ReportsStopping_BeforeExit()
     {
         await PrepareAsync(Options);
-        await using var systemd = Listen();
+        await using var systemd = OpenNotifySocket();
         Node.Start(systemd.GetEnvironment(WatchdogSec));
         await Cluster.WaitForLeaderAsync(LongTimeout);
         var startIndex = systemd.Count;
@@ -180,7 +180,7 @@ public sealed class SystemdIntegrationTests : ClusterTestBase
     public async Task Warns_WhenWatchdogSecIsTooShort()
     {
         await PrepareAsync(Options with { LoopWaitSeconds = 10, RetryTimeoutSeconds = 5 });
-        await using var systemd = Listen();
+        await using var systemd = OpenNotifySocket();
         Node.Start(systemd.GetEnvironment(TimeSpan.FromSeconds(15)));
         await Cluster.WaitForLeaderAsync(LongTimeout);
         Assert.Contains(
@@ -193,7 +193,8 @@ public sealed class SystemdIntegrationTests : ClusterTestBase
 
     private TestNode Node => Cluster.Nodes[0];
 
-    private NotifySocket Listen() => new(Path.Combine(Cluster.RootDirectory, $"notify-{Guid.NewGuid():N}"[..12]));
+    private NotifySocket OpenNotifySocket() =>
+        new(Path.Combine(Cluster.RootDirectory, $"notify-{Guid.NewGuid():N}"[..12]));
 
     private static async Task WaitForWatchdogPingsAsync(NotifySocket systemd, int count)
     {

@@ -43,7 +43,7 @@ public class PauseModeTests : ClusterTestBase
     }
 
     [Fact]
-    public async Task KeepsPrimaryWritable_WhenAgentLeaseAndDcsAreLost()
+    public async Task KeepsPrimaryWritable_WhenAgentStopsLeaseEndsAndDcsFails()
     {
         var leader = await StartAsync(Options);
         await RunCtlAsync("pause", "--wait");

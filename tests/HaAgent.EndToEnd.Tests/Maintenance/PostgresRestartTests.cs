@@ -38,7 +38,7 @@ public class PostgresRestartTests : ClusterTestBase
     }
 
     [Fact]
-    public async Task StartsServerAgain_WhenClusterIsPaused()
+    public async Task RestartsServer_WhenClusterIsPaused()
     {
         var leader = await StartAsync(new ClusterOptions { LoopWaitSeconds = 1 });
         await Cluster.WaitForReplicasAsync(2, LongTimeout);
@@ -58,7 +58,7 @@ public class PostgresRestartTests : ClusterTestBase
     }
 
     [Fact]
-    public async Task RejectsSecondRestartAndCompletes_WhenClientDisconnects()
+    public async Task RejectsSecondRestartAndCompletesFirst_WhenClientDisconnects()
     {
         var leader = await StartAsync(new ClusterOptions());
         var postmaster = leader.FindPostmasterPid();
@@ -74,8 +74,8 @@ public class PostgresRestartTests : ClusterTestBase
         await Eventually.HoldsAsync("PostgreSQL is being stopped", ShortTimeout, async () =>
             (string?)(await leader.Rest.GetStatusAsync())?["state"] == "restarting"
         );
-        var again = await leader.Rest.PostAsync("/restart", []);
-        Assert.Equal((503, "restart already in progress"), (again.StatusCode, again.Body));
+        var secondResponse = await leader.Rest.PostAsync("/restart", []);
+        Assert.Equal((503, "restart already in progress"), (secondResponse.StatusCode, secondResponse.Body));
         firstClient.Dispose();
         Assert.Equal(0, (await firstRequest).StatusCode);
 

@@ -68,7 +68,7 @@ public class DuplicateNameAndAddressTests : ClusterTestBase
     /// agent that replaces Patroni is in the same situation.
     /// </summary>
     [Fact]
-    public async Task KeepsLock_WhenRestartedWithoutItsRunDirectory()
+    public async Task KeepsLeaderLock_WhenRestartedWithoutDeadlineFile()
     {
         var leader = await StartAsync(new ClusterOptions { Nodes = 1 });
         var (postmaster, key) = (leader.FindPostmasterPid(), await Cluster.ReadLeaderKeyAsync());

@@ -71,7 +71,7 @@ public class MemberNameConflictTests : ClusterTestBase
     }
 
     [Fact]
-    public async Task ExitsSecondAgent_WhenEtcdRespondsLate()
+    public async Task SecondAgentExits_WhenEtcdRespondsLate()
     {
         var leader = await StartAsync(new ClusterOptions { Nodes = 2 });
         var other = Cluster.Nodes.Single(node => node != leader);

@@ -25,15 +25,15 @@ public class MountNamespaceTests : ClusterTestBase
         await using var writer = Cluster.StartWriter(WriteInterval);
         await replica.KillHostAsync();
         replica.WriteConfiguration(replica.Configuration with { DataDirectory = leader.DataDirectory });
-        var ownMounts = WithBindMount(replica.RootDirectory, leader.RootDirectory);
+        var bindMountWrapper = BuildBindMountWrapper(replica.RootDirectory, leader.RootDirectory);
 
-        replica.Start(wrapper: ownMounts);
+        replica.Start(wrapper: bindMountWrapper);
         await WaitUntilReplicaAsync();
 
         // The restarted agent gets a third mount namespace, and must find the server that still runs in the second one.
         var started = await replica.QueryAsync(StartTime);
         await replica.KillAgentAsync();
-        replica.Start(wrapper: ownMounts);
+        replica.Start(wrapper: bindMountWrapper);
         await WaitUntilReplicaAsync();
 
         Assert.Equal(started, await replica.QueryAsync(StartTime));
@@ -48,7 +48,7 @@ public class MountNamespaceTests : ClusterTestBase
             });
     }
 
-    private static string[] WithBindMount(string source, string target) =>
+    private static string[] BuildBindMountWrapper(string source, string target) =>
         ["unshare", "-m", "sh", "-c", """mount --bind "$0" "$1" && shift && exec "$@" """, source, target];
 
     private static int GetGuardPid(TestNode node) =>

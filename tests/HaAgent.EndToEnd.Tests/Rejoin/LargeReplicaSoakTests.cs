@@ -15,7 +15,7 @@ public class LargeReplicaSoakTests : ClusterTestBase
 {
     private const string Rows = "2500000"; // four rows fill a page
 
-    private static readonly TimeSpan CopyTimeout = TimeSpan.FromMinutes(20);
+    private static readonly TimeSpan CreationTimeout = TimeSpan.FromMinutes(20);
     private static readonly TimeProvider Clock = TimeProvider.System;
 
     [Fact(Explicit = true)]
@@ -23,10 +23,10 @@ public class LargeReplicaSoakTests : ClusterTestBase
     {
         using var repository = TempDirectory.Create("repository");
         await PrepareAsync(new ClusterOptions { UseWitness = false });
-        var (leader, copied, restored) = (Cluster["a"], Cluster["b"], Cluster["c"]);
+        var (leader, baseBackupReplica, pgBackRestReplica) = (Cluster["a"], Cluster["b"], Cluster["c"]);
         Configure(leader, repository, "basebackup");
-        Configure(copied, repository, "basebackup");
-        Configure(restored, repository, "pgbackrest");
+        Configure(baseBackupReplica, repository, "basebackup");
+        Configure(pgBackRestReplica, repository, "pgbackrest");
         leader.Start();
         await Cluster.WaitForLeaderAsync(leader, LongTimeout);
         await RunShellAsync($"{BuildPgBackRestCommand(leader, repository)} stanza-create");
@@ -48,12 +48,14 @@ public class LargeReplicaSoakTests : ClusterTestBase
         await MeasureAsync("no replica creation", leader, () =>
             Eventually.WaitUntilElapsedAsync(Clock.GetTimestamp(), ShortTimeout)
         );
-        foreach (var (method, replica) in new[] { ("base backup", copied), ("pgBackRest", restored) })
+        foreach (
+            var (method, replica) in new[] { ("base backup", baseBackupReplica), ("pgBackRest", pgBackRestReplica) }
+        )
         {
             await MeasureAsync(method, leader, () =>
             {
                 replica.Start();
-                return Eventually.HoldsAsync($"{replica.Name} streams", CopyTimeout, async () =>
+                return Eventually.HoldsAsync($"{replica.Name} streams", CreationTimeout, async () =>
                     await replica.Rest.CheckHealthAsync("/replica?replication_state=streaming") == 200
                 );
             });
@@ -152,7 +154,7 @@ public class LargeReplicaSoakTests : ClusterTestBase
 
     private static async Task<string> RunShellAsync(string command)
     {
-        var result = await CommandRunner.RunAsync("/bin/sh", ["-c", command], CopyTimeout, unprivileged: true);
+        var result = await CommandRunner.RunAsync("/bin/sh", ["-c", command], CreationTimeout, unprivileged: true);
         result.EnsureSuccess();
         return result.Out.Trim();
     }

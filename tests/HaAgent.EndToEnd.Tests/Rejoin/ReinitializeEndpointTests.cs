@@ -60,8 +60,8 @@ public class ReinitializeEndpointTests : ClusterTestBase
         {
             Assert.Equal(200, (await replica.Rest.PostAsync("/reinitialize", [])).StatusCode);
             var first = await WaitForBaseBackupAsync(otherThan: 0);
-            var again = await replica.Rest.PostAsync("/reinitialize", []);
-            Assert.Equal((503, "reinitialize already in progress"), (again.StatusCode, again.Body));
+            var secondResponse = await replica.Rest.PostAsync("/reinitialize", []);
+            Assert.Equal((503, "reinitialize already in progress"), (secondResponse.StatusCode, secondResponse.Body));
             Assert.Equal(
                 200,
                 (await replica.Rest.PostAsync("/reinitialize", new JsonObject { ["force"] = true })).StatusCode

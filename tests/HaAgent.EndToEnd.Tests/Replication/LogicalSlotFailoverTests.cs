@@ -12,11 +12,11 @@ namespace HaAgent.EndToEnd.Tests.Replication;
 public class LogicalSlotFailoverTests : ClusterTestBase
 {
     private const string Slot = "reports";
-    private const string Metric = "haagent_logical_slot_recreated";
-    private const string Report = $"Logical slot {Slot} had to be recreated on b";
-    private const string Refusal = $"b has no usable copy of the logical slot {Slot}";
+    private const string RecreatedSlotMetric = "haagent_logical_slot_recreated";
+    private const string RecreatedSlotMessage = $"Logical slot {Slot} had to be recreated on b";
+    private const string RefusalMessage = $"b has no usable copy of the logical slot {Slot}";
 
-    private const string ConsumeInserts = $"""
+    private const string ConsumeInsertsSql = $"""
         SELECT count(*)
           FROM pg_logical_slot_get_binary_changes('{Slot}', NULL, NULL, 'proto_version', '1', 'publication_names', 'p')
          WHERE get_byte(data, 0) = ascii('I')
@@ -30,7 +30,7 @@ public class LogicalSlotFailoverTests : ClusterTestBase
         await WaitForUsableCopyAsync(second);
         await SwitchOverAsync(second);
         await second.QueryAsync("INSERT INTO t VALUES (101)");
-        Assert.Equal("101", await second.QueryAsync(ConsumeInserts));
+        Assert.Equal("101", await second.QueryAsync(ConsumeInsertsSql));
 
         // While the first node is down, its slot copy misses several advances of catalog_xmin. The copy must become
         // usable again, even if the consumer is idle by then.
@@ -39,17 +39,17 @@ public class LogicalSlotFailoverTests : ClusterTestBase
         {
             await second.QueryAsync("INSERT INTO t VALUES (0)");
             await second.QueryAsync("CHECKPOINT");
-            Assert.Equal("1", await second.QueryAsync(ConsumeInserts));
+            Assert.Equal("1", await second.QueryAsync(ConsumeInsertsSql));
         }
 
         first.Start();
         await WaitForUsableCopyAsync(first);
         Assert.DoesNotContain("recreated", await ListAsync(), StringComparison.Ordinal);
-        Assert.Equal("0", await GetMetricAsync(second, Metric));
+        Assert.Equal("0", await GetMetricAsync(second, RecreatedSlotMetric));
     }
 
     [Fact]
-    public async Task KeepsACopyAndFetchesItsWal_WhenOnlyTheStateFileWasCopied()
+    public async Task KeepsSlotCopyAndFetchesItsWal_WhenOnlyTheStateFileWasCopied()
     {
         var (first, second) = await StartWithUnreadRowsAsync();
         second.Start();
@@ -70,7 +70,7 @@ public class LogicalSlotFailoverTests : ClusterTestBase
         second.Start();
         await WaitForUsableCopyAsync(second);
         await SwitchOverAsync(second);
-        Assert.Equal("100", await second.QueryAsync(ConsumeInserts));
+        Assert.Equal("100", await second.QueryAsync(ConsumeInsertsSql));
         Assert.DoesNotContain(
             "was dropped and will be copied again",
             second.ReadLogTail(int.MaxValue),
@@ -82,7 +82,7 @@ public class LogicalSlotFailoverTests : ClusterTestBase
     public async Task RefusesSwitchoverAndReportsLoss_WhenCandidateCannotCopySlot()
     {
         var (first, second) = await StartWithUnreadRowsAsync();
-        await DeleteWalOfSlotAsync(first);
+        await DeleteOldestSlotSegmentAsync(first);
         second.Start();
         await WaitForListedProblemAsync(second, $"the logical slot {Slot} cannot be created on this member");
         await Cluster.WaitUntilStreamingAsync(second, LongTimeout);
@@ -90,17 +90,17 @@ public class LogicalSlotFailoverTests : ClusterTestBase
 
         await SwitchOverAsync(second, "--allow-slot-loss");
         await Eventually.HoldsAsync("b has recreated the slot", LongTimeout, () => HasSlotAsync(second));
-        Assert.Contains(Report, await ListAsync(), StringComparison.Ordinal);
+        Assert.Contains(RecreatedSlotMessage, await ListAsync(), StringComparison.Ordinal);
 
         await WaitForUsableCopyAsync(first);
         await SwitchOverAsync(first);
         await second.StopAsync(LongTimeout);
         second.Start();
         await Cluster.WaitUntilStreamingAsync(second, LongTimeout);
-        Assert.Contains(Report, await ListAsync(), StringComparison.Ordinal);
+        Assert.Contains(RecreatedSlotMessage, await ListAsync(), StringComparison.Ordinal);
         foreach (var node in Cluster.Nodes)
         {
-            Assert.Equal("1", await GetMetricAsync(node, Metric));
+            Assert.Equal("1", await GetMetricAsync(node, RecreatedSlotMetric));
             Assert.Contains(
                 $"{Slot} had to be recreated on b",
                 node.ReadLogTail(int.MaxValue),
@@ -110,18 +110,18 @@ public class LogicalSlotFailoverTests : ClusterTestBase
 
         (await Cluster.Ctl.RunAsync(["acknowledge-slot", Cluster.Scope, Slot])).EnsureSuccess();
         await Eventually.HoldsAsync("the metric is 0", LongTimeout, async () =>
-            await GetMetricAsync(first, Metric) == "0"
+            await GetMetricAsync(first, RecreatedSlotMetric) == "0"
         );
         Assert.DoesNotContain("recreated", await ListAsync(), StringComparison.Ordinal);
     }
 
     [Fact]
-    public async Task SwitchesOverToTheMemberWithTheCopy_WhenAnotherHasAHigherPriority()
+    public async Task SwitchesOverToMemberWithSlotCopy_WhenAnotherHasHigherPriority()
     {
         var (first, second) = await StartWithUnreadRowsAsync(nodes: 3);
         second.Start();
         await WaitForUsableCopyAsync(second);
-        await DeleteWalOfSlotAsync(first);
+        await DeleteOldestSlotSegmentAsync(first);
         var third = Cluster["c"];
         third.WriteConfiguration(
             third.Configuration with
@@ -135,14 +135,14 @@ public class LogicalSlotFailoverTests : ClusterTestBase
         var response = await first.Rest.PostAsync("/switchover", new() { ["leader"] = "a" });
         Assert.Equal("Successfully switched over to \"b\"", response.Body);
         await Cluster.WaitForLeaderAsync(second, LongTimeout);
-        Assert.Equal("100", await second.QueryAsync(ConsumeInserts));
+        Assert.Equal("100", await second.QueryAsync(ConsumeInsertsSql));
     }
 
     /// <summary>
     /// Deletes the oldest WAL segment that the slot needs, so that a replica that joins later cannot get a usable slot
     /// copy.
     /// </summary>
-    private static async Task DeleteWalOfSlotAsync(TestNode primary)
+    private static async Task DeleteOldestSlotSegmentAsync(TestNode primary)
     {
         await primary.QueryAsync("CHECKPOINT");
         File.Delete(Path.Combine(primary.DataDirectory, "pg_wal", await GetRestartSegmentAsync(primary)));
@@ -200,11 +200,11 @@ public class LogicalSlotFailoverTests : ClusterTestBase
     {
         var forced = await Cluster.Ctl.RunAsync(["switchover", "--candidate", "b", "--force"]);
         Assert.Equal(1, forced.ExitCode);
-        Assert.Contains(Refusal, forced.Err, StringComparison.Ordinal);
+        Assert.Contains(RefusalMessage, forced.Err, StringComparison.Ordinal);
 
         var immediate = await leader.Rest.PostAsync("/switchover", new() { ["leader"] = "a" });
         Assert.Equal(412, immediate.StatusCode);
-        Assert.Contains(Refusal, immediate.Body, StringComparison.Ordinal);
+        Assert.Contains(RefusalMessage, immediate.Body, StringComparison.Ordinal);
 
         // The leader reads a scheduled switchover from the DCS, so this also covers requests that are written directly
         // to the DCS.

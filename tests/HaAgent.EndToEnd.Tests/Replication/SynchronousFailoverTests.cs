@@ -19,7 +19,7 @@ public class SynchronousFailoverTests : ClusterTestBase
         var oldLeader = await StartAsync(new ClusterOptions());
         await Cluster.EnableQuorumCommitAsync(); // sets ANY 1 (*), which must apply again at the end
         await using var writer = Cluster.StartWriter(WriteInterval);
-        await ConfigureAsync(new() { ["synchronous_mode"] = true });
+        await PatchConfigAsync(new() { ["synchronous_mode"] = true });
         var (standby, other) = await WaitForSynchronousStandbyAsync(oldLeader);
         await writer.WaitForCommitAsync(ShortTimeout);
         Assert.Equal(standby.Name, await oldLeader.QueryAsync("SHOW synchronous_standby_names"));
@@ -40,7 +40,7 @@ public class SynchronousFailoverTests : ClusterTestBase
 
         oldLeader.Start();
         await Cluster.WaitForReplicasAsync(2, LongTimeout);
-        await ConfigureAsync(new() { ["synchronous_mode"] = null });
+        await PatchConfigAsync(new() { ["synchronous_mode"] = null });
         await Eventually.HoldsAsync("the mode is off, and the operator's own value applies", LongTimeout, async () =>
             await Cluster.ReadDcsKeyAsync("sync") is null
             && await standby.QueryAsync("SHOW synchronous_standby_names") == "ANY 1 (*)"
@@ -131,14 +131,14 @@ public class SynchronousFailoverTests : ClusterTestBase
         // Turning strict mode off unblocks commits when no standby is left.
         await standbys[1].KillHostAsync();
         await WaitForBlockedCommitAsync(leader);
-        await ConfigureAsync(new() { ["synchronous_mode_strict"] = false });
+        await PatchConfigAsync(new() { ["synchronous_mode_strict"] = false });
         await writer.WaitForCommitAsync(LongTimeout);
         await AssertNoRowsLostAsync(writer, leader);
         await AssertNoSplitBrainAsync();
     }
 
     [Fact]
-    public async Task RecoversAndReports_WhenSyncKeyStandbyOrSettingsAreBroken()
+    public async Task RecoversAndReports_WhenSyncKeyIsCorruptStandbyHangsOrCountIsTooHigh()
     {
         var leader = await StartAsync(
             new ClusterOptions
@@ -166,8 +166,8 @@ public class SynchronousFailoverTests : ClusterTestBase
         await writer.WaitForCommitAsync(ShortTimeout);
         Assert.True(LinuxProcesses.Send(receiver, Signal.Continue));
 
-        await ConfigureAsync(new() { ["pause"] = true });
-        await ConfigureAsync(new() { ["synchronous_mode"] = "quorum", ["synchronous_node_count"] = 5 });
+        await PatchConfigAsync(new() { ["pause"] = true });
+        await PatchConfigAsync(new() { ["synchronous_mode"] = "quorum", ["synchronous_node_count"] = 5 });
         await Eventually.HoldsAsync("both standbys must confirm", LongTimeout, async () =>
             (await leader.QueryAsync("SHOW synchronous_standby_names"))?.StartsWith("ANY 2 (", StringComparison.Ordinal)
             == true
@@ -187,7 +187,7 @@ public class SynchronousFailoverTests : ClusterTestBase
             node.ReadLogTail(int.MaxValue).Contains(text, StringComparison.Ordinal)
         );
 
-    private async Task ConfigureAsync(JsonObject change)
+    private async Task PatchConfigAsync(JsonObject change)
     {
         var leader = await Cluster.WaitForLeaderAsync(ShortTimeout);
         var response = await leader.Rest.PatchConfigAsync(change);

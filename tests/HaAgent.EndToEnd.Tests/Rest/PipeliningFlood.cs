@@ -16,19 +16,19 @@ internal sealed class PipeliningFlood : IAsyncDisposable
     );
 
     private readonly IPEndPoint _server;
-    private readonly int _addresses;
+    private readonly int _addressCount;
     private readonly Socket[] _sockets;
     private readonly int[] _offsets;
     private readonly Task _running;
     private volatile bool _isStopped;
-    private int _connects;
+    private int _connectCount;
 
     /// <summary>Connects the clients and starts sending.</summary>
-    /// <param name="addresses">The number of source addresses, all in 127.1.0.0/16.</param>
-    public PipeliningFlood(int port, int connections, int addresses)
+    /// <param name="addressCount">The number of source addresses, all in 127.1.0.0/16.</param>
+    public PipeliningFlood(int port, int connections, int addressCount)
     {
         _server = new IPEndPoint(IPAddress.Loopback, port);
-        _addresses = addresses;
+        _addressCount = addressCount;
         _offsets = new int[connections];
         _sockets = [.. Enumerable.Range(0, connections).Select(Connect)];
         _running = Task.Factory.StartNew(
@@ -39,7 +39,7 @@ internal sealed class PipeliningFlood : IAsyncDisposable
         );
     }
 
-    public int Connects => Volatile.Read(ref _connects);
+    public int ConnectCount => Volatile.Read(ref _connectCount);
 
     public async ValueTask DisposeAsync()
     {
@@ -76,7 +76,7 @@ internal sealed class PipeliningFlood : IAsyncDisposable
     private Socket Connect(int index)
     {
         const int bindAddressNoPort = 24; // linux/in.h
-        var host = 1 + (index % _addresses);
+        var host = 1 + (index % _addressCount);
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         // Small buffers save kernel memory, which these clients share with the server.
         socket.SendBufferSize = socket.ReceiveBufferSize = 32 << 10;
@@ -84,7 +84,7 @@ internal sealed class PipeliningFlood : IAsyncDisposable
         socket.Bind(new IPEndPoint(new IPAddress([127, 1, (byte)(host >> 8), (byte)host]), 0));
         socket.Connect(_server);
         socket.Blocking = false;
-        Interlocked.Increment(ref _connects);
+        Interlocked.Increment(ref _connectCount);
         return socket;
     }
 }

@@ -37,7 +37,7 @@ public class RestFloodTests : ClusterTestBase
     private int _failedChecks;
 
     [Fact]
-    public async Task KeepsLeaseMemoryAndHealthChecks_WhenClientsPipelineAndNeverRead()
+    public async Task KeepsLeaseAndPassesHealthChecksWithinMemoryLimit_WhenClientsPipelineAndNeverRead()
     {
         var leader = await StartAsync(Options);
         var key = await Cluster.ReadLeaderKeyAsync();
@@ -155,7 +155,7 @@ public class RestFloodTests : ClusterTestBase
         cpuLoad.AssertActive();
         TestArtifacts.RecordMeasurement(
             $"flood, {Connections} clients for {Duration.TotalSeconds:0} s",
-            $"{flood.Connects} connections",
+            $"{flood.ConnectCount} connections",
             "none"
         );
         return minimum;

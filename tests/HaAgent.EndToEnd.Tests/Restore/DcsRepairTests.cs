@@ -75,8 +75,8 @@ public class DcsRepairTests : DataLossTestBase
         await writer.StopAsync();
         await TestCluster.WaitUntilCaughtUpAsync(remote, west.Nodes, LongTimeout);
         await using var connection = await west.Nodes[0].ConnectAsync();
-        var ledger = await writer.CompareAsync(connection);
-        RecordResult(ledger.AcknowledgedCount, ledger.LostIds.Count, witness);
+        var comparison = await writer.CompareAsync(connection);
+        RecordResult(comparison.AcknowledgedCount, comparison.LostIds.Count, witness);
 
         await RunCtlAsync(west, "resume", "--wait");
         await SetWorkMemAsync(west, "5MB");

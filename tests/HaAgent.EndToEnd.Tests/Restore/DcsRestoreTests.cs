@@ -28,7 +28,7 @@ public class DcsRestoreTests : DataLossTestBase
     /// newer timeline to the former leader.
     /// </summary>
     [Fact]
-    public async Task KeepsOneWriter_WhenThePrimaryNoticesTheRestoreLate()
+    public async Task KeepsOneWritableServer_WhenPrimaryNoticesTheRestoreLate()
     {
         var former = await StartClusterAsync();
         await using var writer = Cluster.StartWriter(WriteInterval);

@@ -21,7 +21,7 @@ public class NewerHistoryTests : DataLossTestBase
     [Theory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task KeepsDataUntilReinit_WhenItIsNewerThanTheLeader(int timeline)
+    public async Task KeepsDataUntilReinit_WhenNodeIsNewerThanTheLeader(int timeline)
     {
         var repairSettings = new JsonObject
         {

@@ -11,7 +11,7 @@ namespace HaAgent.EndToEnd.Tests.Restore;
 /// </summary>
 public class RebuiltStandbyTests : DataLossTestBase
 {
-    private static readonly ClusterOptions Strict = TwoNodes with
+    private static readonly ClusterOptions StrictSynchronousOptions = TwoNodes with
     {
         DcsOverrides = new() { ["synchronous_mode"] = true, ["synchronous_mode_strict"] = true },
     };
@@ -20,7 +20,12 @@ public class RebuiltStandbyTests : DataLossTestBase
     public async Task DoesNotPromoteStandby_WhenReinitRestoredAnOlderBackup()
     {
         using var directory = TempDirectory.Create("backup");
-        var primary = await StartAsync(Strict with { LocalOverrides = CreateRestoreMethod(directory) });
+        var primary = await StartAsync(
+            StrictSynchronousOptions with
+            {
+                LocalOverrides = CreateRestoreMethod(directory),
+            }
+        );
         var standby = GetOtherNode(primary);
         await WaitForSynchronousStandbyAsync(primary);
         await TakeBaseBackupAsync(primary, directory.GetFilePath("backup"));
@@ -44,7 +49,7 @@ public class RebuiltStandbyTests : DataLossTestBase
     [InlineData(true)]
     public async Task DoesNotPromoteStandby_WhenItsDataWasReplacedByHand(bool wholeDisk)
     {
-        var primary = await StartAsync(Strict);
+        var primary = await StartAsync(StrictSynchronousOptions);
         var standby = GetOtherNode(primary);
         await WaitForSynchronousStandbyAsync(primary);
         using var snapshot = await NodeDiskSnapshot.TakeAsync(standby);

@@ -94,8 +94,8 @@ public class ClusterParameterTests : ClusterTestBase
 
     private static async Task RestartAsync(TestNode node)
     {
-        var answer = await node.Rest.PostAsync("/restart", new() { ["restart_pending"] = true });
-        Assert.Equal((200, "restarted successfully"), (answer.StatusCode, answer.Body));
+        var response = await node.Rest.PostAsync("/restart", new() { ["restart_pending"] = true });
+        Assert.Equal((200, "restarted successfully"), (response.StatusCode, response.Body));
     }
 
     private static Task WaitForPendingRestartAsync(TestNode node, string? reason) =>

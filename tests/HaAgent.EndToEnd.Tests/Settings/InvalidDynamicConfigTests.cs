@@ -7,11 +7,11 @@ namespace HaAgent.EndToEnd.Tests.Settings;
 
 public class InvalidDynamicConfigTests : ClusterTestBase
 {
-    private const string Parameters = """
+    private const string InitialParametersJson = """
         {"postgresql": {"parameters": {"archive_mode": "on", "archive_command": "true", "work_mem": "7MB"}}}
         """;
 
-    private const string ShowParameters = """
+    private const string ShowParametersSql = """
         SELECT concat_ws(' ', current_setting('archive_command'), current_setting('work_mem'),
             current_setting('lock_timeout'), (SELECT count(*) FROM pg_settings WHERE pending_restart))
         """;
@@ -26,12 +26,12 @@ public class InvalidDynamicConfigTests : ClusterTestBase
             {
                 Nodes = 2,
                 LoopWaitSeconds = 1,
-                DcsOverrides = Parse(Parameters),
+                DcsOverrides = Parse(InitialParametersJson),
             }
         );
         await Cluster.WaitForReplicasAsync(1, LongTimeout);
         var leaderKey = await Cluster.ReadLeaderKeyAsync();
-        var good = (await Cluster.ReadDcsKeyAsync("config"))!.Value;
+        var validConfig = (await Cluster.ReadDcsKeyAsync("config"))!.Value;
 
         await AssertRefusedAsync(leader, "ttl", "99999999", """{"ttl": 99999999}""");
         await AssertRefusedAsync(
@@ -40,9 +40,12 @@ public class InvalidDynamicConfigTests : ClusterTestBase
             "banana",
             """{"postgresql":{"parameters":{"work_mem":"x"}}}"""
         );
-        Assert.Equal(good, (await Cluster.ReadDcsKeyAsync("config"))!.Value);
+        Assert.Equal(validConfig, (await Cluster.ReadDcsKeyAsync("config"))!.Value);
 
-        await WriteConfigToDcsAsync(good, """{"ttl": 99999999, "postgresql": {"parameters": ["work_mem=1MB"]}}""");
+        await WriteConfigToDcsAsync(
+            validConfig,
+            """{"ttl": 99999999, "postgresql": {"parameters": ["work_mem=1MB"]}}"""
+        );
         await AssertReportedAsync("ttl", "postgresql.parameters");
         await AssertParametersAsync("true 7MB 0 0");
         Assert.Equal(leaderKey, await Cluster.ReadLeaderKeyAsync());
@@ -53,7 +56,7 @@ public class InvalidDynamicConfigTests : ClusterTestBase
         // The valid settings of a partly invalid document are still applied. Only the server's parameter catalog can
         // detect that this work_mem is invalid.
         await WriteConfigToDcsAsync(
-            good,
+            validConfig,
             """{"postgresql": {"parameters": {"work_mem": "banana", "lock_timeout": "9s"}}}"""
         );
         await AssertReportedAsync("postgresql.parameters.work_mem");
@@ -133,7 +136,7 @@ public class InvalidDynamicConfigTests : ClusterTestBase
         foreach (var node in Cluster.Nodes)
         {
             await Eventually.HoldsAsync($"{node.Name} has {expected}", ShortTimeout, async () =>
-                await node.QueryAsync(ShowParameters) == expected
+                await node.QueryAsync(ShowParametersSql) == expected
             );
         }
     }

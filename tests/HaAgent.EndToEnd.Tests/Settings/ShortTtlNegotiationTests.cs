@@ -10,7 +10,7 @@ namespace HaAgent.EndToEnd.Tests.Settings;
 public class ShortTtlNegotiationTests : ClusterTestBase
 {
     [Fact]
-    public async Task KeepsLongTtlAndNamesTheMember_WhenItLacksShortTtlSupport()
+    public async Task KeepsLongTtlAndNamesMember_WhenMemberLacksShortTtlSupport()
     {
         var leader = await StartAsync(
             new ClusterOptions

@@ -20,7 +20,7 @@ public sealed class StaleDataDirectorySettingTests : ClusterTestBase
         CultureInfo.InvariantCulture
     );
 
-    private static readonly TimeSpan LongestRound = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MaxRoundDuration = TimeSpan.FromSeconds(5);
 
     [Fact]
     public async Task NeverStartsOldDataDirectory_WhenAgentOrPostgresIsKilled()
@@ -64,7 +64,7 @@ public sealed class StaleDataDirectorySettingTests : ClusterTestBase
                 node.KillPostgres();
             }
 
-            await KeepAgentRunningAsync(node, LongestRound * random.NextDouble());
+            await KeepAgentRunningAsync(node, MaxRoundDuration * random.NextDouble());
             await node.KillAgentAsync();
             Assert.True(
                 monitor.WritableTime == TimeSpan.Zero,
@@ -135,7 +135,7 @@ public sealed class StaleDataDirectorySettingTests : ClusterTestBase
         public WritableTimeMonitor(string directory)
         {
             _pidFile = Path.Combine(directory, "postmaster.pid");
-            _thread = new(Watch) { IsBackground = true };
+            _thread = new(PollUntilDisposed) { IsBackground = true };
             _thread.Start();
         }
 
@@ -147,7 +147,7 @@ public sealed class StaleDataDirectorySettingTests : ClusterTestBase
             _thread.Join();
         }
 
-        private void Watch()
+        private void PollUntilDisposed()
         {
             var last = Stopwatch.GetTimestamp();
             while (!_isDisposed)

@@ -17,7 +17,7 @@ public class StandbyClusterPromotionTests : ClusterTestBase
     [Fact]
     public async Task RefusesAndLosesNoRow_UntilSourceIsShutDownCleanly()
     {
-        var (source, west, standby) = await StartBothAsync();
+        var (source, west, standby) = await StartBothClustersAsync();
         await AssertRefusedAsync(west, "still accepts writes");
 
         await WriteUnsentRowsAsync(source);
@@ -45,7 +45,7 @@ public class StandbyClusterPromotionTests : ClusterTestBase
     [Fact]
     public async Task Promotes_WhenLossIsAccepted()
     {
-        var (source, west, standby) = await StartBothAsync();
+        var (source, west, standby) = await StartBothClustersAsync();
         await WriteUnsentRowsAsync(source);
 
         (await west.Ctl.RunAsync(["promote-cluster", "--force", "--accept-data-loss"])).EnsureSuccess();
@@ -76,7 +76,7 @@ public class StandbyClusterPromotionTests : ClusterTestBase
         Assert.Equal([], await west.GetWritableNodesAsync());
     }
 
-    private async Task<(TestNode Source, TestCluster West, TestNode Standby)> StartBothAsync()
+    private async Task<(TestNode Source, TestCluster West, TestNode Standby)> StartBothClustersAsync()
     {
         var source = await StartAsync(
             new ClusterOptions

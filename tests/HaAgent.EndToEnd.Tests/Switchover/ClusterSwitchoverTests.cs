@@ -12,7 +12,7 @@ public class ClusterSwitchoverTests : ClusterTestBase
 {
     [Fact]
     [Quick]
-    public async Task KeepsRowsAndInterruptsBriefly_WhenCandidateIsNamed()
+    public async Task KeepsRowsAndInterruptsWritesOnlyBriefly_WhenCandidateIsNamed()
     {
         var oldLeader = await StartAsync(
             new ClusterOptions
@@ -157,8 +157,8 @@ public class ClusterSwitchoverTests : ClusterTestBase
         var oldLeader = await StartAsync(new ClusterOptions { DcsOverrides = new() { ["primary_stop_timeout"] = 2 } });
         await using var writer = Cluster.StartWriter(WriteInterval);
         await writer.WaitForCommitAsync(ShortTimeout);
-        await using var stuckSession = await oldLeader.ConnectAsync();
-        LinuxProcesses.Send(stuckSession.ProcessID, Signal.Stop); // the shutdown waits for this backend
+        await using var suspendedSession = await oldLeader.ConnectAsync();
+        LinuxProcesses.Send(suspendedSession.ProcessID, Signal.Stop); // the shutdown waits for this backend
 
         var response = await oldLeader.Rest.PostAsync("/switchover", new() { ["leader"] = oldLeader.Name });
         Assert.True(response.StatusCode == 503, $"{response.StatusCode} {response.Body}");

@@ -31,7 +31,7 @@ public class SynchronousSwitchoverSoakTests : ClusterTestBase
             var gaps = new List<TimeSpan>();
             for (var round = 0; round < Rounds; round++)
             {
-                gaps.Add(await SwitchOverAsync(writer, mode));
+                gaps.Add(await MeasureSwitchoverAsync(writer, mode));
             }
 
             TestArtifacts.RecordMeasurement(
@@ -46,7 +46,7 @@ public class SynchronousSwitchoverSoakTests : ClusterTestBase
         await AssertNoSplitBrainAsync();
     }
 
-    private async Task<TimeSpan> SwitchOverAsync(WriterClient writer, string mode)
+    private async Task<TimeSpan> MeasureSwitchoverAsync(WriterClient writer, string mode)
     {
         var leader = await Cluster.WaitForLeaderAsync(ShortTimeout);
         await Cluster.WaitForReplicasAsync(2, LongTimeout);

@@ -112,7 +112,7 @@ public sealed class FiredGuardTests : GuardLoopTestBase
     }
 
     [Fact]
-    public void SparesServer_WhenRecordWasResetBeforeKill()
+    public void DoesNotKillServer_WhenRecordWasResetFirst()
     {
         var newServer = _postgres.Start();
         _record.TryArm(1, margin: 4, leaseId: 1);

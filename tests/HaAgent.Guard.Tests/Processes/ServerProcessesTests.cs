@@ -68,7 +68,7 @@ public class ServerProcessesTests
     }
 
     [Fact]
-    public async Task KillsProcesses_WhenTheyAreStopped()
+    public async Task KillsProcesses_WhenTheyAreSuspended()
     {
         using var fake = new FakePostgresProcesses();
         var server = fake.Start();

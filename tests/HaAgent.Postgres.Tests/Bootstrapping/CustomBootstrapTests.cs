@@ -13,8 +13,8 @@ public class CustomBootstrapTests
     public async Task RecoversToTargetAndSetsConfiguredPasswords()
     {
         await using var a = await StartArchivingPrimaryAsync();
-        var target = await WriteAroundTargetAsync(a);
-        await using var b = await OpenAsync(
+        var target = await WriteAroundRestorePointAsync(a);
+        await using var b = await OpenWithCustomBootstrapAsync(
             a,
             new() { ["restore_command"] = $"cp '{a.RootDirectory}/archive/%f' %p", ["recovery_target_name"] = target }
         );
@@ -28,7 +28,7 @@ public class CustomBootstrapTests
             TestServer.Cancellation
         );
         await b.StartAsync(asPrimary: true);
-        TestServer.AssertSucceeded(await b.Server.FinishInitializeAsync(TestServer.Cancellation));
+        TestServer.AssertSucceeded(await b.Server.CompleteBootstrapAsync(TestServer.Cancellation));
 
         Assert.Equal("before", await b.QueryAsync("SELECT string_agg(x, ' ') FROM t", password: "new password"));
         Assert.Equal(2u, (await b.ProbeAsync()).Timeline.Value);
@@ -48,7 +48,7 @@ public class CustomBootstrapTests
     public async Task ReportsErrorAndCleansUp_WhenTargetIsUnreachable()
     {
         await using var a = await StartArchivingPrimaryAsync();
-        await using var b = await OpenAsync(
+        await using var b = await OpenWithCustomBootstrapAsync(
             a,
             new()
             {
@@ -78,7 +78,7 @@ public class CustomBootstrapTests
     public async Task StopsServer_WhenCanceledDuringRecovery()
     {
         await using var a = await StartArchivingPrimaryAsync();
-        await using var b = await OpenAsync(
+        await using var b = await OpenWithCustomBootstrapAsync(
             a,
             new() { ["restore_command"] = $"touch '{a.RootDirectory}/asked'; sleep 1000" }
         );
@@ -102,7 +102,7 @@ public class CustomBootstrapTests
     public async Task FailsBeforeRestore_WhenTargetActionIsNotPromote()
     {
         await using var a = await TestServer.StartPrimaryAsync();
-        await using var b = await OpenAsync(
+        await using var b = await OpenWithCustomBootstrapAsync(
             a,
             new() { ["restore_command"] = "false", ["recovery_target_action"] = "pause" }
         );
@@ -122,7 +122,7 @@ public class CustomBootstrapTests
     {
         await using var a = await TestServer.StartPrimaryAsync();
         await a.QueryAsync("CREATE TABLE t AS SELECT 'all' AS x");
-        await using var b = await OpenAsync(
+        await using var b = await OpenWithCustomBootstrapAsync(
             a,
             recovery: null,
             script: """pg_basebackup --pgdata="$DIRECTORY" --dbname="$SOURCE" --checkpoint=fast"""
@@ -153,7 +153,7 @@ public class CustomBootstrapTests
 
     /// <summary>Inserts a row before and a row after a restore point, and archives both.</summary>
     /// <returns>The name of the restore point.</returns>
-    private static async Task<string> WriteAroundTargetAsync(TestServer a)
+    private static async Task<string> WriteAroundRestorePointAsync(TestServer a)
     {
         await a.QueryAsync("INSERT INTO t VALUES ('before')");
         await a.QueryAsync("SELECT pg_create_restore_point('here')");
@@ -172,7 +172,7 @@ public class CustomBootstrapTests
     /// Opens an empty node "b" whose bootstrap method runs <paramref name="script"/> to restore a backup of
     /// <paramref name="a"/>.
     /// </summary>
-    private static Task<TestServer> OpenAsync(
+    private static Task<TestServer> OpenWithCustomBootstrapAsync(
         TestServer a,
         JsonObject? recovery,
         string script = """cp -a "${DIRECTORY%/*}/backup/." "$DIRECTORY" """

@@ -16,14 +16,14 @@ public class ConfigLayoutValidatorTests
     [Fact]
     public async Task RefusesCreation_WhenConfigNamesAnotherDataDirectory()
     {
-        var (root, otherDataDirectory) = await CreateOtherServerAsync();
+        var (root, otherDataDirectory) = await CreateOtherDataDirectoryAsync();
         var conf = WriteConf(root, $"port = 5432\ndata_directory = '{otherDataDirectory}'  # Debian's\n");
         await using (var a = await OpenAsync(root))
         {
             var result = await a.Server.InitializeAsync(TestServer.Cancellation);
 
             Assert.False(result.Succeeded);
-            AssertNamesTheLine(result.Detail, conf, otherDataDirectory);
+            AssertMessageCitesLine(result.Detail, conf, otherDataDirectory);
             Assert.False(Directory.Exists(a.Options.DataDirectory));
             Assert.Contains(
                 (await PostgresPreflight.CheckAsync(a.Options, [], TestServer.Clock, TestServer.Cancellation)).Select(
@@ -47,7 +47,7 @@ public class ConfigLayoutValidatorTests
     [InlineData("custom.conf")]
     public async Task RefusesStart_WhenConfigNamesAnotherDataDirectory(string file)
     {
-        var (root, otherDataDirectory) = await CreateOtherServerAsync();
+        var (root, otherDataDirectory) = await CreateOtherDataDirectoryAsync();
         await using (var a = await OpenAsync(root, file == "custom.conf" ? Path.Combine(root, "conf", file) : null))
         {
             await CopyAsync(otherDataDirectory, a.Options.DataDirectory);
@@ -61,7 +61,7 @@ public class ConfigLayoutValidatorTests
             );
 
             Assert.Equal(StartOutcome.Failed, result.Outcome);
-            AssertNamesTheLine(result.Detail, conf, otherDataDirectory);
+            AssertMessageCitesLine(result.Detail, conf, otherDataDirectory);
             AssertNeverStarted(otherDataDirectory);
 
             await File.WriteAllTextAsync(
@@ -103,7 +103,7 @@ public class ConfigLayoutValidatorTests
     [Fact]
     public async Task IgnoresDataDirectoryAndConfigFileParameters()
     {
-        var (root, otherDataDirectory) = await CreateOtherServerAsync();
+        var (root, otherDataDirectory) = await CreateOtherDataDirectoryAsync();
         await using (var a = await TestServer.StartPrimaryAsync(rootDirectory: root, change: configuration =>
             {
                 var parameters = configuration["postgresql"]!["parameters"]!.AsObject();
@@ -124,7 +124,7 @@ public class ConfigLayoutValidatorTests
         Directory.Delete(root, recursive: true);
     }
 
-    private static void AssertNamesTheLine(string message, string conf, string otherDataDirectory) =>
+    private static void AssertMessageCitesLine(string message, string conf, string otherDataDirectory) =>
         Assert.Contains(
             $"{conf}, line 2, sets data_directory = '{otherDataDirectory}'",
             message,
@@ -138,7 +138,7 @@ public class ConfigLayoutValidatorTests
         );
 
     /// <summary>Creates an unrelated data directory next to the one under test.</summary>
-    private static async Task<(string Root, string OtherDataDirectory)> CreateOtherServerAsync()
+    private static async Task<(string Root, string OtherDataDirectory)> CreateOtherDataDirectoryAsync()
     {
         var root = TestServer.CreateTempDirectory();
         var otherDataDirectory = Path.Combine(root, "old");

@@ -229,18 +229,18 @@ public sealed class DebianLayoutTests : IAsyncDisposable
         var options = PostgresOptions.Read(configuration, "demo", "a");
 
         // Add unreadable directories, like those of other users' clusters. Their names sort before this cluster's.
-        var (hidden, closed) = (
+        var (unreadableCluster, unreadableDirectory) = (
             Path.Combine(a.RootDirectory, "etc", "1", "hidden"),
             Path.Combine(a.RootDirectory, "etc", "2")
         );
-        Directory.CreateDirectory(hidden);
-        await File.WriteAllTextAsync(Path.Combine(hidden, "postgresql.conf"), "", TestServer.Cancellation);
-        File.SetUnixFileMode(Path.Combine(hidden, "postgresql.conf"), UnixFileMode.None);
-        Directory.CreateDirectory(closed, UnixFileMode.None);
+        Directory.CreateDirectory(unreadableCluster);
+        await File.WriteAllTextAsync(Path.Combine(unreadableCluster, "postgresql.conf"), "", TestServer.Cancellation);
+        File.SetUnixFileMode(Path.Combine(unreadableCluster, "postgresql.conf"), UnixFileMode.None);
+        Directory.CreateDirectory(unreadableDirectory, UnixFileMode.None);
 
         var found = LayoutCheck.FindProblem(options, [], debianConfigRoot: Path.Combine(a.RootDirectory, "etc"));
 
-        Directory.Delete(closed); // The recursive cleanup could not open this directory.
+        Directory.Delete(unreadableDirectory); // The recursive cleanup could not open this directory.
         Assert.EndsWith(
             $"is in {a.Options.ConfigDirectory}: set postgresql.config_dir to it",
             found,

@@ -66,7 +66,7 @@ public class BackendTitleTests
         Assert.Equal(expected, ShutdownBlocker.Describe(titles, "demo", state));
 
     [Fact]
-    public void ReportsUnarchivedSegmentsWithoutArchiverTitle() =>
+    public void ReportsUnarchivedSegments_WhenArchiverTitleNamesNoSegment() =>
         Assert.Equal(
             "its last processes to exit; WAL files still to be archived: 7",
             ShutdownBlocker.Describe(["postgres: demo: archiver"], "demo", ControlState.ShutDown, unarchivedSegments: 7)

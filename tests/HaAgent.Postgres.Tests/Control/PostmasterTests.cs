@@ -54,7 +54,7 @@ public class PostmasterTests
     }
 
     [Fact]
-    public async Task SurvivesAgentAndIsAdoptedByNext()
+    public async Task SurvivesAgentExit_AndIsAdoptedByNextAgent()
     {
         await using var a = await TestServer.StartPrimaryAsync();
         var pid = a.Pid;
@@ -110,7 +110,7 @@ public class PostmasterTests
     }
 
     [Fact]
-    public async Task WaitsForClientsInSmartButNotImmediateShutdown()
+    public async Task WaitsForClients_InSmartShutdownButNotInImmediateShutdown()
     {
         await using var a = await TestServer.StartPrimaryAsync();
         await using var source = a.CreateDataSource();
@@ -203,16 +203,16 @@ public class PostmasterTests
     {
         await using var a = await TestServer.StartPrimaryAsync();
         var before = await a.ProbeAsync();
-        var askedAt = Instant.Now(TestServer.Clock);
+        var requestedAt = Instant.Now(TestServer.Clock);
 
         var readings = await Task.WhenAll(
             Enumerable.Range(0, 200).Select(_ => a.Server.ProbeAsync(TestServer.DeadlineIn(5), TestServer.Cancellation))
         );
 
         var results = readings.Select(reading => Assert.IsType<SqlReading.Answered>(reading.Sql)).ToList();
-        Assert.All(results, result => Assert.True(result.QueriedAt >= askedAt, "measured before the request"));
+        Assert.All(results, result => Assert.True(result.QueriedAt >= requestedAt, "measured before the request"));
         Assert.InRange(results.Select(result => result.QueriedAt).Distinct().Count(), 1, 5);
-        Assert.True(before.QueriedAt < askedAt);
+        Assert.True(before.QueriedAt < requestedAt);
     }
 
     [Fact]

@@ -6,7 +6,7 @@ namespace HaAgent.Postgres.Tests.Control;
 public class RenamedDirectoryTests
 {
     [Fact]
-    public async Task KillsServer_WhenDataDirectoryWasRenamedUnderIt()
+    public async Task KillsServer_WhenDataDirectoryWasRenamedWhileRunning()
     {
         await using var server = await TestServer.StartPrimaryAsync();
         await server.RestartAgentAsync(); // The new agent has seen the server before the rename.

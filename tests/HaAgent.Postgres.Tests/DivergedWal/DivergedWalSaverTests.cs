@@ -43,7 +43,7 @@ public partial class DivergedWalSaverTests
     }
 
     [Fact]
-    public async Task SavesOnce_WhenComparisonPrecedesRewind()
+    public async Task SavesOnce_WhenDivergenceCheckPrecedesRewind()
     {
         await using var a = await TestServer.StartPrimaryAsync();
         await using var b = await a.StartReplicaAsync("b");
@@ -103,7 +103,7 @@ public partial class DivergedWalSaverTests
     [Theory]
     [InlineData(false, RewindOutcome.Done)]
     [InlineData(true, RewindOutcome.NotStarted)]
-    public async Task RewindsAfterFailedSave_UnlessRequired(bool required, RewindOutcome expected)
+    public async Task RewindsAfterFailedSave_UnlessSaveIsRequired(bool required, RewindOutcome expected)
     {
         await using var a = await TestServer.StartPrimaryAsync(change: WithSetting("required", required));
         await using var b = await a.StartReplicaAsync("b");

@@ -131,7 +131,7 @@ public class ServerIntrospectionTests
     private static (JsonObject Local, JsonObject Shared) Describe(RunningServer server)
     {
         var (local, shared) = (new JsonObject(), new JsonObject());
-        ServerSection.Describe(server, local, shared);
+        ServerSection.FillFromServer(server, local, shared);
         return (local, shared);
     }
 }

@@ -70,10 +70,10 @@ public class ManuallyCopiedDirectoryTests
     {
         await using var a = await TestServer.StartPrimaryAsync();
         var pidFile = Path.Combine(a.Options.DataDirectory, "postmaster.pid");
-        var socket = Path.Combine(a.RootDirectory, $".s.PGSQL.{a.Options.Port}.lock");
+        var socketLockFile = Path.Combine(a.RootDirectory, $".s.PGSQL.{a.Options.Port}.lock");
         var (pidLines, lockLines) = (
             await File.ReadAllLinesAsync(pidFile, TestServer.Cancellation),
-            await File.ReadAllLinesAsync(socket, TestServer.Cancellation)
+            await File.ReadAllLinesAsync(socketLockFile, TestServer.Cancellation)
         );
         await a.StopAsync();
         using var first = Process.Start("sleep", "600");
@@ -83,7 +83,7 @@ public class ManuallyCopiedDirectoryTests
             pidLines[0] = first.Id.ToString(CultureInfo.InvariantCulture);
             lockLines[0] = (usesSecondPid ? other : first).Id.ToString(CultureInfo.InvariantCulture);
             await File.WriteAllLinesAsync(pidFile, pidLines, TestServer.Cancellation);
-            await File.WriteAllLinesAsync(socket, lockLines, TestServer.Cancellation);
+            await File.WriteAllLinesAsync(socketLockFile, lockLines, TestServer.Cancellation);
             await a.RestartAgentAsync();
             Assert.IsType<ServerProcess.None>(a.Server.Latest.Process);
 

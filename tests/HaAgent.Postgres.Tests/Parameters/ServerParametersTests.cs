@@ -38,7 +38,7 @@ public class ServerParametersTests
     /// rejected, the agent must set the default, because the value in an included file could differ between nodes.
     /// </summary>
     [Fact]
-    public void DropsRejectedValuesAndDefaultsControlledOnes()
+    public void DropsRejectedValues_AndResetsControlledParametersToDefaults()
     {
         var parameters = Build(
             [("max_connections", "130"), ("TimeZone", "Mars"), ("work_mem", "9MB")],

@@ -29,7 +29,7 @@ public sealed class NodeRecordFileTests
     /// is not saved.
     /// </summary>
     [Fact]
-    public void SampleSetsEveryProperty() =>
+    public void SampleRecordSetsEveryProperty() =>
         Assert.All(typeof(NodeRecord).GetProperties(), property =>
             Assert.NotEqual(property.GetValue(new NodeRecord()), property.GetValue(Record))
         );

@@ -73,7 +73,7 @@ public class PromiseFileTests
     }
 
     [Fact]
-    public async Task CountsAsUnreadable_WhenItEndsBeyondAnyTimer()
+    public async Task CountsAsUnreadable_WhenPromiseIsImplausiblyLong()
     {
         await using var a = await TestServer.OpenAsync();
         await OpenFile(a).SaveAsync(CreatePromise(TimeSpan.FromDays(10_000)), TestServer.Cancellation);

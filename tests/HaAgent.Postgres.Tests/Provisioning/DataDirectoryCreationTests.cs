@@ -38,7 +38,7 @@ public class DataDirectoryCreationTests
 
         TestServer.AssertSucceeded(await a.Server.InitializeAsync(TestServer.Cancellation));
         await a.StartAsync(asPrimary: true);
-        TestServer.AssertSucceeded(await a.Server.FinishInitializeAsync(TestServer.Cancellation));
+        TestServer.AssertSucceeded(await a.Server.CompleteBootstrapAsync(TestServer.Cancellation));
 
         for (
             var directory = a.Options.DataDirectory;

@@ -177,7 +177,7 @@ public class LinkedDirectoryTests
     /// A copy of a data directory on the same host has the same links, so both servers point to one tablespace.
     /// </summary>
     [Fact]
-    public async Task NeitherStartsNorDeletes_WhenAnotherServerSharesTarget()
+    public async Task NeitherStartsNorDeletesTablespace_WhenAnotherServerUsesIt()
     {
         await using var a = await TestServer.StartPrimaryAsync();
         var tablespace = await CreateTablespaceAsync(a, "one");

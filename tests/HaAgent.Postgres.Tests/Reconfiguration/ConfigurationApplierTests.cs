@@ -193,7 +193,7 @@ public class ConfigurationApplierTests
     }
 
     [Fact]
-    public async Task RemovesRecoverySettingsOfAlterSystem()
+    public async Task RemovesRecoverySettingsSetByAlterSystem()
     {
         await using var a = await TestServer.StartPrimaryAsync();
         await using var b = await a.StartReplicaAsync("b");

@@ -51,7 +51,7 @@ public class SyncStandbyNamesUpdaterTests
     }
 
     [Fact]
-    public async Task ReleasesCommitPromptly_WhenNewStandbyHasIt()
+    public async Task ReleasesCommitPromptly_WhenNewStandbyHasFlushedIt()
     {
         await using var a = await TestServer.StartPrimaryAsync();
         await using var b = await a.StartReplicaAsync("b");

@@ -20,26 +20,26 @@ namespace HaAgent.Postgres.Tests.Replicas;
 public class InterruptedBaseBackupTests
 {
     [Fact]
-    public async Task RetriesWithoutLeftoverWriters_WhenToolIsKilled()
+    public async Task RetriesWithoutLeftoverProcesses_WhenPgBasebackupIsKilled()
     {
         await using var a = await TestServer.StartPrimaryAsync();
         await using var b = await TestServer.OpenAsync("b", ThrottleBaseBackup, rootDirectory: a.RootDirectory);
         var copying = b.Server.CreateReplicaAsync(new(a.Upstream), TestServer.Cancellation);
         await WaitUntilNearlyCompleteAsync(b);
-        var tools = FindToolPids(b);
+        var tools = FindPgBasebackupPids(b);
         Assert.Equal(2, tools.Count); // The second process streams WAL.
         Send(tools.Min(), PidFd.SigKill);
 
         await Eventually.HoldsAsync(
             "no tool of the first try is left",
             TestServer.WaitTimeout,
-            () => !FindToolPids(b).Exists(tools.Contains),
+            () => !FindPgBasebackupPids(b).Exists(tools.Contains),
             TestServer.Cancellation
         );
         await Eventually.HoldsAsync(
             "the second try has begun",
             TestServer.WaitTimeout,
-            () => FindToolPids(b).Count > 0,
+            () => FindPgBasebackupPids(b).Count > 0,
             TestServer.Cancellation
         );
         TestServer.AssertSucceeded(await copying);
@@ -113,7 +113,7 @@ public class InterruptedBaseBackupTests
             await WaitUntilNearlyCompleteAsync(b);
         });
 
-        Assert.Empty(FindToolPids(b));
+        Assert.Empty(FindPgBasebackupPids(b));
         Assert.True(
             b.Server.Latest.Directory is DataDirectory.Empty or DataDirectory.Initialized { IsUnfinished: true },
             $"{b.Server.Latest.Directory}"
@@ -179,7 +179,7 @@ public class InterruptedBaseBackupTests
         Assert.NotEmpty(timers);
         Assert.All(timers, remaining => Assert.InRange(remaining.TotalSeconds, 0, 30));
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => copying);
-        Assert.Empty(FindToolPids(b));
+        Assert.Empty(FindPgBasebackupPids(b));
         Assert.Empty(Directory.EnumerateFileSystemEntries(b.Options.DataDirectory));
     }
 
@@ -223,7 +223,7 @@ public class InterruptedBaseBackupTests
             ? Directory.GetDirectories(directory)
             : [];
 
-    private static List<int> FindToolPids(TestServer replica) =>
+    private static List<int> FindPgBasebackupPids(TestServer replica) =>
         [
             .. Process
                 .GetProcessesByName("pg_basebackup")

@@ -88,7 +88,7 @@ public class PgBackRestTests
         });
         TestServer.AssertSucceeded(await c.Server.InitializeAsync(TestServer.Cancellation));
         await c.StartAsync(asPrimary: true);
-        TestServer.AssertSucceeded(await c.Server.FinishInitializeAsync(TestServer.Cancellation));
+        TestServer.AssertSucceeded(await c.Server.CompleteBootstrapAsync(TestServer.Cancellation));
         Assert.Equal("before", await c.QueryAsync("SELECT x FROM t"));
     }
 

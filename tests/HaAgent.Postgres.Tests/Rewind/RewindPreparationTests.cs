@@ -30,7 +30,7 @@ public class RewindPreparationTests
     }
 
     [Fact]
-    public async Task AbortsUnchanged_WhenLeaderCannotReadFile()
+    public async Task AbortsWithoutChanges_WhenLeaderCannotReadFile()
     {
         await using var a = await TestServer.StartPrimaryAsync();
         await using var b = await a.StartReplicaAsync("b");

@@ -8,7 +8,7 @@ namespace HaAgent.Postgres.Tests.Runtime;
 public class ReadingCacheTests
 {
     [Fact]
-    public void IgnoresChangesOfOnlyTimesAndLsns()
+    public void IgnoresChange_WhenOnlyTimesOrLsnsDiffer()
     {
         var answered = new SqlReading.Answered
         {

@@ -64,8 +64,8 @@ public class EffectiveConfigurationFuzzTests
                 '\0',
                 configuration.GetToolPath("postgres") + configuration.ConnUrl + configuration.CustomConf
             );
-            AssertFileCanBeRead(configuration, isPrimary: true);
-            AssertFileCanBeRead(configuration, isPrimary: false);
+            AssertConfFileRoundTrips(configuration, isPrimary: true);
+            AssertConfFileRoundTrips(configuration, isPrimary: false);
             if (StandbyCluster.Read(document) is { Address.Length: > 0 } standby)
             {
                 Assert.All(standby.Address.Split(','), host =>
@@ -74,7 +74,7 @@ public class EffectiveConfigurationFuzzTests
             }
         });
 
-    private static void AssertFileCanBeRead(PostgresEffectiveConfiguration configuration, bool isPrimary)
+    private static void AssertConfFileRoundTrips(PostgresEffectiveConfiguration configuration, bool isPrimary)
     {
         var parameters = ServerParameters.Build(
             Catalog.SanitizeAll(configuration.GetParameters(isPrimary), Assert.Fail),

@@ -9,7 +9,7 @@ namespace HaAgent.Postgres.Tests.Settings;
 public class PostgresEffectiveConfigurationTests
 {
     [Fact]
-    public void MergesLocalOverDynamicExceptControlledParameters()
+    public void PrefersLocalSettings_ExceptForControlledParameters()
     {
         var local = PostgresTestConfig.CreateMinimal();
         local["postgresql"]!["parameters"] = new JsonObject

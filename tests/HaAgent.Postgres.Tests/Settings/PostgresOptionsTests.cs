@@ -41,7 +41,7 @@ public class PostgresOptionsTests
     [InlineData("postgresql.data_dir", "data_dir", "")]
     [InlineData("postgresql.connect_address", "connect_address", "10.0.0.1:99999")]
     [InlineData("postgresql.a 'b.command", "create_replica_methods", "a 'b")]
-    public void NamesInvalidSetting(string setting, string key, string value)
+    public void ReportsNameOfInvalidSetting(string setting, string key, string value)
     {
         var configuration = PostgresTestConfig.CreateMinimal();
         configuration["postgresql"]![key] = value;

@@ -28,7 +28,7 @@ public class SocketInDataDirectoryTests
     }
 
     [Fact]
-    public async Task AbortsRewindUnchanged_WhenLeaderHasSocketInDataDirectory()
+    public async Task AbortsRewindWithoutChanges_WhenLeaderHasSocketInDataDirectory()
     {
         await using var a = await TestServer.StartPrimaryAsync();
         await using var b = await a.StartReplicaAsync("b");

@@ -24,13 +24,13 @@ public class SlotWalFetcherTests
     [Slow]
     public async Task DecodesUnreadRows_WhenTheirWalSpansTwoTimelines()
     {
-        await using var first = await PrimaryWithSlotAsync();
+        await using var first = await StartPrimaryWithSlotAsync();
         await first.QueryAsync("INSERT INTO t SELECT generate_series(1, 100)");
-        await using var second = await ReplicaWithCopyAsync(first, "b");
+        await using var second = await StartReplicaWithSlotCopyAsync(first, "b");
         await FetchAndPromoteAsync(second, first);
 
         await second.QueryAsync("INSERT INTO t VALUES (101)");
-        await using var third = await ReplicaWithCopyAsync(second, "c");
+        await using var third = await StartReplicaWithSlotCopyAsync(second, "c");
         await FetchAndPromoteAsync(third, second);
         Assert.Equal("101", await third.QueryAsync(ConsumeInserts));
     }
@@ -41,7 +41,7 @@ public class SlotWalFetcherTests
     [Fact]
     public async Task DecodesUnreadRows_WhenATransactionWasOpenAtRestartLsn()
     {
-        await using var primary = await PrimaryWithSlotAsync();
+        await using var primary = await StartPrimaryWithSlotAsync();
         await using var source = primary.CreateDataSource();
         await using (var open = await source.OpenConnectionAsync(TestServer.Cancellation))
         {
@@ -59,7 +59,7 @@ public class SlotWalFetcherTests
             await commit.ExecuteNonQueryAsync(TestServer.Cancellation);
         }
 
-        await using var replica = await ReplicaWithCopyAsync(primary, "b");
+        await using var replica = await StartReplicaWithSlotCopyAsync(primary, "b");
         var snapshots = Path.Combine(replica.Options.DataDirectory, "pg_logical", "snapshots");
         Array.ForEach(Directory.GetFiles(snapshots), File.Delete); // A restartpoint would delete them too.
         await FetchAndPromoteAsync(replica, primary);
@@ -69,8 +69,8 @@ public class SlotWalFetcherTests
     [Fact]
     public async Task ReportsUnavailable_WhenThePrimaryLacksTheWalToo()
     {
-        await using var primary = await PrimaryWithSlotAsync();
-        await using var replica = await ReplicaWithCopyAsync(primary, "b");
+        await using var primary = await StartPrimaryWithSlotAsync();
+        await using var replica = await StartReplicaWithSlotCopyAsync(primary, "b");
         var segment = await primary.QueryAsync(
             "SELECT pg_walfile_name(restart_lsn) FROM pg_replication_slots WHERE slot_name = 'reports'"
         );
@@ -81,7 +81,7 @@ public class SlotWalFetcherTests
         Assert.Contains(segment!, fetch.Problem, StringComparison.Ordinal);
     }
 
-    private static async Task<TestServer> PrimaryWithSlotAsync()
+    private static async Task<TestServer> StartPrimaryWithSlotAsync()
     {
         var primary = await TestServer.StartPrimaryAsync(dynamicConfig: CreateDynamicConfig());
         await primary.QueryAsync("CREATE TABLE t (i int)");
@@ -93,7 +93,7 @@ public class SlotWalFetcherTests
     /// <summary>
     /// Starts a replica that has the slot's state file but not the slot's WAL, as after a slot copy by Patroni.
     /// </summary>
-    private static async Task<TestServer> ReplicaWithCopyAsync(TestServer primary, string name)
+    private static async Task<TestServer> StartReplicaWithSlotCopyAsync(TestServer primary, string name)
     {
         var replica = await primary.StartReplicaAsync(name, dynamicConfig: CreateDynamicConfig());
         await replica.StopAsync();

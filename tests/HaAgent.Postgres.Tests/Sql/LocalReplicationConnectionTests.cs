@@ -10,7 +10,7 @@ namespace HaAgent.Postgres.Tests.Sql;
 public class LocalReplicationConnectionTests
 {
     [Fact]
-    public async Task UsesSocketOnlyWithUseUnixSocketRepl()
+    public async Task UsesSocket_OnlyWhenUseUnixSocketReplIsSet()
     {
         await using var a = await TestServer.StartPrimaryAsync(change: configuration =>
         {

@@ -10,7 +10,7 @@ public class SourceSurveyTests
     [Theory]
     [InlineData("off")]
     [InlineData("on")] // The shutdown checkpoint is then the first record of a segment.
-    public async Task FindsNoLoss_OnlyAfterCleanShutdown(string archiveMode)
+    public async Task RulesOutLoss_OnlyAfterCleanShutdownOfSource(string archiveMode)
     {
         await using var source = await TestServer.StartPrimaryAsync(change: configuration =>
         {

@@ -145,7 +145,7 @@ internal sealed class TestServer : IAsyncDisposable
             {
                 AssertSucceeded(await test.Server.InitializeAsync(Cancellation));
                 await test.StartAsync(asPrimary: true);
-                AssertSucceeded(await test.Server.FinishInitializeAsync(Cancellation));
+                AssertSucceeded(await test.Server.CompleteBootstrapAsync(Cancellation));
                 return test;
             }
 

@@ -105,29 +105,33 @@ public sealed class PostgresTlsConnectionTests
             }
         );
 
-        var name = await ConnectWithAgentAsync(
+        var hostNameError = await ConnectWithAgentAsync(
             server,
             [("sslmode", "verify-full"), ("sslrootcert", authority.CertificateFile)],
             useSocket: false
         );
-        Assert.Contains("is not for the host localhost", name, StringComparison.Ordinal);
-        var list = await ConnectWithAgentAsync(
+        Assert.Contains("is not for the host localhost", hostNameError, StringComparison.Ordinal);
+        var crlError = await ConnectWithAgentAsync(
             server,
             [("sslmode", "verify-ca"), ("sslrootcert", authority.CertificateFile), ("sslcrldir", "/not/there")],
             useSocket: false
         );
-        Assert.Contains("sslcrldir (/not/there) has no CRL of CN=our", list, StringComparison.Ordinal);
+        Assert.Contains("sslcrldir (/not/there) has no CRL of CN=our", crlError, StringComparison.Ordinal);
     }
 
     /// <summary>The key is encrypted, and its password must reach libpq without appearing on a command line.</summary>
     [Fact]
     public async Task ReplicatesWithClientCertificate()
     {
-        await using var folder = await TestServer.OpenAsync();
-        var authority = new PostgresTestCa(folder.RootDirectory, "our");
+        await using var directoryOwner = await TestServer.OpenAsync();
+        var authority = new PostgresTestCa(directoryOwner.RootDirectory, "our");
         var (certificate, key) = authority.Issue("server", "localhost");
         var (clientCertificate, clientKey) = authority.Issue("replicator", "replicator", password: "it's \\secret");
-        await using var a = await TestServer.StartPrimaryAsync("p", Change, rootDirectory: folder.RootDirectory);
+        await using var a = await TestServer.StartPrimaryAsync(
+            "p",
+            Change,
+            rootDirectory: directoryOwner.RootDirectory
+        );
         await using var b = await a.StartReplicaAsync("b", Change);
 
         await WaitForStreamingAsync(b);

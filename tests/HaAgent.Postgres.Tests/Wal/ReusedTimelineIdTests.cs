@@ -26,7 +26,7 @@ public class ReusedTimelineIdTests
         Assert.True(await b.Server.WaitForExitAsync(TestServer.DeadlineIn(10), TestServer.Cancellation));
 
         await a.StartAsync(asPrimary: false, follow: null);
-        await PromoteAsync(a, newPrimary: new(3));
+        await PromoteAsync(a, nextTimeline: new(3));
         Assert.Equal("00000003", await a.QueryAsync("SELECT substr(pg_walfile_name(pg_current_wal_lsn()), 1, 8)"));
         Assert.Equal(
             new Timeline(1),
@@ -41,7 +41,7 @@ public class ReusedTimelineIdTests
     }
 
     [Fact]
-    public async Task RemovesPlaceholders_WhenPromotionDidNotHappen()
+    public async Task RemovesPlaceholderHistoryFiles_WhenPromotionDidNotHappen()
     {
         await using var a = await TestServer.StartPrimaryAsync();
         await using var b = await a.StartReplicaAsync("b");

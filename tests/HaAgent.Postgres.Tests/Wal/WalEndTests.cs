@@ -22,7 +22,7 @@ public sealed class WalEndTests
     [Fact]
     public async Task IsEndOfShutdownCheckpoint_AfterCleanStop()
     {
-        await using var a = await PrimaryAsync();
+        await using var a = await StartPrimaryWithoutAutovacuumAsync();
         Assert.Null(GetDirectoryReading(a).WalEnd);
         await a.StopAsync();
         var end = await WaitForWalEndAsync(a);
@@ -39,7 +39,7 @@ public sealed class WalEndTests
     [InlineData(3_000_000)]
     public async Task IsFlushLsn_AfterKill(int lastMessageBytes)
     {
-        await using var a = await IdlePrimaryAsync();
+        await using var a = await StartIdlePrimaryAsync();
         await CommitAsync(a, lastMessageBytes);
         await AssertEndIsFlushLsnAsync(a);
     }
@@ -47,7 +47,7 @@ public sealed class WalEndTests
     [Fact]
     public async Task IsEndOfSegment_AfterSwitch()
     {
-        await using var a = await IdlePrimaryAsync();
+        await using var a = await StartIdlePrimaryAsync();
         await CommitAsync(a, 10);
         await a.QueryAsync("SELECT pg_switch_wal()");
         await AssertEndIsFlushLsnAsync(a);
@@ -60,7 +60,7 @@ public sealed class WalEndTests
     [InlineData(24)]
     public async Task IsEndOfSegment_WhenSwitchRecordIsAtPageBoundary(int bytesLeftInPage)
     {
-        await using var a = await IdlePrimaryAsync();
+        await using var a = await StartIdlePrimaryAsync();
         await FillPageAsync(a, bytesLeftInPage);
         await a.QueryAsync("SELECT pg_switch_wal()");
         await AssertEndIsFlushLsnAsync(a);
@@ -69,7 +69,7 @@ public sealed class WalEndTests
     [Fact]
     public async Task IsEndOfLastPage_WhenLastRecordIsIncomplete()
     {
-        await using var a = await IdlePrimaryAsync();
+        await using var a = await StartIdlePrimaryAsync();
         await a.QueryAsync("SELECT pg_switch_wal()");
         await CommitAsync(a, 50_000);
         var flushed = await KillAsync(a);
@@ -80,13 +80,13 @@ public sealed class WalEndTests
             await RandomAccess.WriteAsync(segment, new byte[Lsn.PageSize], offset, TestServer.Cancellation);
         }
 
-        Assert.Equal(new(lostPage), Read(a).Lsn);
+        Assert.Equal(new(lostPage), ReadWalEnd(a).Lsn);
     }
 
     [Fact]
     public async Task IsOnNewTimeline_AfterPromotionWithoutCheckpoint()
     {
-        await using var a = await PrimaryAsync();
+        await using var a = await StartPrimaryWithoutAutovacuumAsync();
         await a.StopAsync();
         await a.StartAsync(asPrimary: false);
 
@@ -135,7 +135,7 @@ public sealed class WalEndTests
     [Fact]
     public async Task IsReceivedLsn_OnStoppedStandbyWithOldRecordsInLastPage()
     {
-        await using var a = await PrimaryAsync();
+        await using var a = await StartPrimaryWithoutAutovacuumAsync();
         await using var b = await a.StartReplicaAsync("b");
         await FreezeBackgroundWriterAsync(a);
         await FillPageAsync(a, bytesLeft: 16);
@@ -164,13 +164,13 @@ public sealed class WalEndTests
             );
         }
 
-        Assert.Equal(flushed, Read(b).Lsn);
+        Assert.Equal(flushed, ReadWalEnd(b).Lsn);
     }
 
     [Fact]
     public async Task IsUnknown_WhenWalIsForeignTruncatedOrMissing()
     {
-        await using var a = await PrimaryAsync();
+        await using var a = await StartPrimaryWithoutAutovacuumAsync();
         await a.StopAsync();
         Assert.Equal(WalPosition.Unknown, WalEndReader.Read(a.Options.DataDirectory, systemIdentifier: "1"));
 
@@ -179,19 +179,20 @@ public sealed class WalEndTests
             await File.WriteAllTextAsync(file, "short", TestServer.Cancellation);
         }
 
-        Assert.Equal(WalPosition.Unknown, Read(a));
+        Assert.Equal(WalPosition.Unknown, ReadWalEnd(a));
         Directory.Delete(GetWalDirectory(a), recursive: true);
-        Assert.Equal(WalPosition.Unknown, Read(a));
+        Assert.Equal(WalPosition.Unknown, ReadWalEnd(a));
     }
 
-    private static async Task<TestServer> IdlePrimaryAsync()
+    private static async Task<TestServer> StartIdlePrimaryAsync()
     {
-        var server = await PrimaryAsync();
+        var server = await StartPrimaryWithoutAutovacuumAsync();
         await FreezeBackgroundWriterAsync(server);
         return server;
     }
 
-    private static Task<TestServer> PrimaryAsync() => TestServer.StartPrimaryAsync(change: DisableAutovacuum);
+    private static Task<TestServer> StartPrimaryWithoutAutovacuumAsync() =>
+        TestServer.StartPrimaryAsync(change: DisableAutovacuum);
 
     private static void DisableAutovacuum(JsonObject configuration) =>
         configuration["postgresql"]!["parameters"]!["autovacuum"] = false;
@@ -204,7 +205,7 @@ public sealed class WalEndTests
     private static string GetSegmentPath(TestServer server, Lsn lsn) =>
         Path.Combine(GetWalDirectory(server), $"00000001{lsn.Value / SegmentSize:X16}");
 
-    private static WalPosition Read(TestServer server) =>
+    private static WalPosition ReadWalEnd(TestServer server) =>
         WalEndReader.Read(server.Options.DataDirectory, GetDirectoryReading(server).SystemIdentifier);
 
     private static async Task<Lsn> QueryLsnAsync(TestServer server, string expression) =>

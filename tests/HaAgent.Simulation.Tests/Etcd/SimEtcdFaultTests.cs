@@ -40,7 +40,7 @@ public sealed class SimEtcdFaultTests
         });
 
     [Fact]
-    public void CountsLeaseFromRetry_WhenKeepAliveReplyIsDelayed() =>
+    public void MeasuresLeaseFromTheRetry_WhenKeepAliveReplyIsDelayed() =>
         RunWithClient(async dcs =>
         {
             await dcs.AcquireAsync(_fixture.Deadline, SimEtcdFixture.TestCancellation);
@@ -193,7 +193,7 @@ public sealed class SimEtcdFaultTests
     [Theory]
     [InlineData(0)]
     [InlineData(1000)]
-    public void BringsBackKeysAndLeases_WhenRestored(long bump) =>
+    public void BringsBackKeysAndLeases_WhenRestored(long revisionBump) =>
         RunWithClient(async dcs =>
         {
             const string Prefix = "/service/batman/";
@@ -204,9 +204,9 @@ public sealed class SimEtcdFaultTests
             await _fixture.DelayAsync(TimeSpan.FromSeconds(20));
             Assert.Null(_fixture.Etcd.FindLeaderName(Prefix));
 
-            _fixture.Etcd.Faults.Restore(snapshot, keepsClusterId: true, bump);
+            _fixture.Etcd.Faults.Restore(snapshot, keepsClusterId: true, revisionBump);
 
-            Assert.Equal(snapshot.Revision + bump, _fixture.Etcd.Keyspace.Revision);
+            Assert.Equal(snapshot.Revision + revisionBump, _fixture.Etcd.Keyspace.Revision);
             await _fixture.DelayAsync(Timing.Ttl / 2);
             Assert.Equal(key, _fixture.Etcd.Find(Prefix + "leader"));
             await _fixture.DelayAsync(Timing.Ttl);

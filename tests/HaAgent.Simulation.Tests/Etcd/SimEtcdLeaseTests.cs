@@ -17,20 +17,20 @@ public sealed class SimEtcdLeaseTests
     public void ExpiresSoonAfterTtl()
     {
         var fixture = new SimEtcdFixture(3);
-        var ended = TimeSpan.Zero;
-        var granted = TimeSpan.Zero;
+        var expiredAt = TimeSpan.Zero;
+        var grantedAt = TimeSpan.Zero;
         fixture.Etcd.KeyChanged += change =>
-            ended = change is { Path: "k", After: null, Cause.Kind: KeyChangeCause.LeaseExpiry }
+            expiredAt = change is { Path: "k", After: null, Cause.Kind: KeyChangeCause.LeaseExpiry }
                 ? fixture.World.Time.Now
-                : ended;
+                : expiredAt;
         fixture.Run(async () =>
         {
             var lease = await fixture.GrantAsync(10);
-            granted = fixture.World.Time.Now;
+            grantedAt = fixture.World.Time.Now;
             Assert.True((await fixture.PutAsync("k", "v", 1, lease)).IsOk);
         });
         fixture.Advance(TimeSpan.FromSeconds(20));
-        Assert.InRange((ended - granted).TotalSeconds, 9.98, 10.7);
+        Assert.InRange((expiredAt - grantedAt).TotalSeconds, 9.98, 10.7);
         Assert.Equal(1, fixture.World.Coverage["lease expired"]);
     }
 
@@ -47,15 +47,15 @@ public sealed class SimEtcdLeaseTests
     public void RestartsTtl_AfterRaftElection()
     {
         var fixture = new SimEtcdFixture(3);
-        var ended = TimeSpan.Zero;
+        var expiredAt = TimeSpan.Zero;
         fixture.Etcd.KeyChanged += change =>
-            ended = change is { Path: "k", After: null } ? fixture.World.Time.Now : ended;
+            expiredAt = change is { Path: "k", After: null } ? fixture.World.Time.Now : expiredAt;
         fixture.Run(async () => Assert.True((await fixture.PutAsync("k", "v", 0, await fixture.GrantAsync(10))).IsOk));
         fixture.Advance(TimeSpan.FromSeconds(8));
         fixture.Etcd.Faults.ForceElection();
-        var elected = fixture.World.Time.Now;
+        var electedAt = fixture.World.Time.Now;
         fixture.Advance(TimeSpan.FromSeconds(20));
-        Assert.InRange((ended - elected).TotalSeconds, 10.99, 11.8);
+        Assert.InRange((expiredAt - electedAt).TotalSeconds, 10.99, 11.8);
     }
 
     [Fact]
@@ -98,7 +98,7 @@ public sealed class SimEtcdLeaseTests
             fixture.Run(async () =>
             {
                 var lease = await fixture.GrantAsync(30);
-                await StallLeader(fixture, oldLeader, isFrozen);
+                await FreezeOrPartitionLeaderAsync(fixture, oldLeader, isFrozen);
                 for (var i = 0; i < 30 && oldLeader.Raft.IsLeader; i++)
                 {
                     var renewing = fixture.RenewAsync(lease, oldLeader.Index, 1);
@@ -120,7 +120,7 @@ public sealed class SimEtcdLeaseTests
         Assert.InRange(confirmed, 1, 30);
     }
 
-    private static Task StallLeader(SimEtcdFixture fixture, SimEtcdMember leader, bool isFrozen)
+    private static Task FreezeOrPartitionLeaderAsync(SimEtcdFixture fixture, SimEtcdMember leader, bool isFrozen)
     {
         if (!isFrozen)
         {
@@ -141,12 +141,13 @@ public sealed class SimEtcdLeaseTests
     [InlineData("3.5.13", false)]
     public void RevokesEarlyOnlyInOldVersions_WhenRaftLeaderStalls(string version, bool canRevokeEarly)
     {
-        var ended = 0;
+        var earlyRevokes = 0;
         for (var seed = 1UL; seed <= 20; seed++)
         {
             var fixture = new SimEtcdFixture(3, seed) { Etcd = { Version = version } };
             var oldLeader = fixture.Etcd.RaftLeader!;
-            fixture.Etcd.KeyChanged += change => ended += change.Cause.Kind == KeyChangeCause.EarlyRevoke ? 1 : 0;
+            fixture.Etcd.KeyChanged += change =>
+                earlyRevokes += change.Cause.Kind == KeyChangeCause.EarlyRevoke ? 1 : 0;
             fixture.Run(async () =>
             {
                 var lease = await fixture.GrantAsync(5, oldLeader.Index);
@@ -163,7 +164,7 @@ public sealed class SimEtcdLeaseTests
             });
         }
 
-        Assert.InRange(ended, canRevokeEarly ? 1 : 0, canRevokeEarly ? 19 : 0);
+        Assert.InRange(earlyRevokes, canRevokeEarly ? 1 : 0, canRevokeEarly ? 19 : 0);
     }
 
     [Fact]

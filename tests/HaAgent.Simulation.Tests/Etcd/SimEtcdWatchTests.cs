@@ -118,7 +118,7 @@ public sealed class SimEtcdWatchTests
     }
 
     [Fact]
-    public void ResumesBreaksOrStaysHalfOpen_AfterPartition()
+    public void WatchResumesOrBreaksOrStaysHalfOpen_AfterPartition()
     {
         var (resumed, broke, halfOpen) = (0, 0, 0);
         for (var seed = 1UL; seed <= 30; seed++)
@@ -169,7 +169,7 @@ public sealed class SimEtcdWatchTests
             {
                 var opened = await fixture
                     .Connect(0, process)
-                    .WatchAsync(BuildWatchRequest(2), Call, SimEtcdFixture.TestCancellation);
+                    .WatchAsync(BuildWatchRequest(2), CallOptions, SimEtcdFixture.TestCancellation);
                 await opened.Message!.ReadAsync(SimEtcdFixture.TestCancellation);
                 _ = ListenAsync(opened.Message, process.Name, notified);
             });
@@ -186,7 +186,7 @@ public sealed class SimEtcdWatchTests
         Assert.Equal(["frozen"], notified);
     }
 
-    private static GrpcCallOptions Call => new(TimeSpan.FromSeconds(3), null);
+    private static GrpcCallOptions CallOptions => new(TimeSpan.FromSeconds(3), null);
 
     private static async Task ListenAsync(IWatchStream stream, string name, List<string> notified)
     {
@@ -200,7 +200,7 @@ public sealed class SimEtcdWatchTests
     {
         var opened = await fixture
             .Connect(member)
-            .WatchAsync(BuildWatchRequest(from), Call, SimEtcdFixture.TestCancellation);
+            .WatchAsync(BuildWatchRequest(from), CallOptions, SimEtcdFixture.TestCancellation);
         var stream = opened.Message!;
         Assert.True((await stream.ReadAsync(SimEtcdFixture.TestCancellation)).Message!.Created);
         return stream;

@@ -8,10 +8,10 @@ public class SimBaseBackupTests
     public void FailsAndCleansUp_WhenSourceDies()
     {
         var cluster = CreatePrimaryOnly();
-        var clone = Clone(cluster);
+        var backup = StartBaseBackup(cluster);
         cluster.RunFor(0.5);
         cluster.A.KillAllProcesses();
-        Assert.False(cluster.Await(clone).Succeeded); // Both attempts fail.
+        Assert.False(cluster.Await(backup).Succeeded); // Both attempts fail.
         Assert.Equal(2, cluster.World.Coverage["base backup failed"]);
         Assert.IsType<DataDirectory.Empty>(cluster.CreateAdapter(cluster.B).Latest.Directory);
         Assert.False(cluster.B.Directory.HasCreationMarker);
@@ -21,21 +21,21 @@ public class SimBaseBackupTests
     public void SurvivesShortPartitionButNotLongOne()
     {
         var cluster = CreatePrimaryOnly();
-        var clone = Clone(cluster);
+        var backup = StartBaseBackup(cluster);
         cluster.RunFor(0.5);
         cluster.World.Network.CutBoth("a", "b");
         cluster.RunFor(10);
-        Assert.False(clone.IsCompleted);
+        Assert.False(backup.IsCompleted);
         cluster.World.Network.HealAll();
-        Assert.True(cluster.Await(clone).Succeeded);
+        Assert.True(cluster.Await(backup).Succeeded);
         Assert.False(cluster.World.Coverage.ContainsKey("base backup failed"));
 
-        var cut = cluster
+        var partitionedBackup = cluster
             .CreateAdapter(cluster.C)
             .CreateReplicaAsync(new(SimPostgresFixture.ToUpstream(cluster.A)), SimPostgresFixture.NoCancellation);
         cluster.RunFor(0.5);
         cluster.World.Network.CutBoth("a", "c");
-        Assert.False(cluster.Await(cut).Succeeded);
+        Assert.False(cluster.Await(partitionedBackup).Succeeded);
     }
 
     [Fact]
@@ -43,7 +43,7 @@ public class SimBaseBackupTests
     {
         var cluster = CreatePrimaryOnly();
         cluster.B.Faults.FailNextBackup = true;
-        Assert.True(cluster.Await(Clone(cluster)).Succeeded);
+        Assert.True(cluster.Await(StartBaseBackup(cluster)).Succeeded);
         Assert.Equal(1, cluster.World.Coverage["base backup failed"]);
     }
 
@@ -51,7 +51,7 @@ public class SimBaseBackupTests
     public void KeepsRunningUntilNextAgentStarts_WhenAgentDies()
     {
         var cluster = CreatePrimaryOnly();
-        _ = Clone(cluster);
+        _ = StartBaseBackup(cluster);
         cluster.RunFor(0.5);
         cluster.GetAgentProcess(cluster.B).Kill();
         Assert.NotNull(cluster.B.Tool);
@@ -75,7 +75,7 @@ public class SimBaseBackupTests
     public void LeavesDirectoryMarkedUnfinished_WhenAgentDies()
     {
         var cluster = CreatePrimaryOnly();
-        _ = Clone(cluster);
+        _ = StartBaseBackup(cluster);
         cluster.RunFor(0.5);
         cluster.GetAgentProcess(cluster.B).Kill();
         cluster.RunUntil(() => cluster.B.Tool is null, 30);
@@ -88,13 +88,13 @@ public class SimBaseBackupTests
     {
         var cluster = CreatePrimaryOnly();
         using var cancellation = new CancellationTokenSource();
-        var clone = cluster
+        var backup = cluster
             .CreateAdapter(cluster.B)
             .CreateReplicaAsync(new(SimPostgresFixture.ToUpstream(cluster.A)), cancellation.Token);
         cluster.RunFor(0.5);
         cancellation.Cancel();
-        cluster.RunUntil(() => clone.IsCompleted, 1);
-        Assert.True(clone.IsCanceled && cluster.B.Tool is null);
+        cluster.RunUntil(() => backup.IsCompleted, 1);
+        Assert.True(backup.IsCanceled && cluster.B.Tool is null);
         Assert.IsType<DataDirectory.Empty>(cluster.B.Directory.Read());
     }
 
@@ -102,10 +102,10 @@ public class SimBaseBackupTests
     public void IncludesConcurrentWritesAndWorksFromStandby()
     {
         var cluster = CreatePrimaryOnly();
-        var clone = Clone(cluster);
+        var backup = StartBaseBackup(cluster);
         cluster.RunFor(0.5);
         var ack = cluster.Write(cluster.A)!;
-        Assert.True(cluster.Await(clone).Succeeded);
+        Assert.True(cluster.Await(backup).Succeeded);
         Assert.True(cluster.B.Contains(ack));
 
         cluster.Await(
@@ -117,8 +117,8 @@ public class SimBaseBackupTests
                 )
         );
         cluster.Start(cluster.B, asPrimary: false, cluster.A);
-        var copies = 0;
-        cluster.Environment.Cloned += (copy, source) => copies += copy == cluster.C && source == cluster.B ? 1 : 0;
+        var backupCount = 0;
+        cluster.Environment.Cloned += (copy, source) => backupCount += copy == cluster.C && source == cluster.B ? 1 : 0;
         Assert.True(
             cluster
                 .Await(
@@ -131,7 +131,7 @@ public class SimBaseBackupTests
                 )
                 .Succeeded
         );
-        Assert.Equal(1, copies);
+        Assert.Equal(1, backupCount);
         cluster.Start(cluster.C, asPrimary: false, cluster.A);
         cluster.RunUntil(() => cluster.C.Instance!.Receiver.IsStreaming, 10);
     }
@@ -140,10 +140,10 @@ public class SimBaseBackupTests
     public void DoesNotOverwriteDataDirectory()
     {
         var cluster = SimPostgresFixture.CreateStreaming();
-        var clone = cluster
+        var backup = cluster
             .CreateAdapter(cluster.A)
             .CreateReplicaAsync(new(SimPostgresFixture.ToUpstream(cluster.B)), SimPostgresFixture.NoCancellation);
-        Assert.False(cluster.Await(clone).Succeeded);
+        Assert.False(cluster.Await(backup).Succeeded);
         Assert.True(cluster.A.IsWritable);
     }
 
@@ -154,7 +154,7 @@ public class SimBaseBackupTests
         return cluster;
     }
 
-    private static Task<StepResult> Clone(SimPostgresFixture cluster) =>
+    private static Task<StepResult> StartBaseBackup(SimPostgresFixture cluster) =>
         cluster
             .CreateAdapter(cluster.B)
             .CreateReplicaAsync(new(SimPostgresFixture.ToUpstream(cluster.A)), SimPostgresFixture.NoCancellation);

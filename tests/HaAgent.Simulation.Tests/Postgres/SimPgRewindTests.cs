@@ -8,13 +8,13 @@ public class SimPgRewindTests
     [Fact]
     public void LetsCrashedPrimaryFollowNewPrimary()
     {
-        var cluster = CreateDiverged(isCleanShutdown: false, out var lost);
+        var cluster = CreateDiverged(isCleanShutdown: false, out var lostCommit);
         var rewound = new List<(SimPostgresServer, SimPostgresServer)>();
         cluster.Environment.RewindStarted += (target, source) => rewound.Add((target, source));
         Assert.Equal(RewindOutcome.Done, Rewind(cluster).Outcome);
         Assert.Equal([(cluster.A, cluster.B)], rewound);
         Assert.Equal(1, cluster.World.Coverage["single-user recovery"]);
-        Assert.False(cluster.A.Contains(lost));
+        Assert.False(cluster.A.Contains(lostCommit));
 
         CreateSlotForA(cluster);
         Assert.Equal(StartOutcome.Running, cluster.Start(cluster.A, asPrimary: false, cluster.B).Outcome);
@@ -137,7 +137,7 @@ public class SimPgRewindTests
     /// <summary>Creates a cluster in which A has unreplicated WAL and is down, and B has been promoted.</summary>
     private static SimPostgresFixture CreateDiverged(
         bool isCleanShutdown,
-        out CommitAck lost,
+        out CommitAck lostCommit,
         Action<SimPostgresFixture>? configure = null,
         Action<SimPostgresFixture>? whilePartitioned = null
     )
@@ -147,7 +147,7 @@ public class SimPgRewindTests
         cluster.World.Network.CutBoth("a", "b");
         cluster.World.Network.CutBoth("a", "c");
         whilePartitioned?.Invoke(cluster);
-        lost = cluster.Write(cluster.A)!;
+        lostCommit = cluster.Write(cluster.A)!;
         if (isCleanShutdown)
         {
             cluster.A.StopManually(StopMode.Fast);

@@ -199,11 +199,11 @@ public class SimPostgresAdapterTests
         var cluster = SimPostgresFixture.CreateStreaming();
         var adapter = cluster.CreateAdapter(cluster.A);
         var until = cluster.Now(cluster.A) + TimeSpan.FromSeconds(1);
-        var together = Enumerable
+        var probes = Enumerable
             .Range(0, 5)
             .Select(_ => adapter.ProbeAsync(until, SimPostgresFixture.NoCancellation))
             .ToList();
-        var readings = together.ConvertAll(cluster.Await);
+        var readings = probes.ConvertAll(cluster.Await);
         Assert.All(readings, reading => Assert.Same(readings[0].Sql, reading.Sql));
         var now = cluster.Now(cluster.A);
         var later = (SqlReading.Answered)
@@ -267,11 +267,11 @@ public class SimPostgresAdapterTests
         var loopContext = new SimLoopContext(cluster.GetAgentProcess(cluster.A));
         var adapter = cluster.CreateAdapter(cluster.A);
         var done = false;
-        loopContext.Start(() => _ = JobAsync());
+        loopContext.Start(() => _ = RunJobAsync());
         cluster.RunUntil(() => done, 60);
         Assert.Null(loopContext.ForeignPostStackTrace);
 
-        async Task JobAsync()
+        async Task RunJobAsync()
         {
             using var cancellation = new CancellationTokenSource();
             var wait = adapter.WaitForExitAsync(Instant.Never, cancellation.Token);

@@ -22,7 +22,7 @@ public class SimPostgresEventTests
         cluster.RunUntil(() => !cluster.A.HasProcesses, 10);
         cluster.B.PromoteManually();
         cluster.RunUntil(() => cluster.B.IsWritable, 10);
-        cluster.B.Quit();
+        cluster.B.SendQuit();
         cluster.RunUntil(() => !cluster.B.HasProcesses, 1);
         cluster.C.KillPostmaster();
         cluster.RunUntil(() => !cluster.C.HasProcesses, 1);

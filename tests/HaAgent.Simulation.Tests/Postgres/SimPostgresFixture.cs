@@ -54,7 +54,7 @@ internal sealed class SimPostgresFixture
         var adapter = CreateAdapter(A);
         Assert.True(Await(adapter.InitializeAsync(NoCancellation)).Succeeded);
         Assert.Equal(StartOutcome.Running, Start(A, asPrimary: true).Outcome);
-        Assert.True(Await(adapter.FinishInitializeAsync(NoCancellation)).Succeeded);
+        Assert.True(Await(adapter.CompleteBootstrapAsync(NoCancellation)).Succeeded);
     }
 
     /// <summary>Clones a standby from A and waits until it streams.</summary>

@@ -34,7 +34,7 @@ public class SimPostgresRandomizedTests
         var cluster = SimPostgresFixture.CreateStreaming(seed);
         var random = cluster.World.CreateRandom("test");
         var servers = new[] { cluster.A, cluster.B, cluster.C };
-        var agents = new Dictionary<SimPostgresServer, SerialAgent>();
+        var agents = new Dictionary<SimPostgresServer, SingleJobAgent>();
         var lastAcks = new Dictionary<SimPostgresServer, CommitAck>();
         cluster.Environment.CommitAcknowledged += ack => lastAcks[ack.Server] = ack;
         cluster.Environment.RewindStarted += (target, _) => lastAcks.Remove(target);
@@ -85,7 +85,7 @@ public class SimPostgresRandomizedTests
 
     private static void RunRandomAction(
         SimPostgresFixture cluster,
-        SerialAgent agent,
+        SingleJobAgent agent,
         SimPostgresServer server,
         SimPostgresServer other,
         SimRandom random
@@ -99,7 +99,7 @@ public class SimPostgresRandomizedTests
                 server.TryWrite("client", _ => { });
                 break;
             case 6:
-                agent.Begin(postgres =>
+                agent.StartJobIfIdle(postgres =>
                     postgres.StartAsync(
                         new(AsPrimary: true, Follow: null),
                         Instant.Never,
@@ -109,7 +109,7 @@ public class SimPostgresRandomizedTests
                 );
                 break;
             case 7 or 8 or 9:
-                agent.Begin(postgres =>
+                agent.StartJobIfIdle(postgres =>
                     postgres.StartAsync(
                         new(AsPrimary: false, SimPostgresFixture.ToUpstream(other)),
                         Instant.Never,
@@ -122,17 +122,17 @@ public class SimPostgresRandomizedTests
                 adapter.Signal(random.Pick([StopMode.Smart, StopMode.Fast, StopMode.Immediate]));
                 break;
             case 11:
-                agent.Begin(postgres =>
+                agent.StartJobIfIdle(postgres =>
                     postgres.PromoteAsync(default, Instant.Never, SimPostgresFixture.NoCancellation)
                 );
                 break;
             case 12:
-                agent.Begin(postgres =>
+                agent.StartJobIfIdle(postgres =>
                     postgres.RewindAsync(SimPostgresFixture.ToUpstream(other), SimPostgresFixture.NoCancellation)
                 );
                 break;
             case 13:
-                agent.Begin(postgres => ReinitializeAsync(postgres, other));
+                agent.StartJobIfIdle(postgres => ReinitializeAsync(postgres, other));
                 break;
             case 14:
                 _ = adapter.ChangeSlotsAsync(
@@ -160,7 +160,7 @@ public class SimPostgresRandomizedTests
                 random.Pick<Action>([
                     server.KillPostmaster,
                     server.KillAllProcesses,
-                    server.PowerLoss,
+                    server.LosePower,
                     server.CrashBackend,
                 ])();
                 break;
@@ -212,7 +212,7 @@ public class SimPostgresRandomizedTests
     }
 
     /// <summary>An agent that runs one job at a time. It ignores a new job while the previous one is running.</summary>
-    private sealed class SerialAgent(SimProcess process, SimPostgresAdapter adapter)
+    private sealed class SingleJobAgent(SimProcess process, SimPostgresAdapter adapter)
     {
         private Task _job = Task.CompletedTask;
 
@@ -220,7 +220,7 @@ public class SimPostgresRandomizedTests
 
         public SimPostgresAdapter Adapter => adapter;
 
-        public void Begin(Func<SimPostgresAdapter, Task> job)
+        public void StartJobIfIdle(Func<SimPostgresAdapter, Task> job)
         {
             if (_job.IsCompleted)
             {

@@ -65,7 +65,7 @@ public class SimPrimaryFailureTests
         Assert.True(cluster.A.IsWritable);
         Assert.Null(cluster.Write(cluster.A));
         Assert.True(cluster.A.Signal(StopMode.Fast, "test"));
-        cluster.A.Quit();
+        cluster.A.SendQuit();
         cluster.RunFor(10);
         var acknowledged = false;
         session.TryWrite(_ => acknowledged = true);
@@ -136,8 +136,8 @@ public class SimPrimaryFailureTests
             {
                 0 => cluster.A.KillPostmaster,
                 1 => cluster.A.KillAllProcesses,
-                2 => cluster.A.PowerLoss,
-                _ => cluster.A.Quit,
+                2 => cluster.A.LosePower,
+                _ => cluster.A.SendQuit,
             };
             crash();
             cluster.RunUntil(() => !cluster.A.HasProcesses, 1);

@@ -43,7 +43,7 @@ public class SimPromotionTests
     }
 
     [Fact]
-    public void DoesNotPromote_WhenAgentDiesBeforeWritingFile()
+    public void DoesNotPromote_WhenAgentDiesBeforeWritingPromoteFile()
     {
         var cluster = SimPostgresFixture.CreateStreaming();
         var adapter = cluster.CreateAdapter(cluster.B);
@@ -54,7 +54,7 @@ public class SimPromotionTests
     }
 
     [Fact]
-    public void Promotes_WhenAgentDiesBetweenFileAndSignal()
+    public void Promotes_WhenAgentDiesBetweenPromoteFileAndSignal()
     {
         var cluster = SimPostgresFixture.CreateStreaming();
         var adapter = cluster.CreateAdapter(cluster.B);

@@ -10,7 +10,7 @@ public class SimStandbyTests
     public void CannotFollowNewPrimary_WhenAheadOfIt()
     {
         var cluster = SimPostgresFixture.CreateStreaming();
-        MakeLag(cluster, cluster.B);
+        MakeStandbyLag(cluster, cluster.B);
         cluster.A.KillAllProcesses();
         cluster.World.Network.HealAll();
         cluster.Promote(cluster.B);
@@ -33,7 +33,7 @@ public class SimStandbyTests
     public void FollowsNewTimeline_WhenBehindNewPrimary()
     {
         var cluster = SimPostgresFixture.CreateStreaming();
-        MakeLag(cluster, cluster.C);
+        MakeStandbyLag(cluster, cluster.C);
         cluster.A.KillAllProcesses();
         cluster.World.Network.HealAll();
         cluster.Promote(cluster.B);
@@ -45,7 +45,7 @@ public class SimStandbyTests
     }
 
     [Fact]
-    public void CannotStream_WhenSlotIsMissingOrSystemDiffers()
+    public void CannotStream_WhenSlotIsMissingOrSystemIdentifierDiffers()
     {
         var cluster = SimPostgresFixture.CreateStreaming();
         Assert.True(
@@ -70,7 +70,7 @@ public class SimStandbyTests
                 )
                 .Succeeded
         );
-        Follow(cluster, cluster.B, cluster.A, slot: false);
+        Follow(cluster, cluster.B, cluster.A, createSlot: false);
         cluster.RunFor(10);
         Assert.Equal("there is no slot b", cluster.B.Instance!.Receiver.Problem);
         cluster.Await(
@@ -178,7 +178,7 @@ public class SimStandbyTests
                 .CreateAdapter(cluster.B)
                 .ChangeSlotsAsync([new SlotChange.CreatePhysical("c")], SimPostgresFixture.NoCancellation)
         );
-        Follow(cluster, cluster.C, cluster.B, slot: false);
+        Follow(cluster, cluster.C, cluster.B, createSlot: false);
         cluster.RunUntil(() => cluster.Query(cluster.B).WalSenders.Length == 1, 10);
         var ack = cluster.Write(cluster.A)!;
         cluster.RunUntil(() => cluster.C.Contains(ack), 1);
@@ -203,7 +203,7 @@ public class SimStandbyTests
         Assert.Equal(before, cluster.B.Directory.Flushed);
         cluster.RunUntil(() => cluster.C.Directory.Written > cluster.C.Directory.Flushed, 1);
         before = cluster.C.Directory.Written;
-        cluster.C.PowerLoss();
+        cluster.C.LosePower();
         Assert.True(cluster.C.Directory.Written < before);
     }
 
@@ -219,7 +219,7 @@ public class SimStandbyTests
     }
 
     [Fact]
-    public void ForksSameTimeline_WhenStartedAsPrimary()
+    public void DivergesOnSameTimeline_WhenStartedAsPrimaryWithoutPromotion()
     {
         var cluster = SimPostgresFixture.CreateStreaming();
         Stop(cluster, cluster.B);
@@ -281,7 +281,7 @@ public class SimStandbyTests
         Assert.Equal(paused.Received, cluster.Query(cluster.B).Replayed);
     }
 
-    private static void MakeLag(SimPostgresFixture cluster, SimPostgresServer standby)
+    private static void MakeStandbyLag(SimPostgresFixture cluster, SimPostgresServer standby)
     {
         cluster.World.Network.CutBoth("a", standby.Name);
         cluster.Write(cluster.A);
@@ -298,10 +298,10 @@ public class SimStandbyTests
         SimPostgresFixture cluster,
         SimPostgresServer standby,
         SimPostgresServer upstream,
-        bool slot = true
+        bool createSlot = true
     )
     {
-        if (slot)
+        if (createSlot)
         {
             cluster.Await(
                 cluster

@@ -14,7 +14,7 @@ public class NodeEventReplayTests
     [Fact]
     public void ReproducesNodeState_WhenEventsAreReplayed()
     {
-        var agents = 0;
+        var agentCount = 0;
         var differences = new ConcurrentQueue<Exception>();
         Parallel.For(0, HistoryCount, i =>
         {
@@ -27,8 +27,8 @@ public class NodeEventReplayTests
                 });
             foreach (var (events, last) in recordings.Values)
             {
-                Interlocked.Increment(ref agents);
-                var replayed = events.Aggregate(new NodeState(), (state, nodeEvent) => state.After(nodeEvent));
+                Interlocked.Increment(ref agentCount);
+                var replayed = events.Aggregate(new NodeState(), (state, nodeEvent) => state.Apply(nodeEvent));
                 if (Record.Exception(() => Assert.Equivalent(last, replayed, strict: true)) is { } difference)
                 {
                     differences.Enqueue(difference);
@@ -36,6 +36,6 @@ public class NodeEventReplayTests
             }
         });
         Assert.Empty(differences);
-        Assert.True(agents > 3 * HistoryCount, $"{agents} agents");
+        Assert.True(agentCount > 3 * HistoryCount, $"{agentCount} agents");
     }
 }

@@ -13,14 +13,14 @@ public class RuleScenarioTests
     public static TheoryData<string> ScenarioNames => ScenarioFiles.List(ScenarioDirectory);
 
     [Fact]
-    public void CoversEveryScenarioOnlyDecision()
+    public void CoversEveryDecisionThatRequiresAScenario()
     {
-        var made = ScenarioFiles
+        var decisions = ScenarioFiles
             .GetDecisions(ScenarioDirectory)
             .Union(ScenarioFiles.GetDecisions("Regressions"))
             .ToHashSet();
-        Assert.Empty(DecisionCatalog.ScenarioOnly.Except(made));
-        Assert.Empty(made.Except(DecisionCatalog.All));
+        Assert.Empty(DecisionCatalog.ScenarioOnly.Except(decisions));
+        Assert.Empty(decisions.Except(DecisionCatalog.All));
     }
 
     [Fact]

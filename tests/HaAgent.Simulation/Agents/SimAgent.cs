@@ -71,19 +71,19 @@ internal sealed class SimAgent
         _loopContext = new(Process);
         Requests = new(_clock);
         _postgres = environment.AttachToServer(Process, _clock);
-        StatusBoard.Published += OnPublished;
+        StatusCache.Published += OnPublished;
         _loopContext.Start(Run);
     }
 
     public SimProcess Process { get; }
-    public StatusCache StatusBoard { get; } = new();
+    public StatusCache StatusCache { get; } = new();
     public RequestQueue Requests { get; }
 
     /// <summary>The wall-clock time on the agent's host.</summary>
     public DateTimeOffset UtcNow => _clock.GetUtcNow();
 
     /// <summary>The reason for the latest decision, or null before the first decision.</summary>
-    public ReasonId? LastReason => StatusBoard.Latest?.Decision.Reason.Id;
+    public ReasonId? LastReason => StatusCache.Latest?.Decision.Reason.Id;
 
     /// <summary>The simulation time of the last iteration that had a successful DCS reading.</summary>
     public TimeSpan LastDcsResponseAt { get; private set; } = TimeSpan.MinValue / 2;
@@ -129,7 +129,7 @@ internal sealed class SimAgent
     /// <summary>Handles <c>GET /patroni</c>. Like the real REST server, it queries the current WAL position.</summary>
     public void HandleStatusRequest(Action<PeerResponse> reply)
     {
-        if (StatusBoard.Latest is not { } status || status.IsStale(Instant.Now(_clock)))
+        if (StatusCache.Latest is not { } status || status.IsStale(Instant.Now(_clock)))
         {
             reply(new PeerResponse.Unreachable(PeerFailure.NoPosition));
             return;
@@ -151,7 +151,7 @@ internal sealed class SimAgent
     public void HandleFailsafeRequest(NodeName leader, Action<TimeSpan?, string> reply)
     {
         if (
-            StatusBoard.Latest is not { Settings: { Failsafe: true, Ttl: var ttl } }
+            StatusCache.Latest is not { Settings: { Failsafe: true, Ttl: var ttl } }
             || Requests.TryEnqueue(new OperatorRequest.Failsafe(leader, ttl)) is not { } pending
         )
         {
@@ -225,7 +225,7 @@ internal sealed class SimAgent
             _environment.GetDirectory().DynamicConfig,
             _environment.ReadLocalSettings
         );
-        StatusBoard.Published += status => SaveDynamicConfig(status, settings);
+        StatusCache.Published += status => SaveDynamicConfig(status, settings);
         var loggers = new SimLoggerFactory(world.Log, Process.Host.Name);
         var options = EtcdOptions.Read(
             _environment.Etcd,
@@ -265,7 +265,7 @@ internal sealed class SimAgent
                     _environment.OnPrePromoteSucceeded
                 ),
                 Settings = settings,
-                StatusCache = StatusBoard,
+                StatusCache = StatusCache,
                 Requests = Requests,
                 Clock = _clock,
                 AlarmClock = _clock,

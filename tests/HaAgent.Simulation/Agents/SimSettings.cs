@@ -10,7 +10,7 @@ internal sealed class SimSettings : ISettingsSource
     private readonly Func<LocalSettings> _readLocalSettings;
     private LocalSettings _local;
     private JsonObject _dynamic;
-    private long _serial = 1;
+    private long _configGeneration = 1;
 
     /// <param name="bootstrap">The JSON that the bootstrapping node writes to <c>/config</c>.</param>
     /// <param name="saved">The dynamic configuration saved in the data directory, or null if there is none.</param>
@@ -21,7 +21,7 @@ internal sealed class SimSettings : ISettingsSource
         _local = readLocalSettings();
         _dynamic = JsonNode.Parse(saved ?? bootstrap)!.AsObject();
         DynamicJson = _dynamic.ToJsonString();
-        Current = Read() ?? HaSettings.Default;
+        Current = BuildSettings() ?? HaSettings.Default;
     }
 
     public HaSettings Current { get; private set; }
@@ -37,7 +37,7 @@ internal sealed class SimSettings : ISettingsSource
 
         var previous = _dynamic;
         _dynamic = json;
-        if (Read() is { } settings)
+        if (BuildSettings() is { } settings)
         {
             Current = settings;
             DynamicJson = json.ToJsonString();
@@ -50,17 +50,22 @@ internal sealed class SimSettings : ISettingsSource
 
     public void ReloadLocal()
     {
-        _serial++;
+        _configGeneration++;
         _local = _readLocalSettings();
-        Current = Read() ?? Current with { Serial = _serial, ReloadCount = _serial };
+        Current = BuildSettings()
+            ?? Current with
+            {
+                ConfigGeneration = _configGeneration,
+                ReloadCount = _configGeneration,
+            };
     }
 
-    private HaSettings? Read() =>
+    private HaSettings? BuildSettings() =>
         HaSettingsReader.Read(_dynamic, _local) is HaSettingsResult.Accepted accepted
             ? accepted.Settings with
             {
-                Serial = _serial,
-                ReloadCount = _serial,
+                ConfigGeneration = _configGeneration,
+                ReloadCount = _configGeneration,
             }
             : null;
 }

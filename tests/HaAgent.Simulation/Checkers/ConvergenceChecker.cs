@@ -135,7 +135,7 @@ internal sealed class ConvergenceChecker(SimCluster cluster)
         if (
             HasDuplicateTimeline(node, leader)
             && !cluster.Plan.MayRemoveData
-            && node.Agent is { StatusBoard.Latest.State: PostgresState.Diverged }
+            && node.Agent is { StatusCache.Latest.State: PostgresState.Diverged }
         )
         {
             return $"{OperatorNeeded}: manual promotions reused a timeline ID, and the data must not be removed";
@@ -179,7 +179,7 @@ internal sealed class ConvergenceChecker(SimCluster cluster)
         }
     }
 
-    private static string Describe(SimNode node) => $"{node.ServerState}; {node.Agent?.StatusBoard.Latest?.ReasonText}";
+    private static string Describe(SimNode node) => $"{node.ServerState}; {node.Agent?.StatusCache.Latest?.ReasonText}";
 
     private static bool IsOnOldTimeline(SimNode node) => node.Agent is { LastReason: ReasonId.TimelineBehind };
 

@@ -151,7 +151,7 @@ internal sealed class ElectionChecker(SimCluster cluster, InvariantExemptions ex
     /// </summary>
     public bool IsEligible(SimNode node)
     {
-        if (node.Agent is { StatusBoard.Latest.Settings.Tags.NoFailover: true } || node.Server.Directory.IsReverted)
+        if (node.Agent is { StatusCache.Latest.Settings.Tags.NoFailover: true } || node.Server.Directory.IsReverted)
         {
             return false;
         }
@@ -205,9 +205,9 @@ internal sealed class ElectionChecker(SimCluster cluster, InvariantExemptions ex
                 Guard.CannotStart: false,
                 Agent.Process.IsFrozen: false,
                 Host.IsFrozen: false,
-                Server: { Faults.IsDiskHung: false, Instance: { IsInRecovery: true } run }
+                Server: { Faults.IsDiskHung: false, Instance: { IsInRecovery: true } instance }
             }
-        && run.CanServeNewConnections
+        && instance.CanServeNewConnections
         && cluster.Etcd.IsQuorumReachableFrom(node.Name);
 
     private bool CanPoll(SimNode poller, SimNode peer) =>

@@ -65,7 +65,7 @@ internal sealed class InvariantExemptions(SimCluster cluster)
     /// <summary>
     /// Marks the lock as unreliable after a rollback or an edit of the DCS. S1 and S4 must still hold.
     /// </summary>
-    public void OnDcsRollback() => DistrustLock(LongestLease);
+    public void OnDcsRollback() => MarkLockUnreliable(LongestLease);
 
     /// <summary>
     /// Must be called just before an operator edits the leader key. Allows two writers only if a node is becoming
@@ -93,7 +93,7 @@ internal sealed class InvariantExemptions(SimCluster cluster)
 
         if (IsLockUnreliable)
         {
-            DistrustLock(duration + LongestLease);
+            MarkLockUnreliable(duration + LongestLease);
         }
     }
 
@@ -113,7 +113,7 @@ internal sealed class InvariantExemptions(SimCluster cluster)
             && role.ValueEquals("primary");
     }
 
-    private void DistrustLock(TimeSpan duration)
+    private void MarkLockUnreliable(TimeSpan duration)
     {
         var until = cluster.World.Time.Now + duration;
         _lockUnreliableUntil = until > _lockUnreliableUntil ? until : _lockUnreliableUntil;

@@ -59,15 +59,15 @@ internal sealed class PeerReachability(SimCluster cluster)
     private static bool ReportsPosition(SimNode node)
     {
         if (
-            node.Agent is not { Process.IsFrozen: false, StatusBoard.Latest: { } status }
+            node.Agent is not { Process.IsFrozen: false, StatusCache.Latest: { } status }
             || status.IsStale(new Instant(node.Host.Boottime))
         )
         {
             return false;
         }
 
-        return node.Server.Instance is { CanServeNewConnections: true } run
-            && (!run.IsInRecovery || (run.Startup.HasReplayedLocalWal && !status.WithholdsPosition));
+        return node.Server.Instance is { CanServeNewConnections: true } instance
+            && (!instance.IsInRecovery || (instance.Startup.HasReplayedLocalWal && !status.WithholdsPosition));
     }
 
     private bool CanPoll(SimNode node, SimNode peer) =>

@@ -62,7 +62,7 @@ internal sealed class ReplicaDivergenceChecker(SimCluster cluster, InvariantExem
             && node.Server.Instance is { IsInRecovery: true, Receiver.IsStreaming: true };
         var isReportedRunning =
             node.Agent is
-            { Process.IsFrozen: false, StatusBoard.Latest: { State: PostgresState.Running, Postgres.IsRunning: true } };
+            { Process.IsFrozen: false, StatusCache.Latest: { State: PostgresState.Running, Postgres.IsRunning: true } };
         var isConnected =
             !node.Host.IsFrozen
             && cluster.Etcd.IsQuorumReachableFrom(node.Name)

@@ -139,7 +139,7 @@ internal sealed class SimNode
     {
         IsDown = true;
         Agent?.Process.Kill();
-        Server.PowerLoss();
+        Server.LosePower();
         Guard.Reboot();
         Host.Thaw();
     }
@@ -177,8 +177,8 @@ internal sealed class SimNode
             { Instance: null } => $"down, {Server.Directory.Content}, {Server.Directory.State}",
             { Instance: { IsInRecovery: true, Receiver.IsStreaming: true } } =>
                 $"streaming on {Server.Directory.Branch}",
-            { Instance: { IsInRecovery: true } run } =>
-                $"in recovery on {Server.Directory.Branch}, not streaming: {run.Receiver.Problem}",
+            { Instance: { IsInRecovery: true } instance } =>
+                $"in recovery on {Server.Directory.Branch}, not streaming: {instance.Receiver.Problem}",
             { IsWritable: true } => $"accepts writes on {Server.Directory.Branch}",
             _ => $"does not accept writes on {Server.Directory.Branch}",
         };

@@ -110,7 +110,7 @@ internal static class RollbackFaults
             return null;
         }
 
-        context.World.Time.After(fault.Duration * context.Random.NextDouble(), () => MaybeLoseLeader(context));
+        context.World.Time.After(fault.Duration * context.Random.NextDouble(), () => MaybePowerOffLeader(context));
         return fault;
     }
 
@@ -155,7 +155,7 @@ internal static class RollbackFaults
             if (server == standby.Server)
             {
                 context.RecordHit(RebuiltByReinit);
-                context.World.Time.After(TimeSpan.Zero, () => MaybeLoseLeader(context));
+                context.World.Time.After(TimeSpan.Zero, () => MaybePowerOffLeader(context));
             }
         }
     }
@@ -174,7 +174,7 @@ internal static class RollbackFaults
         standby.RestoreBackupManually(backup.Directory);
         context.RecordHit(RebuiltManually);
         var downFor = context.Random.Seconds(1, 10);
-        context.World.Time.After(downFor * context.Random.NextDouble(), () => MaybeLoseLeader(context));
+        context.World.Time.After(downFor * context.Random.NextDouble(), () => MaybePowerOffLeader(context));
         return new($"{standby}, to {backup.TakenAt.TotalSeconds:0.0} s", downFor, standby.StartAgent);
     }
 
@@ -195,15 +195,17 @@ internal static class RollbackFaults
     /// Powers off the leader's host with a probability of 60%. Old data on a standby does harm only if the primary
     /// fails before the standby has caught up.
     /// </summary>
-    private static void MaybeLoseLeader(FaultContext context)
+    private static void MaybePowerOffLeader(FaultContext context)
     {
         if (context.Random.NextBool(0.6) && context.Cluster.LeaderNode is { IsDown: false } leader)
         {
-            context.InjectFollowUp(new("host lost before a standby has caught up", 0, _ => LoseHost(context, leader)));
+            context.InjectFollowUp(
+                new("host lost before a standby has caught up", 0, _ => PowerOffHost(context, leader))
+            );
         }
     }
 
-    private static ActiveFault LoseHost(FaultContext context, SimNode node)
+    private static ActiveFault PowerOffHost(FaultContext context, SimNode node)
     {
         context.Cluster.PowerOff(node);
         return new($"{node}", context.PickOutageDuration(), () => context.Cluster.PowerOn(node));

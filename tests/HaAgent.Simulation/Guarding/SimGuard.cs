@@ -10,7 +10,7 @@ internal interface IGuardedServer
     bool HasProcesses { get; }
 
     /// <summary>Sends SIGQUIT to the postmaster.</summary>
-    void Quit();
+    void SendQuit();
 
     /// <summary>Sends SIGKILL to all processes of the server.</summary>
     void KillAllProcesses();
@@ -230,7 +230,7 @@ internal sealed class SimGuard(SimHost host, IGuardedServer server)
             if (!_hasSentQuit)
             {
                 _hasSentQuit = true;
-                server.Quit();
+                server.SendQuit();
                 Schedule(host.Boottime - LastDeadline >= Margin.Ticks ? TimeSpan.Zero : Margin / 4);
                 return;
             }

@@ -30,7 +30,7 @@ internal sealed class SimLeaseGuard : ILeaseGuard
 
         // The previous agent is dead. If the server has stopped too, the inherited deadline is no longer needed.
         Reset();
-        TryDisarm(onlyIfNothingRuns: true);
+        TryDisarm(requireNoServerProcesses: true);
         guard.Exited += () => agent.Deliver(OnGuardExited);
         if (guard.Process is null)
         {
@@ -65,9 +65,9 @@ internal sealed class SimLeaseGuard : ILeaseGuard
         return true;
     }
 
-    public bool TryDisarm(bool onlyIfNothingRuns)
+    public bool TryDisarm(bool requireNoServerProcesses)
     {
-        if (_guard.State != DeadlineState.Disarmed && onlyIfNothingRuns && !_guard.IsServerStopped)
+        if (_guard.State != DeadlineState.Disarmed && requireNoServerProcesses && !_guard.IsServerStopped)
         {
             return false;
         }

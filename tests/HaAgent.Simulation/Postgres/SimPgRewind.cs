@@ -88,7 +88,7 @@ internal static class SimPgRewind
             }
             else
             {
-                Copy(target, source, tool);
+                CopyFromSource(target, source, tool);
             }
         });
         return tool;
@@ -155,7 +155,7 @@ internal static class SimPgRewind
     private static Lsn GetTargetWalEnd(SimDirectory directory) =>
         Lsn.Max(directory.Checkpoint!.End, directory.MinimumRecoveryEnd is { } minimum ? minimum.At : Lsn.Unknown);
 
-    private static void Copy(SimPostgresServer target, SimPostgresServer source, SimTool tool)
+    private static void CopyFromSource(SimPostgresServer target, SimPostgresServer source, SimTool tool)
     {
         target.Log($"rewind from {source.Name} begins");
         target.Environment.RaiseRewindStarted(target, source);

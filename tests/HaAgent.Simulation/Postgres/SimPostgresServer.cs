@@ -211,7 +211,7 @@ internal sealed class SimPostgresServer : IGuardedServer
         Reload(upstreamChanged: false);
     }
 
-    public void Quit() => Signal(StopMode.Immediate, "guard");
+    public void SendQuit() => Signal(StopMode.Immediate, "guard");
 
     public void KillAllProcesses() => _outages.KillAllProcesses();
 
@@ -219,7 +219,7 @@ internal sealed class SimPostgresServer : IGuardedServer
     public void KillPostmaster() => _outages.KillPostmaster();
 
     /// <summary>Simulates a power loss, which also discards unflushed WAL.</summary>
-    public void PowerLoss() => _outages.PowerLoss();
+    public void LosePower() => _outages.LosePower();
 
     public void Hang(HangKind kind) => _outages.Hang(kind);
 

@@ -23,7 +23,7 @@ internal sealed class SimReplicationStream
     private bool _isReceiverOpen = true;
     private Lsn _receivedLsn;
     private TimeSpan _lastReplyAt;
-    private (SimSyncRepConfig Old, SimSyncRepConfig New, TimeSpan SignalledAt) _syncConfig;
+    private (SimSyncRepConfig Old, SimSyncRepConfig New, TimeSpan SignaledAt) _syncConfig;
 
     public SimReplicationStream(SimServerInstance sender, SimServerInstance receiver, Lsn from)
     {
@@ -60,7 +60,7 @@ internal sealed class SimReplicationStream
     /// If the walsender was frozen when the SIGHUP arrived, it reloads before it processes replies, as
     /// <c>WalSndLoop</c> does.
     /// </remarks>
-    public SimSyncRepConfig SyncConfig => World.Time.Now >= _syncConfig.SignalledAt ? _syncConfig.New : _syncConfig.Old;
+    public SimSyncRepConfig SyncConfig => World.Time.Now >= _syncConfig.SignaledAt ? _syncConfig.New : _syncConfig.Old;
 
     /// <summary>The standby's <c>sync_priority</c>, which all walsenders can see.</summary>
     public int Priority => SyncConfig.GetPriority(Name);

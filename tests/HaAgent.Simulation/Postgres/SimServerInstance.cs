@@ -123,7 +123,7 @@ internal sealed class SimServerInstance
             }
             else if (IsInRecovery)
             {
-                Restartpoint();
+                RunRestartpoint();
                 onCompleted?.Invoke();
             }
             else if (Shutdown.Mode is null)
@@ -151,7 +151,7 @@ internal sealed class SimServerInstance
         Server.RaiseChanged();
     }
 
-    public void Restartpoint()
+    public void RunRestartpoint()
     {
         if (Directory.Branch is not { } branch)
         {

@@ -39,7 +39,7 @@ internal sealed class SimServerOutages(SimPostgresServer server)
         }
     }
 
-    public void PowerLoss()
+    public void LosePower()
     {
         server.Directory.Written = server.Directory.Flushed;
         server.KillTools();

@@ -153,7 +153,7 @@ internal sealed class SimShutdown(SimServerInstance instance)
             return;
         }
 
-        instance.Restartpoint();
+        instance.RunRestartpoint();
         WriteControlFile(ControlState.ShutDownInRecovery);
     }
 

@@ -110,7 +110,7 @@ internal sealed class SimStartupProcess(SimServerInstance instance)
         }
         else if (Directory is { State: ControlState.ShutDown, HasBackupLabel: false })
         {
-            OpenOnOwnTimeline(Directory.Flushed);
+            OpenOnCurrentTimeline(Directory.Flushed);
         }
         else
         {
@@ -170,14 +170,14 @@ internal sealed class SimStartupProcess(SimServerInstance instance)
         }
 
         Directory.HasBackupLabel = false;
-        OpenOnOwnTimeline(Directory.Flushed);
+        OpenOnCurrentTimeline(Directory.Flushed);
         instance.WriteCheckpoint();
     }
 
     /// <summary>
     /// Opens as a primary without a new timeline ID, even if another server has also continued this timeline.
     /// </summary>
-    private void OpenOnOwnTimeline(Lsn end)
+    private void OpenOnCurrentTimeline(Lsn end)
     {
         var branch = Directory.Branch!;
         if (branch.Writer != Server || branch.End != end)

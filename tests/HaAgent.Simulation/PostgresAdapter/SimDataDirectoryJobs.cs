@@ -21,9 +21,9 @@ internal sealed class SimDataDirectoryJobs(SimAdapterContext context, SimSqlRunn
     public async Task<string?> InitializeAsync(CancellationToken cancellationToken)
     {
         await context.WaitForDiskAsync().ConfigureAwait(false);
-        return Prepare() is { } error
+        return PrepareForCreation() is { } error
             ? error
-            : await CreateAsync("initdb", ended => SimDataDirectoryTools.InitDb(Server, ended), cancellationToken)
+            : await CreateAsync("initdb", onExit => SimDataDirectoryTools.InitDb(Server, onExit), cancellationToken)
                 .ConfigureAwait(false);
     }
 
@@ -59,12 +59,12 @@ internal sealed class SimDataDirectoryJobs(SimAdapterContext context, SimSqlRunn
             }
 
             await context.WaitForDiskAsync().ConfigureAwait(false);
-            if (Prepare() is { } error)
+            if (PrepareForCreation() is { } error)
             {
                 return error;
             }
 
-            problem = await CreateAsync("pg_basebackup", ended => BeginClone(source, ended), cancellationToken)
+            problem = await CreateAsync("pg_basebackup", onExit => BeginClone(source, onExit), cancellationToken)
                 .ConfigureAwait(false);
             if (problem is null)
             {
@@ -165,7 +165,7 @@ internal sealed class SimDataDirectoryJobs(SimAdapterContext context, SimSqlRunn
 
     /// <summary>Verifies that the directory is empty and creates the marker file.</summary>
     /// <returns>An error message, or null on success.</returns>
-    private string? Prepare()
+    private string? PrepareForCreation()
     {
         if (context.Process is not ServerProcess.None)
         {

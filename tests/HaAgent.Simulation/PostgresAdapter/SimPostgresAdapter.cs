@@ -76,7 +76,7 @@ internal sealed class SimPostgresAdapter : IPostgresServer
     public Task<StepResult> InitializeAsync(CancellationToken cancellationToken) =>
         RunStepAsync(() => _directoryJobs.InitializeAsync(cancellationToken));
 
-    public Task<StepResult> FinishInitializeAsync(CancellationToken cancellationToken) =>
+    public Task<StepResult> CompleteBootstrapAsync(CancellationToken cancellationToken) =>
         RunStepAsync(() => _directoryJobs.FinishInitializeAsync(cancellationToken));
 
     public Task<StartResult> StartAsync(
@@ -84,7 +84,7 @@ internal sealed class SimPostgresAdapter : IPostgresServer
         Instant deadline,
         TimeSpan timeout,
         CancellationToken cancellationToken
-    ) => PollAfterAsync(_starter.StartAsync(plan, deadline, timeout, cancellationToken));
+    ) => AwaitThenPollAsync(_starter.StartAsync(plan, deadline, timeout, cancellationToken));
 
     public bool Signal(StopMode mode) =>
         _context.Process is ServerProcess.Running && _context.Server.Signal(mode, "agent");
@@ -220,7 +220,7 @@ internal sealed class SimPostgresAdapter : IPostgresServer
         );
 
     public Task<DivergenceFacts> CollectDivergenceFactsAsync(Upstream leader, CancellationToken cancellationToken) =>
-        _rejoinJobs.CompareAsync(leader, cancellationToken);
+        _rejoinJobs.CollectDivergenceFactsAsync(leader, cancellationToken);
 
     public Task<SourceSurvey> SurveySourceAsync(Upstream source, CancellationToken cancellationToken) =>
         throw new NotSupportedException("Standby clusters are not simulated.");
@@ -230,7 +230,7 @@ internal sealed class SimPostgresAdapter : IPostgresServer
         Task.FromResult(StepResult.Ok(TimeSpan.Zero));
 
     public Task<RewindResult?> PrepareRewindAsync(CancellationToken cancellationToken) =>
-        PollAfterAsync(_rejoinJobs.PrepareRewindAsync(cancellationToken));
+        AwaitThenPollAsync(_rejoinJobs.PrepareRewindAsync(cancellationToken));
 
     /// <remarks>
     /// As in the real adapter, the directory is polled before the job completes. Otherwise the latest reading could
@@ -238,7 +238,7 @@ internal sealed class SimPostgresAdapter : IPostgresServer
     /// </remarks>
     public async Task<RewindResult> RewindAsync(Upstream leader, CancellationToken cancellationToken)
     {
-        var result = await PollAfterAsync(_rejoinJobs.RewindAsync(leader, cancellationToken)).ConfigureAwait(false);
+        var result = await AwaitThenPollAsync(_rejoinJobs.RewindAsync(leader, cancellationToken)).ConfigureAwait(false);
         await _monitor.PollDirectoryAsync().ConfigureAwait(false);
         return result;
     }
@@ -247,7 +247,7 @@ internal sealed class SimPostgresAdapter : IPostgresServer
         RunStepAsync(() => _directoryJobs.DiscardAsync(reason));
 
     public Task<ApplyResult> ApplyAsync(ApplyPlan plan, CancellationToken cancellationToken) =>
-        PollAfterAsync(ApplyNowAsync(plan, cancellationToken));
+        AwaitThenPollAsync(ApplyNowAsync(plan, cancellationToken));
 
     public Task<StepResult> SetSyncStandbyNamesAsync(string names, CancellationToken cancellationToken) =>
         RunStepAsync(async () =>
@@ -402,7 +402,7 @@ internal sealed class SimPostgresAdapter : IPostgresServer
         }
     }
 
-    private async Task<T> PollAfterAsync<T>(Task<T> job)
+    private async Task<T> AwaitThenPollAsync<T>(Task<T> job)
     {
         try
         {

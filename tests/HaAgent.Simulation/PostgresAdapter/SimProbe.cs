@@ -60,15 +60,20 @@ internal sealed class SimProbe(SimAdapterContext context)
 
         public Task<(SqlReading, int)> Result => _result.Task;
 
-        private SimAdapterContext Context => probe.Context;
+        private SimAdapterContext AdapterContext => probe.AdapterContext;
 
         public void Begin(TimeSpan remaining)
         {
-            _timer = Context.Agent.After(Context.Agent.Host.ToSimulationTime(remaining) + TimeSpan.FromTicks(1), () =>
-                Complete(new SqlReading.Unknown($"no response within {remaining.TotalSeconds:0.0} s"), disconnect: true)
+            _timer = AdapterContext.Agent.After(
+                AdapterContext.Agent.Host.ToSimulationTime(remaining) + TimeSpan.FromTicks(1),
+                () =>
+                    Complete(
+                        new SqlReading.Unknown($"no response within {remaining.TotalSeconds:0.0} s"),
+                        disconnect: true
+                    )
             );
             instance.Backends.Died += OnDied;
-            Context.Agent.After(Context.Random.Milliseconds(0.2, 1.5), Send);
+            AdapterContext.Agent.After(AdapterContext.Random.Milliseconds(0.2, 1.5), Send);
         }
 
         private void Send()
@@ -125,7 +130,8 @@ internal sealed class SimProbe(SimAdapterContext context)
         private void OnDied() =>
             ReturnToAgent(() => Complete(new SqlReading.Unknown("the connection is broken"), disconnect: true));
 
-        private void ReturnToAgent(Action action) => Context.Agent.After(Context.Random.Milliseconds(0.1, 1.5), action);
+        private void ReturnToAgent(Action action) =>
+            AdapterContext.Agent.After(AdapterContext.Random.Milliseconds(0.1, 1.5), action);
 
         private void Complete(SqlReading reading, bool disconnect)
         {
@@ -150,5 +156,5 @@ internal sealed class SimProbe(SimAdapterContext context)
         }
     }
 
-    private SimAdapterContext Context => context;
+    private SimAdapterContext AdapterContext => context;
 }

@@ -13,7 +13,7 @@ internal sealed class SimRejoinJobs(
     SimAdapterContext context,
     SimReadingCache cache,
     SimSqlRunner sql,
-    SimDataDirectoryJobs tools
+    SimDataDirectoryJobs directoryJobs
 )
 {
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(10);
@@ -42,7 +42,7 @@ internal sealed class SimRejoinJobs(
                 ? new(minimum.Branch.TimelineId, minimum.At)
                 : WalPosition.Unknown,
             isShutDown ? checkpoint.End : Lsn.Unknown,
-            HasChecksumsOrHints: true
+            HasChecksumsOrWalLogHints: true
         );
     }
 
@@ -62,7 +62,7 @@ internal sealed class SimRejoinJobs(
         return null;
     }
 
-    public async Task<DivergenceFacts> CompareAsync(Upstream leader, CancellationToken cancellationToken)
+    public async Task<DivergenceFacts> CollectDivergenceFactsAsync(Upstream leader, CancellationToken cancellationToken)
     {
         await context.SwitchToThreadPoolAsync().ConfigureAwait(false);
         var facts = await ReadLocalPositionAsync(cancellationToken).ConfigureAwait(false);
@@ -96,7 +96,7 @@ internal sealed class SimRejoinJobs(
     /// <remarks>Catalog rows are not simulated, so each slot reports a constant <c>catalog_xmin</c>.</remarks>
     public async Task<LeaderSlots> QueryLeaderSlotsAsync(
         Upstream leader,
-        string own,
+        string ownSlotName,
         ImmutableArray<PermanentSlot> slots,
         CancellationToken cancellationToken
     )
@@ -106,7 +106,7 @@ internal sealed class SimRejoinJobs(
         var problem = await sql.RunRemoteAsync(
                 leader.ConnUrl,
                 QueryTimeout,
-                instance => result = ReadLeaderSlots(instance, own, slots),
+                instance => result = ReadLeaderSlots(instance, ownSlotName, slots),
                 cancellationToken
             )
             .ConfigureAwait(false);
@@ -225,8 +225,8 @@ internal sealed class SimRejoinJobs(
         if (!HasReliableTimeline(control))
         {
             // Ignore a failure here, because pg_rewind will report it.
-            await tools
-                .RunToolAsync(ended => SimPgRewind.RunSingleUserRecovery(context.Server, ended), cancellationToken)
+            await directoryJobs
+                .RunToolAsync(onExit => SimPgRewind.RunSingleUserRecovery(context.Server, onExit), cancellationToken)
                 .ConfigureAwait(false);
         }
 
@@ -240,8 +240,8 @@ internal sealed class SimRejoinJobs(
             return failure;
         }
 
-        var errorMessage = await tools
-            .RunToolAsync(ended => SimPgRewind.Rewind(context.Server, leader.ConnUrl, ended), cancellationToken)
+        var errorMessage = await directoryJobs
+            .RunToolAsync(onExit => SimPgRewind.Rewind(context.Server, leader.ConnUrl, onExit), cancellationToken)
             .ConfigureAwait(false);
         if (errorMessage is null or SimPgRewind.NotNeeded)
         {

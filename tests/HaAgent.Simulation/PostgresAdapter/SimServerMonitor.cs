@@ -40,7 +40,7 @@ internal sealed class SimServerMonitor
     {
         _context.AdoptRunningServer();
         _instanceInPidFile = _context.MonitoredInstance;
-        var directory = _context.Server.Faults.IsDiskHung ? Unreadable() : ReadDirectory();
+        var directory = _context.Server.Faults.IsDiskHung ? CreateUnreadable() : ReadDirectory();
         _cache.Publish(
             _cache.Latest with
             {
@@ -174,7 +174,7 @@ internal sealed class SimServerMonitor
                 .ConfigureAwait(false);
             if (!hasResponded)
             {
-                _cache.Publish(_cache.Latest with { Directory = Unreadable() });
+                _cache.Publish(_cache.Latest with { Directory = CreateUnreadable() });
                 return;
             }
         }
@@ -191,7 +191,7 @@ internal sealed class SimServerMonitor
             withWalEnd: _context.Server is { Instance: null, Tool: null or { Process.IsDead: true } }
         );
 
-    private static DataDirectory.Unreadable Unreadable() =>
+    private static DataDirectory.Unreadable CreateUnreadable() =>
         new($"the disk has not responded for {DiskTimeout.TotalSeconds:0} s");
 
     private async Task RunQueryAfterAsync(SharedQuery previous, SharedQuery reading)

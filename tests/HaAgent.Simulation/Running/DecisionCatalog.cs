@@ -14,7 +14,7 @@ internal static class DecisionCatalog
     public static readonly ImmutableHashSet<DecisionKind> Common =
     [
         .. Kinds<Decision.AdmitRequest>(RequestAdmitted, FailsafeAcknowledged),
-        .. Kinds<Decision.AnswerPermission>(PermissionGranted),
+        .. Kinds<Decision.RespondToPermissionRequest>(PermissionGranted),
         .. Kinds<Decision.RequestFailsafe>(RequestingFailsafe),
         .. Kinds<Decision.PollPeers>(
             FailoverAfterCrash,
@@ -130,7 +130,7 @@ internal static class DecisionCatalog
     /// <summary>The decisions that the random histories rarely reach. Each must occur in a scenario.</summary>
     public static readonly ImmutableHashSet<DecisionKind> ScenarioOnly =
     [
-        .. Kinds<Decision.AnswerPermission>(PermissionDenied),
+        .. Kinds<Decision.RespondToPermissionRequest>(PermissionDenied),
         .. Kinds<Decision.PollPeers>(StartTimedOut),
         .. Kinds<Decision.CancelJob>(ClusterAlreadyExists, ReinitCancelsJob, ShutdownCancelsJob),
         .. Kinds<Decision.ClearFailoverRequest>(
@@ -191,7 +191,7 @@ internal static class DecisionCatalog
     /// other rules, depends on code outside the HA loop, or needs a configuration that is not simulated, such as a
     /// standby cluster.
     /// </summary>
-    private static readonly ImmutableHashSet<DecisionKind> Unreached =
+    private static readonly ImmutableHashSet<DecisionKind> NotRequired =
     [
         .. Kinds<Decision.Exit>(DuplicateMemberName),
         .. Kinds<Decision.Wait>(RuleFailed),
@@ -233,7 +233,7 @@ internal static class DecisionCatalog
         .. Kinds<Decision.CancelJob>(PromotionCheckCancelsJob),
     ];
 
-    public static readonly ImmutableHashSet<DecisionKind> All = [.. Common, .. ScenarioOnly, .. Unreached];
+    public static readonly ImmutableHashSet<DecisionKind> All = [.. Common, .. ScenarioOnly, .. NotRequired];
 
     private static IEnumerable<DecisionKind> Kinds<T>(params ReasonId[] reasons) =>
         reasons.Select(reason => new DecisionKind(typeof(T), reason));

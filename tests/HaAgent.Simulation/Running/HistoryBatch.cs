@@ -100,7 +100,7 @@ internal sealed class HistoryBatch
         while (Interlocked.Increment(ref _next) is var i && i < count && !(stopAtFirst && !_failed.IsEmpty))
         {
             var trace = new DecisionTrace();
-            var (outcome, history) = HistoryResult.Run(firstSeed + (ulong)i, prepared =>
+            var (result, history) = HistoryResult.Run(firstSeed + (ulong)i, prepared =>
                 prepared.Cluster.IterationCompleted += (node, status) =>
                     trace.Add(prepared.World.Time.Now, node.Name, status)
             );
@@ -111,16 +111,16 @@ internal sealed class HistoryBatch
                     _coverage[counter] = _coverage.GetValueOrDefault(counter) + occurrences;
                 }
 
-                _hashes[outcome.Seed] = outcome.Hash;
-                _traces[outcome.Seed] = trace;
+                _hashes[result.Seed] = result.Hash;
+                _traces[result.Seed] = trace;
                 _completedCount++;
-                _events += outcome.Events;
-                _simulatedTicks += outcome.Simulated.Ticks;
+                _events += result.Events;
+                _simulatedTicks += result.Simulated.Ticks;
             }
 
-            if (outcome.Violations.Any(violation => invariants?.Contains(violation.Invariant) ?? true))
+            if (result.Violations.Any(violation => invariants?.Contains(violation.Invariant) ?? true))
             {
-                _failed.Enqueue(outcome);
+                _failed.Enqueue(result);
             }
         }
     }

@@ -38,14 +38,14 @@ internal sealed class RecoveryOperator(SimCluster cluster)
         if (cluster.LeaderNode is { Server.IsWritable: true } leader)
         {
             _leaderlessSince = null;
-            return ReinitializeNewerNode(leader);
+            return TryReinitializeNewerNode(leader);
         }
 
         _leaderlessSince ??= cluster.World.Time.Now;
-        return cluster.World.Time.Now - _leaderlessSince >= ElectionTimeout && FailOver();
+        return cluster.World.Time.Now - _leaderlessSince >= ElectionTimeout && TryFailOver();
     }
 
-    private bool ReinitializeNewerNode(SimNode leader)
+    private bool TryReinitializeNewerNode(SimNode leader)
     {
         var newer = cluster.Nodes.FirstOrDefault(node => ReportsNewerHistory(node) && HasDiverged(node, leader));
         if (newer is null || !_reinitialized.Add(newer))
@@ -59,7 +59,7 @@ internal sealed class RecoveryOperator(SimCluster cluster)
     }
 
     private static bool ReportsNewerHistory(SimNode node) =>
-        node.Agent?.StatusBoard.Latest?.Problem?.Contains("newer than the leader", StringComparison.Ordinal) == true;
+        node.Agent?.StatusCache.Latest?.Problem?.Contains("newer than the leader", StringComparison.Ordinal) == true;
 
     private static bool HasDiverged(SimNode node, SimNode leader)
     {
@@ -74,15 +74,15 @@ internal sealed class RecoveryOperator(SimCluster cluster)
         return !leaderBranch.Includes(branch, directory.Flushed, leader.Server.Directory.Flushed);
     }
 
-    private bool FailOver()
+    private bool TryFailOver()
     {
         var mayLackCommits = cluster.Etcd.WasRolledBack || cluster.Nodes.Any(node => node.Server.Directory.WasReplaced);
         var isReported = cluster.Nodes.Any(node =>
-            node.Agent?.StatusBoard.Latest is { IneligibilityReason: not null } or { Problem: not null }
+            node.Agent?.StatusCache.Latest is { IneligibilityReason: not null } or { Problem: not null }
         );
         var running = cluster
             .Nodes.Where(node =>
-                node.Agent?.StatusBoard.Latest is { Postgres.IsRunning: true, IneligibilityReason: null }
+                node.Agent?.StatusCache.Latest is { Postgres.IsRunning: true, IneligibilityReason: null }
             )
             .ToList();
         var isJustified = mayLackCommits && isReported;

@@ -213,13 +213,13 @@ internal sealed class SimHistoryRun
             return;
         }
 
-        if (fault.Heal is not { } end)
+        if (fault.Heal is not { } heal)
         {
             _monitor.Availability.LastFaultAt = World.Time.Now + fault.Duration;
             return;
         }
 
-        var activeFault = (kind.Name, end);
+        var activeFault = (kind.Name, heal);
         _activeFaults.Add(activeFault);
         World.Time.After(fault.Duration, () => EndFault(activeFault));
     }

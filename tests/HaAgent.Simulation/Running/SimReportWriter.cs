@@ -26,23 +26,23 @@ internal static class SimReportWriter
     }
 
     /// <summary>Replays a failed seed and writes the part of its log that led to the violation.</summary>
-    public static void WriteFailure(HistoryResult outcome, TextWriter output)
+    public static void WriteFailure(HistoryResult result, TextWriter output)
     {
         var lines = new Queue<string>();
         var decisions = new List<string>();
-        var (replay, history) = HistoryResult.Run(outcome.Seed, prepared => prepared.World.Log.Listener = Collect);
+        var (replay, history) = HistoryResult.Run(result.Seed, prepared => prepared.World.Log.Listener = Collect);
         output.WriteLine();
         output.WriteLine(
-            string.Create(CultureInfo.InvariantCulture, $"seed {outcome.Seed}, commit {GetBuildVersion()}")
+            string.Create(CultureInfo.InvariantCulture, $"seed {result.Seed}, commit {GetBuildVersion()}")
         );
         output.WriteLine($"  cluster: {history.Cluster.Plan}");
         output.WriteLine($"  faults:  {history.Faults}");
-        foreach (var violation in outcome.Violations)
+        foreach (var violation in result.Violations)
         {
             output.WriteLine($"  VIOLATION {violation}");
         }
 
-        if (replay.Hash != outcome.Hash)
+        if (replay.Hash != result.Hash)
         {
             output.WriteLine("  THE REPLAY DIFFERS: the run depends on something besides its seed");
         }
@@ -59,7 +59,7 @@ internal static class SimReportWriter
         }
 
         output.WriteLine(
-            string.Create(CultureInfo.InvariantCulture, $"  replay:  ./build.sh sim --seed {outcome.Seed}")
+            string.Create(CultureInfo.InvariantCulture, $"  replay:  ./build.sh sim --seed {result.Seed}")
         );
 
         void Collect(string line)
@@ -79,7 +79,7 @@ internal static class SimReportWriter
 
     private static void WriteNode(SimNode node, List<string> decisions, TextWriter output)
     {
-        var status = node.Agent?.StatusBoard.Latest;
+        var status = node.Agent?.StatusCache.Latest;
         output.WriteLine(
             $"  {node}: rule {status?.RuleId ?? "(no agent)"}; {status?.ReasonText}; server {node.ServerState}"
         );

@@ -39,7 +39,7 @@ internal sealed partial class ScenarioRunner
             runner.GetNode(groups[1].Value).RestoreBackupManually(runner.GetDiskSnapshot(groups[2].Value).Directory)
         ),
         (@"(\w+)'s node record is lost", (runner, groups) => runner.GetNode(groups[1].Value).RecordFile.Saved = null),
-        (@"(.+), as soon as a backup is restored", (runner, groups) => runner.OnBackupRestored(groups[1].Value)),
+        (@"(.+), as soon as a backup is restored", (runner, groups) => runner.RunWhenBackupRestored(groups[1].Value)),
         ("no primary may be stopped from now on", (runner, _) => runner.Monitor.Availability.ForbidStops()),
     ];
 
@@ -72,7 +72,7 @@ internal sealed partial class ScenarioRunner
     private void Revert(GroupCollection groups, RevertScope scope) =>
         Cluster.RevertDisk(GetNode(groups[1].Value), GetDiskSnapshot(groups[1].Value), scope);
 
-    private void OnBackupRestored(string step)
+    private void RunWhenBackupRestored(string step)
     {
         void OnRestored(SimPostgresServer server)
         {

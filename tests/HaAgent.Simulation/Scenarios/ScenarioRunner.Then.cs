@@ -169,7 +169,7 @@ internal sealed partial class ScenarioRunner
 
     private string? CheckReportedProblem(SimNode node, string text)
     {
-        var problem = node.Agent?.StatusBoard.Latest?.Problem ?? "nothing";
+        var problem = node.Agent?.StatusCache.Latest?.Problem ?? "nothing";
         return problem.Contains(text, StringComparison.Ordinal) ? null : $"at {World.Time.Now} it reports {problem}";
     }
 

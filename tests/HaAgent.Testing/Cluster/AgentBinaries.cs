@@ -13,17 +13,17 @@ namespace HaAgent.Testing.Cluster;
 public static class AgentBinaries
 {
     private static readonly Lazy<string> AgentFile = new(() =>
-        FindInEnvironment("HAAGENT_BIN") is { } native ? MakeAccessible(native) : BuiltAgent
+        FindInEnvironment("HAAGENT_BIN") is { } native ? MakeAccessible(native) : ManagedAgent
     );
 
-    private static readonly Lazy<string> BuiltAgentFile = new(() => PrepareManaged("src/HaAgent", "haagent"));
+    private static readonly Lazy<string> ManagedAgentFile = new(() => PrepareManaged("src/HaAgent", "haagent"));
 
     private static readonly Lazy<string> DemoFile = new(() => PrepareManaged("tests/HaAgent.Demo", "HaAgent.Demo"));
 
     private static readonly Lazy<string> RuntimeRoot = new(FindAccessibleRuntime);
 
     private static readonly Lazy<string> StartupHookFile = new(() =>
-        MakeAccessible(FindBuilt("tests/HaAgent.Testing.StartupHook", "HaAgent.Testing.StartupHook.dll"))
+        MakeAccessible(FindBuildOutput("tests/HaAgent.Testing.StartupHook", "HaAgent.Testing.StartupHook.dll"))
     );
 
     private static readonly Lazy<TempDirectory> Copies = new(() =>
@@ -35,7 +35,7 @@ public static class AgentBinaries
 
     public static string Agent => AgentFile.Value;
 
-    public static string Ctl => FindInEnvironment("HAAGENTCTL_BIN") ?? FindBuilt("src/HaAgent.Ctl", "haagentctl");
+    public static string Ctl => FindInEnvironment("HAAGENTCTL_BIN") ?? FindBuildOutput("src/HaAgent.Ctl", "haagentctl");
 
     /// <summary>Whether <see cref="Agent"/> is a native executable, which needs no .NET runtime.</summary>
     public static bool AreNative => !IsManaged(Agent);
@@ -43,7 +43,7 @@ public static class AgentBinaries
     /// <summary>
     /// The managed agent from <c>dotnet build</c>. Unlike the native executable, it loads startup hooks.
     /// </summary>
-    public static string BuiltAgent => BuiltAgentFile.Value;
+    public static string ManagedAgent => ManagedAgentFile.Value;
 
     /// <summary>The assembly that <see cref="AgentBlocker"/> loads into the agent.</summary>
     public static string StartupHook => StartupHookFile.Value;
@@ -75,7 +75,7 @@ public static class AgentBinaries
             var path => throw new FileNotFoundException($"{variable} is set to {path}, which does not exist."),
         };
 
-    private static string FindBuilt(string project, string name)
+    private static string FindBuildOutput(string project, string name)
     {
         var repository = RepositoryDirectory
             ?? throw new InvalidOperationException("Outside of a checkout, set HAAGENT_BIN and HAAGENTCTL_BIN.");
@@ -104,7 +104,7 @@ public static class AgentBinaries
 
         // A process that is killed would leave its debugger pipes in /tmp.
         Environment.SetEnvironmentVariable("DOTNET_EnableDiagnostics", "0");
-        return MakeAccessible(FindBuilt(project, name));
+        return MakeAccessible(FindBuildOutput(project, name));
     }
 
     /// <summary>

@@ -24,7 +24,7 @@ public sealed class AgentBlocker(string directory) : IAsyncDisposable
     /// The agent executable to run. Occupying the thread pool needs a startup hook, which the native executable does
     /// not load, so this is the managed build of the same sources.
     /// </summary>
-    public string Program { get; } = AgentBinaries.BuiltAgent;
+    public string Program { get; } = AgentBinaries.ManagedAgent;
 
     /// <summary>The variables to add to the agent's environment.</summary>
     public Dictionary<string, string?> Environment =>

@@ -16,7 +16,7 @@ public sealed class TestCluster : IAsyncDisposable
     /// Allows only one cluster of managed agents to start for every two cores. Such agents spend their first seconds on
     /// JIT compilation. If many did so at once, the processes of other tests would time out.
     /// </summary>
-    private static readonly SemaphoreSlim ManagedStarts = new(Math.Max(1, Environment.ProcessorCount / 2));
+    private static readonly SemaphoreSlim ManagedStartLimiter = new(Math.Max(1, Environment.ProcessorCount / 2));
 
     private readonly TempDirectory _directory;
     private readonly ClusterOptions _options;
@@ -116,14 +116,14 @@ public sealed class TestCluster : IAsyncDisposable
             return;
         }
 
-        await ManagedStarts.WaitAsync(cancellationToken);
+        await ManagedStartLimiter.WaitAsync(cancellationToken);
         try
         {
             await BootstrapAsync(cancellationToken);
         }
         finally
         {
-            ManagedStarts.Release();
+            ManagedStartLimiter.Release();
         }
     }
 

@@ -11,7 +11,7 @@ namespace HaAgent.Tests.Guarding;
 public class GuardLauncherTests
 {
     [Fact]
-    public void PrefersGuardExecutable_AndAlternatesAfterFailure()
+    public void PrefersGuardExecutable_AndSwitchesExecutableAfterFailure()
     {
         using var directory = TempDirectory.Create("guard");
         var agent = CreateExecutable(directory, "haagent");

@@ -30,7 +30,7 @@ public sealed class LeaseGuardWatchdogTests : IDisposable
     }
 
     [Fact]
-    public async Task ArmsAndDisarmsBothTogether()
+    public async Task ArmsAndDisarmsDeviceWithGuard()
     {
         using var guard = Open();
         Assert.True(guard.TryArm(Now + Ttl - TimeSpan.FromSeconds(1), Now + Ttl, leaseId: 7));
@@ -38,12 +38,12 @@ public sealed class LeaseGuardWatchdogTests : IDisposable
         Assert.StartsWith("Ctimeout=1", _device.ReadCommands(), StringComparison.Ordinal);
         await WaitForCommandAsync("Ctimeout=1"); // The keepalive thread shortens the timeout.
 
-        Assert.True(guard.TryDisarm(onlyIfNothingRuns: false));
+        Assert.True(guard.TryDisarm(requireNoServerProcesses: false));
         await WaitForCommandAsync("V");
     }
 
     [Fact]
-    public async Task DisarmsBoth_WhenPreviousAgentAndItsServerAreGone()
+    public async Task DisarmsDevice_WhenPreviousAgentAndItsServerAreGone()
     {
         using (var killed = Open())
         {
@@ -52,7 +52,7 @@ public sealed class LeaseGuardWatchdogTests : IDisposable
 
         Assert.DoesNotContain("V", _device.ReadCommands(), StringComparison.Ordinal);
         using var next = Open();
-        next.TryDisarm(onlyIfNothingRuns: true);
+        next.TryDisarm(requireNoServerProcesses: true);
         await WaitForCommandAsync("V");
     }
 

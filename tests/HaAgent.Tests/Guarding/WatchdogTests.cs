@@ -36,11 +36,11 @@ public sealed class WatchdogTests : IDisposable
         Assert.Equal("Ctimeout=24\n1", _device.ReadCommands());
 
         _clock.Advance(HalfASecond);
-        watchdog.Update();
+        watchdog.UpdateDevice();
         Assert.Equal("1", _device.ReadCommands());
 
         _clock.Advance(HalfASecond);
-        watchdog.Update();
+        watchdog.UpdateDevice();
         Assert.Equal("Ctimeout=23\n1", _device.ReadCommands());
     }
 
@@ -75,10 +75,10 @@ public sealed class WatchdogTests : IDisposable
         watchdog.TryArm(GetLeaseEnd(Now));
         _device.ReadCommands();
         watchdog.Release();
-        watchdog.Update();
+        watchdog.UpdateDevice();
         Assert.Equal("V", _device.ReadCommands());
         Assert.False(watchdog.IsActive);
-        watchdog.Update();
+        watchdog.UpdateDevice();
         Assert.Equal("", _device.ReadCommands());
 
         watchdog.TryArm(GetLeaseEnd(Now));
@@ -101,10 +101,10 @@ public sealed class WatchdogTests : IDisposable
     public void StopsDeviceOfKilledAgent_WhenReleased()
     {
         using var watchdog = Create(Required, isLeftRunning: true);
-        watchdog.Update();
+        watchdog.UpdateDevice();
         Assert.Equal("", _device.ReadCommands()); // It is not known yet whether a server is running.
         watchdog.Release();
-        watchdog.Update();
+        watchdog.UpdateDevice();
         Assert.Equal("V", _device.ReadCommands());
     }
 
@@ -160,7 +160,7 @@ public sealed class WatchdogTests : IDisposable
         for (var remaining = Ttl; remaining > TimeSpan.Zero; remaining -= HalfASecond)
         {
             _clock.Advance(HalfASecond);
-            watchdog.Update();
+            watchdog.UpdateDevice();
             lastKeepalive = _device.ReadCommands().Length > 0 ? Now : lastKeepalive;
         }
 

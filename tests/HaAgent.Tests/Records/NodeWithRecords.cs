@@ -207,7 +207,7 @@ internal sealed class NodeWithRecords
         var dcs = new DcsReading.Available(Cluster, _now);
         var server = _stopped ?? ReadServer();
         var view = new NodeView(Self, _now, dcs, server, _settings, _state, null, [], 0) { Utc = Today, IsTick = true };
-        _state = _state.After(new Observed(view)).After(new SlotsRetained(SlotsTask.GetRetainedSlots(view)));
+        _state = _state.Apply(new Observed(view)).Apply(new SlotsRetained(SlotsTask.GetRetainedSlots(view)));
         View = view with { State = _state };
         _reporter.Report(Cluster);
         var decision = Decider.Decide(View).Decision;
@@ -223,20 +223,20 @@ internal sealed class NodeWithRecords
             case Decision.PollPeers poll:
                 foreach (var peer in poll.Peers)
                 {
-                    var answer =
+                    var response =
                         peer.Name.Value == "a" ? new PeerResponse.Unreachable(PeerFailure.TimedOut) : PeerResponse;
-                    _state = _state.After(new PeerResponded(new(peer.Name, _now, answer)));
+                    _state = _state.Apply(new PeerResponded(new(peer.Name, _now, response)));
                 }
 
                 return true;
             case Decision.AcquireLock acquire when !_keys.ContainsKey("leader"):
                 Put("leader", Self.Value);
-                _state = _state.After(new LockAttemptStarted(acquire.Origin));
+                _state = _state.Apply(new LockAttemptStarted(acquire.Origin));
                 HoldLease(DcsRequest.Acquiring);
                 return true;
             case Decision.ReserveTimeline(var next, _):
                 Write("haagent/timelines", TimelineNumbersWriter.Write(Cluster.Timelines with { Highest = next }));
-                _state = _state.After(
+                _state = _state.Apply(
                     new TimelineReservationCompleted(next, WriteOutcome.Written, _settings.LoopWait, _now)
                 );
                 return true;
@@ -254,7 +254,7 @@ internal sealed class NodeWithRecords
         {
             case HousekeepingTask.WriteMember member:
                 Write($"members/{Self}", member.Json);
-                _state = _state.After(new MemberRecordWritten(member.Json, true, null, _now - TimeSpan.FromSeconds(1)));
+                _state = _state.Apply(new MemberRecordWritten(member.Json, true, null, _now - TimeSpan.FromSeconds(1)));
                 break;
             case HousekeepingTask.WriteStatus status:
                 Write("status", status.Json);
@@ -286,7 +286,7 @@ internal sealed class NodeWithRecords
     }
 
     private void HoldLease(DcsRequest request) =>
-        _state = _state.After(
+        _state = _state.Apply(
             new LeaseRequestCompleted(request, new(LeaseOutcome.Held, _now, _settings.Ttl, ""), _settings.Timing, _now)
         );
 

@@ -31,12 +31,12 @@ public class PeerResponseFuzzTests
     public void ElectionCompletes_ForAnyPeerResponse() => Fuzz.Check(Gen.Select(Status, Gen.Enum<SyncMode>()), input =>
         {
             var (body, mode) = input;
-            var answer = PeerStatusParser.Parse(Encoding.Latin1.GetBytes(body));
-            var node = new NodeWithRecords("b", mode) { PeerResponse = answer };
+            var response = PeerStatusParser.Parse(Encoding.Latin1.GetBytes(body));
+            var node = new NodeWithRecords("b", mode) { PeerResponse = response };
 
             node.LoseLeader().RunUntilStable();
 
-            if (answer is PeerResponse.Answered { InRecovery: false, Tags.NoFailover: false })
+            if (response is PeerResponse.Answered { InRecovery: false, Tags.NoFailover: false })
             {
                 Assert.True(node.Cluster.IsUnlocked);
             }

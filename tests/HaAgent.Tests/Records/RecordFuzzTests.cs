@@ -58,7 +58,7 @@ public class RecordFuzzTests
         });
 
     [Fact]
-    public void ElectionEndsInPromotion_UnlessItsEvidenceIsUnreadable() => Fuzz.Check(Inputs, input =>
+    public void ElectionEndsInPromotion_UnlessRequiredRecordIsUnreadable() => Fuzz.Check(Inputs, input =>
         {
             var node = Put(new NodeWithRecords("b", input.Mode, input.Failsafe).LoseLeader(), input.Records);
 
@@ -71,11 +71,11 @@ public class RecordFuzzTests
             }
 
             var keys = input.Records.Select(record => record.Key).ToList();
-            var lacksEvidence =
+            var lacksRequiredRecord =
                 keys.Contains("leader")
                 || (keys.Contains("sync") && input.Mode != SyncMode.Off)
                 || (keys.Contains("failsafe") && input.Failsafe);
-            Assert.Equal(!lacksEvidence, isPromoted);
+            Assert.Equal(!lacksRequiredRecord, isPromoted);
         });
 
     [Fact]

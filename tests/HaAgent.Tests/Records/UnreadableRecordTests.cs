@@ -35,7 +35,7 @@ public class UnreadableRecordTests
     }
 
     [Fact]
-    public void KeepsKeysApart_WhenTheirNamesAreNotUtf8()
+    public void KeepsKeysDistinct_WhenTheirNamesAreNotUtf8()
     {
         var names = ((byte[])[0xfe, 0xff]).Select(last => StoredText.Decode([.. "members/"u8, last]));
 
@@ -72,7 +72,7 @@ public class UnreadableRecordTests
     [Theory]
     [InlineData("bad", 1)]
     [InlineData("{}", 0)]
-    public void ReplicaRewritesItsOwnRecord_AlthoughNothingInItHasChanged(string value, long lease)
+    public void ReplicaRestoresItsOwnRecord_WhenOverwrittenByAnotherClient(string value, long lease)
     {
         var node = new NodeWithRecords("b");
         node.RunHousekeeping();
@@ -85,7 +85,7 @@ public class UnreadableRecordTests
     }
 
     [Fact]
-    public void LeaderNamesNoStandby_WhenItReplacesAnUnreadableSync()
+    public void LeaderListsNoStandby_WhenReplacingUnreadableSyncKey()
     {
         var node = new NodeWithRecords("a", SyncMode.On);
 
@@ -96,7 +96,7 @@ public class UnreadableRecordTests
     }
 
     [Fact]
-    public void OnlyManualFailoverPromotes_WhenSyncIsUnreadable()
+    public void OnlyManualFailoverPromotes_WhenSyncKeyIsUnreadable()
     {
         var node = new NodeWithRecords("b", SyncMode.On).LoseLeader().Put("sync", "bad");
         Assert.Equal(ReasonId.NotSynchronous, node.RunUntilStable().Reason.Id);
@@ -107,7 +107,7 @@ public class UnreadableRecordTests
     }
 
     [Fact]
-    public void NewAgentStaysOutOfTheElection_WhenFailsafeIsUnreadable()
+    public void NewAgentStaysOutOfElection_WhenFailsafeKeyIsUnreadable()
     {
         var node = new NodeWithRecords("b", failsafe: true, isRunning: false).LoseLeader().Put("failsafe", "bad");
 
@@ -115,7 +115,7 @@ public class UnreadableRecordTests
     }
 
     [Fact]
-    public void NewAgentIsElectedAndRewritesInitialize_WhenItIsUnreadable()
+    public void NewAgentIsElectedAndRewritesKey_WhenInitializeKeyIsUnreadable()
     {
         var node = new NodeWithRecords("b", isRunning: false).LoseLeader().Put("initialize", "bad");
 

@@ -29,7 +29,7 @@ public sealed class PlantedLinkTests : IDisposable
     [Theory]
     [InlineData("--symbolic")]
     [InlineData("--physical")]
-    public async Task RefusesTheFilesOfTheRunDirectory(string kind)
+    public async Task RefusesLinks_InRunDirectory(string kind)
     {
         await LinkAsync(kind, $"agent-{DataDirectoryKey.Compute(Data)}.lock");
         await LinkAsync(kind, $"deadline-{DataDirectoryKey.Compute(Data)}");
@@ -41,7 +41,7 @@ public sealed class PlantedLinkTests : IDisposable
     [Theory]
     [InlineData("--symbolic")]
     [InlineData("--physical")]
-    public async Task RefusesToGenerateAConfiguration(string kind)
+    public async Task RefusesToWriteGeneratedConfiguration_ThroughLink(string kind)
     {
         var arguments = AgentArguments.Parse(["--generate-sample-config", await LinkAsync(kind, "new.yml")], out _)!;
         await Assert.ThrowsAsync<ConfigurationException>(() => GenerateCommand.RunAsync(arguments));

@@ -38,7 +38,7 @@ public sealed class CallbackQueueTests : IDisposable
     }
 
     [Fact]
-    public async Task RunsOnReloadLast_AndDoesNotWaitForIt()
+    public async Task RunsOnReloadLast_AndNeverLetsItBlockOtherCallbacks()
     {
         Enqueue(CallbackKind.OnReload, PostgresRole.Replica, _scripts.BlockingCommand("reload"));
         await _scripts.WaitForLineAsync("reload begins");

@@ -9,7 +9,7 @@ public class ScriptEnvironmentTests
     [InlineData("PATRONI_SCRIPT_TEST_PASSWORD", "unset")]
     [InlineData("HAAGENT_SCRIPT_TEST_PASSWORD", "unset")]
     [InlineData("OPERATORS_SCRIPT_TEST_TOKEN", "secret")]
-    public async Task InheritsAllVariables_ExceptSettingsOfAgent(string name, string expected)
+    public async Task InheritsAllVariables_ExceptAgentSettings(string name, string expected)
     {
         using var scripts = new TestScripts();
         Environment.SetEnvironmentVariable(name, "secret");

@@ -8,7 +8,7 @@ public sealed class ScriptRunnerTests : IDisposable
     private static readonly TimeSpan LongTimeout = TimeSpan.FromDays(1000); // Exceeds the maximum interval of a timer.
 
     private readonly TestScripts _scripts = new();
-    private readonly ScriptRunner _script = new(TimeProvider.System, NullLogger.Instance);
+    private readonly ScriptRunner _runner = new(TimeProvider.System, NullLogger.Instance);
 
     private static CancellationToken TestToken => TestContext.Current.CancellationToken;
 
@@ -18,9 +18,9 @@ public sealed class ScriptRunnerTests : IDisposable
     public async Task SucceedsOnlyWithExitCodeZero()
     {
         Assert.True(
-            (await _script.RunAsync("script", TestScripts.ShellCommand("true"), LongTimeout, TestToken)).Succeeded
+            (await _runner.RunAsync("script", TestScripts.ShellCommand("true"), LongTimeout, TestToken)).Succeeded
         );
-        var failed = await _script.RunAsync("script", TestScripts.ShellCommand("exit 3"), LongTimeout, TestToken);
+        var failed = await _runner.RunAsync("script", TestScripts.ShellCommand("exit 3"), LongTimeout, TestToken);
         Assert.Equal((false, "exit code 3"), (failed.Succeeded, failed.Detail));
     }
 
@@ -30,7 +30,7 @@ public sealed class ScriptRunnerTests : IDisposable
     [InlineData("/tmp", "exit code 126: the script, or a command that it calls, is not executable")]
     public async Task FailsWithoutException_WhenScriptCannotBeExecuted(string executable, string detail)
     {
-        var result = await _script.RunAsync("script", [executable, "x"], LongTimeout, TestToken);
+        var result = await _runner.RunAsync("script", [executable, "x"], LongTimeout, TestToken);
         Assert.Equal((false, detail), (result.Succeeded, result.Detail));
     }
 
@@ -39,15 +39,15 @@ public sealed class ScriptRunnerTests : IDisposable
     public async Task PassesArgumentsUnchanged()
     {
         var command = _scripts.WriteLineCommand("$1|$2|$3").AddRange("name", "two words", "", "$HOME 'x' *");
-        Assert.True((await _script.RunAsync("script", command, LongTimeout, TestToken)).Succeeded);
+        Assert.True((await _runner.RunAsync("script", command, LongTimeout, TestToken)).Succeeded);
         Assert.Equal(["two words||$HOME 'x' *"], _scripts.Lines);
     }
 
     [Fact]
     public async Task KillsProcessTree_OnTimeout()
     {
-        var pids = TestScripts.ShellCommand($"sleep 1000 & {_scripts.WriteLineCommand("$$ $!")[2]}; wait");
-        var result = await _script.RunAsync("script", pids, TimeSpan.FromSeconds(1), TestToken);
+        var command = TestScripts.ShellCommand($"sleep 1000 & {_scripts.WriteLineCommand("$$ $!")[2]}; wait");
+        var result = await _runner.RunAsync("script", command, TimeSpan.FromSeconds(1), TestToken);
         Assert.Equal((false, "it took longer than 1 s and was killed"), (result.Succeeded, result.Detail));
         await AssertAllGoneAsync();
     }
@@ -56,13 +56,13 @@ public sealed class ScriptRunnerTests : IDisposable
     public async Task KillsScriptAndAllowsNextRun_WhenCanceled()
     {
         using var cancellation = new CancellationTokenSource();
-        var running = _script.RunAsync("script", _scripts.BlockingCommand("first"), LongTimeout, cancellation.Token);
+        var running = _runner.RunAsync("script", _scripts.BlockingCommand("first"), LongTimeout, cancellation.Token);
         await _scripts.WaitForLineAsync("first begins");
         await cancellation.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);
         _scripts.Unblock("first");
         Assert.True(
-            (await _script.RunAsync("script", _scripts.WriteLineCommand("second"), LongTimeout, TestToken)).Succeeded
+            (await _runner.RunAsync("script", _scripts.WriteLineCommand("second"), LongTimeout, TestToken)).Succeeded
         );
         Assert.Equal(["first begins", "second"], _scripts.Lines);
     }
@@ -73,7 +73,7 @@ public sealed class ScriptRunnerTests : IDisposable
     [Fact]
     public async Task Completes_WhenScriptLeavesDaemonRunning()
     {
-        var result = await _script.RunAsync(
+        var result = await _runner.RunAsync(
             "script",
             TestScripts.ShellCommand($"sleep 1000 & {_scripts.WriteLineCommand("$!")[2]}"),
             TimeSpan.FromSeconds(20),
@@ -84,7 +84,7 @@ public sealed class ScriptRunnerTests : IDisposable
         Assert.True(Directory.Exists($"/proc/{daemon}"));
         Assert.True(
             (
-                await _script.RunAsync("script", TestScripts.ShellCommand($"kill {daemon}"), LongTimeout, TestToken)
+                await _runner.RunAsync("script", TestScripts.ShellCommand($"kill {daemon}"), LongTimeout, TestToken)
             ).Succeeded
         );
     }
@@ -94,7 +94,7 @@ public sealed class ScriptRunnerTests : IDisposable
     {
         Environment.SetEnvironmentVariable("LISTEN_FDNAMES", "for the agent");
         Environment.SetEnvironmentVariable("SITE", "for all processes");
-        await _script.RunAsync(
+        await _runner.RunAsync(
             "script",
             _scripts.WriteLineCommand("$SITE, ${LISTEN_FDNAMES:-nothing}"),
             LongTimeout,

@@ -25,7 +25,7 @@ public sealed class DcsCommandsTests : IDisposable, ISettingsListener
     private readonly TempDirectory _directory = TempDirectory.Create("commands");
     private readonly CapturedLog _log = new();
     private readonly TaskCompletionSource _reloaded = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private PostgresEffectiveConfiguration? _server;
+    private PostgresEffectiveConfiguration? _postgresConfiguration;
 
     private static CancellationToken TestToken => TestContext.Current.CancellationToken;
 
@@ -43,8 +43,8 @@ public sealed class DcsCommandsTests : IDisposable, ISettingsListener
         settings.Accept(new ConfigDocument(Document, new(2)));
 
         Assert.Empty(settings.Current.Commands.BeforeStop);
-        Assert.DoesNotContain("archive_command", _server!.GetParameters(isPrimary: true).Keys);
-        Assert.Equal("8MB", _server.GetParameters(isPrimary: true)["work_mem"]);
+        Assert.DoesNotContain("archive_command", _postgresConfiguration!.GetParameters(isPrimary: true).Keys);
+        Assert.Equal("8MB", _postgresConfiguration.GetParameters(isPrimary: true)["work_mem"]);
         Assert.Contains(
             "postgresql.before_stop",
             Assert.Single(_log.GetLines(LogLevel.Warning)),
@@ -82,7 +82,7 @@ public sealed class DcsCommandsTests : IDisposable, ISettingsListener
     }
 
     [Fact]
-    public void AppliesACommand_WhileItEqualsTheLocalBootstrapSection()
+    public void AppliesCommand_OnlyWhileItMatchesLocalBootstrapSection()
     {
         var settings = Open(Forbidden + "\nbootstrap: {dcs: {postgresql: {before_stop: /bin/good}}}");
         settings.Accept(new ConfigDocument("""{"postgresql":{"before_stop":"/bin/good"}}""", new(1)));
@@ -97,7 +97,7 @@ public sealed class DcsCommandsTests : IDisposable, ISettingsListener
         var settings = Open(Forbidden);
         settings.Accept(new ConfigDocument("""{"standby_cluster":{"restore_command":"evil"}}""", new(1)));
         Assert.NotNull(settings.Current.Standby);
-        Assert.NotEqual("evil", _server!.RecoveryConf["restore_command"]);
+        Assert.NotEqual("evil", _postgresConfiguration!.RecoveryConf["restore_command"]);
     }
 
     [Fact]
@@ -117,7 +117,7 @@ public sealed class DcsCommandsTests : IDisposable, ISettingsListener
         Assert.Equal(["/bin/evil"], settings.Current.Commands.BeforeStop);
         await ReloadAsync(settings, Forbidden);
         Assert.Empty(settings.Current.Commands.BeforeStop);
-        Assert.DoesNotContain("archive_command", _server!.GetParameters(isPrimary: true).Keys);
+        Assert.DoesNotContain("archive_command", _postgresConfiguration!.GetParameters(isPrimary: true).Keys);
     }
 
     [Theory]
@@ -128,13 +128,13 @@ public sealed class DcsCommandsTests : IDisposable, ISettingsListener
         var settings = Open(Forbidden);
         await ReloadAsync(settings, otherSections, restapi);
         Assert.StartsWith("The local configuration was not reloaded", Assert.Single(_log.GetLines(LogLevel.Error)));
-        Assert.Null(_server);
+        Assert.Null(_postgresConfiguration);
     }
 
-    void ISettingsListener.OnReloadStarted() => _server = null;
+    void ISettingsListener.OnReloadStarted() => _postgresConfiguration = null;
 
     void ISettingsListener.ConfigurePostgres(PostgresOptions local, JsonObject dynamicConfig) =>
-        _server = PostgresEffectiveConfiguration.Build(local, dynamicConfig);
+        _postgresConfiguration = PostgresEffectiveConfiguration.Build(local, dynamicConfig);
 
     Task ISettingsListener.ApplyReloadedOptionsAsync(AgentOptions reloaded) => Task.CompletedTask;
 

@@ -48,7 +48,7 @@ public sealed class LastGoodSettingsTests : IDisposable
     }
 
     [Fact]
-    public async Task MayNotLead_UntilABaseBackupBringsTheLastGoodValue()
+    public async Task IsIneligibleToLead_UntilBaseBackupProvidesLastGoodValue()
     {
         var settings = Open();
         settings.Accept(new("""{"synchronous_mode":"qorum","ttl":50}""", new(1)));
@@ -73,7 +73,7 @@ public sealed class LastGoodSettingsTests : IDisposable
     }
 
     [Fact]
-    public async Task ChecksAgain_WhenTheCatalogBecomesKnown()
+    public async Task Revalidates_WhenParameterCatalogBecomesKnown()
     {
         var settings = Open();
         settings.Accept(new("""{"postgresql":{"parameters":{"work_mem":"banana"}}}""", new(1)));

@@ -49,7 +49,7 @@ public sealed class SettingsReloadTests : IDisposable
         var server = PostgresEffectiveConfiguration.Build(_listener.Options.Postgres, _listener.Dynamic!);
         Assert.Equal("8MB", server.GetParameters(isPrimary: true)["work_mem"]);
         Assert.Equal(["local all all reject"], server.GetHbaLines(isPrimary: true));
-        Assert.Equal(1, settings.Current.Serial);
+        Assert.Equal(1, settings.Current.ConfigGeneration);
     }
 
     [Fact]
@@ -81,7 +81,7 @@ public sealed class SettingsReloadTests : IDisposable
         var settings = Open(InitialYaml);
         await ReloadAsync(settings);
         Assert.Equal(["begins", "server", "components", "ends"], _listener.Calls);
-        Assert.Equal(1, settings.Current.Serial);
+        Assert.Equal(1, settings.Current.ConfigGeneration);
     }
 
     [Theory]
@@ -96,7 +96,7 @@ public sealed class SettingsReloadTests : IDisposable
         Write(yaml);
         await ReloadAsync(settings);
         Assert.Equal(["begins", "ends"], _listener.Calls);
-        Assert.Equal(0, settings.Current.Serial);
+        Assert.Equal(0, settings.Current.ConfigGeneration);
     }
 
     [Fact]
@@ -139,7 +139,7 @@ public sealed class SettingsReloadTests : IDisposable
     }
 
     [Fact]
-    public void KeepsSettings_WhenDcsHasLostThem()
+    public void KeepsSettings_WhenDcsDocumentBecomesEmpty()
     {
         var settings = Open(InitialYaml);
         settings.Accept(new ConfigDocument("""{"pause":true,"ttl":40}""", new(1)));

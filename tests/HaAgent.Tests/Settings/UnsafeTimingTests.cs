@@ -43,7 +43,7 @@ public sealed class UnsafeTimingTests : IDisposable
     }
 
     [Fact]
-    public void RefusesToStartAndNamesConstant_WhenTimingIsUnsafe()
+    public void RefusesToStartAndReportsConstant_WhenTimingIsUnsafe()
     {
         var error = Assert.Throws<ConfigurationException>(() => Open("ttl: 10"));
         Assert.Contains(nameof(SafetyConstants.MaxTimerDelay), error.Message, StringComparison.Ordinal);

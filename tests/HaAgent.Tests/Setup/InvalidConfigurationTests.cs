@@ -97,8 +97,8 @@ public sealed class InvalidConfigurationTests : IDisposable
     public async Task RefusesToStart_WhenAVariableWouldBeIgnored(string name, string value)
     {
         _harness.Environment[name] = value;
-        AssertErrorNames(name, await _harness.ValidateAsync());
-        AssertErrorNames(name, await _harness.StartAsync());
+        AssertErrorMentions(name, await _harness.ValidateAsync());
+        AssertErrorMentions(name, await _harness.StartAsync());
     }
 
     [Fact]
@@ -108,11 +108,11 @@ public sealed class InvalidConfigurationTests : IDisposable
         _harness.Environment["PATRONI_CONFIGURATION"] = _harness.Valid.ToJsonString();
         Assert.Equal("", await _harness.StartAsync());
         _harness.Environment["PATRONI_REPLICATION_SSLMODE"] = "verify-full";
-        AssertErrorNames("replication.sslmode", await _harness.StartAsync());
+        AssertErrorMentions("replication.sslmode", await _harness.StartAsync());
     }
 
     [Fact]
-    public async Task Starts_WithTheServiceVariablesOfKubernetes()
+    public async Task Starts_WithKubernetesServiceVariables()
     {
         _harness.Environment["PATRONI_ETCD3_PORT"] = "tcp://10.0.0.1:2379";
         _harness.Environment["PATRONI_ETCD3_SERVICE_HOST"] = "10.0.0.1";
@@ -127,7 +127,7 @@ public sealed class InvalidConfigurationTests : IDisposable
         _harness.Environment["PATRONI_POSTGRESQL_LISTEN"] = "127.0.0.1:5432";
         _harness.Environment["PATRONI_POSTGRESQL_DATA_DIR"] = _harness.DirectoryPath;
         File.Delete(_harness.File);
-        AssertErrorNames(_harness.File, await _harness.ReloadAsync());
+        AssertErrorMentions(_harness.File, await _harness.ReloadAsync());
     }
 
     [Fact]
@@ -138,7 +138,7 @@ public sealed class InvalidConfigurationTests : IDisposable
         return AssertRefusedAsync($"etcd3: {{username: a, password_file: '{fifo}'}}", "etcd3.password_file");
     }
 
-    private static void AssertErrorNames(string setting, string error)
+    private static void AssertErrorMentions(string setting, string error)
     {
         Assert.Contains(setting, error, StringComparison.Ordinal);
         Assert.DoesNotContain(Secret, error, StringComparison.Ordinal);
@@ -147,8 +147,8 @@ public sealed class InvalidConfigurationTests : IDisposable
     private async Task AssertRefusedAsync(string patch, string setting)
     {
         _harness.Write(patch);
-        AssertErrorNames(setting, await _harness.ValidateAsync());
-        AssertErrorNames(setting, await _harness.StartAsync());
-        AssertErrorNames(setting, await _harness.ReloadAsync());
+        AssertErrorMentions(setting, await _harness.ValidateAsync());
+        AssertErrorMentions(setting, await _harness.StartAsync());
+        AssertErrorMentions(setting, await _harness.ReloadAsync());
     }
 }

@@ -64,7 +64,7 @@ public sealed class LocalConfigurationFuzzTests : IDisposable
     public void Dispose() => _harness.Dispose();
 
     [Fact]
-    public void ValidationReportsAnySettings() => Fuzz.Check(HostileYaml.AgentChanges, changes =>
+    public void ValidationHandlesAnySettings() => Fuzz.Check(HostileYaml.AgentChanges, changes =>
         {
             File.WriteAllText(_harness.File, HostileYaml.Render(_harness.Valid, changes));
             _ = Run(_harness.ValidateAsync);

@@ -93,7 +93,7 @@ public sealed class PasswordFileTests : IDisposable
     }
 
     [Fact]
-    public void GeneratesNoPlaceholder_BesideAPasswordFile()
+    public void GeneratesNoPasswordPlaceholder_WhenPasswordFileIsSet()
     {
         _harness.Environment["PATRONI_SUPERUSER_PASSWORD_FILE"] = SecretFile;
         var user = ConfigurationTemplate.Create("localhost", [], _harness.Environment)["postgresql"]![

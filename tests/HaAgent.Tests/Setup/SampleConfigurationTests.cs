@@ -132,5 +132,5 @@ public sealed class SampleConfigurationTests : IDisposable
     private static Task<CommandResult> RunWithEnvironmentAsync(
         Dictionary<string, string?> environment,
         params string[] arguments
-    ) => CommandRunner.RunAsync(AgentBinaries.BuiltAgent, arguments, CommandTimeout, environment: environment);
+    ) => CommandRunner.RunAsync(AgentBinaries.ManagedAgent, arguments, CommandTimeout, environment: environment);
 }

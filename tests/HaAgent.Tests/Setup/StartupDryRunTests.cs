@@ -121,7 +121,7 @@ public sealed class StartupDryRunTests : IDisposable
         );
 
     [Fact]
-    public async Task SkipsReportedSettingsAndIgnoredListenPort()
+    public async Task SkipsAlreadyReportedSettingsAndIgnoredListenPort()
     {
         Assert.Empty(
             await FindProblemsAsync(

@@ -11,7 +11,7 @@ public class VersionTests
     [Fact]
     public async Task AgentReportsTheVersionOfTheBuild()
     {
-        var result = await CommandRunner.RunAsync(AgentBinaries.BuiltAgent, ["--version"], TimeSpan.FromSeconds(60));
+        var result = await CommandRunner.RunAsync(AgentBinaries.ManagedAgent, ["--version"], TimeSpan.FromSeconds(60));
 
         Assert.Matches(@"^haagent (?!0\.0\.0)\d+\.\d+\.\d+(-[0-9A-Za-z.-]+)?\n$", result.EnsureSuccess().Out);
     }

@@ -18,7 +18,7 @@ public class NameEvidenceTests
     };
 
     [Fact]
-    public void NamesAnotherAgent_WhenOneRespondsDespiteRecordedLeases()
+    public void OwnerIsAnotherAgent_WhenOneRespondsDespiteRecordedLeases()
     {
         var evidence = CopiedConfiguration with { ProbeResult = ApiProbeResult.AnotherAgent, AreLeasesRecorded = true };
 
@@ -26,27 +26,27 @@ public class NameEvidenceTests
     }
 
     [Fact]
-    public void StaysUnknown_WhenOnlyTheConnectAddressMatches() =>
-        Assert.All([ApiProbeResult.NoResponse, ApiProbeResult.Refused, ApiProbeResult.Unidentified], answer =>
-            Assert.Equal(NameOwner.Unknown, (CopiedConfiguration with { ProbeResult = answer }).Owner)
+    public void OwnerIsUnknown_WhenOnlyConnectAddressMatches() =>
+        Assert.All([ApiProbeResult.NoResponse, ApiProbeResult.Refused, ApiProbeResult.Unidentified], probeResult =>
+            Assert.Equal(NameOwner.Unknown, (CopiedConfiguration with { ProbeResult = probeResult }).Owner)
         );
 
     [Fact]
-    public void StaysUnknown_WhenFrozenAgentMayHoldTheListenAddress() =>
+    public void OwnerIsUnknown_WhenFrozenAgentMayHoldListenAddress() =>
         Assert.Equal(
             NameOwner.Unknown,
             (CopiedConfiguration with { IsListenAddress = true, IsLocalServer = true }).Owner
         );
 
     [Fact]
-    public void NamesThisNode_WhenProxyRespondsAfterRestart() =>
+    public void OwnerIsThisNode_WhenProxyRespondsAfterRestart() =>
         Assert.Equal(
             NameOwner.ThisNode,
             (CopiedConfiguration with { ProbeResult = ApiProbeResult.Unidentified, AreLeasesRecorded = true }).Owner
         );
 
     [Fact]
-    public void NamesThisNode_WhenReplacedAgentHasStoppedListening()
+    public void OwnerIsThisNode_WhenPreviousAgentHasStoppedListening()
     {
         var refused = new NameEvidence { ProbeResult = ApiProbeResult.Refused };
 

@@ -7,9 +7,9 @@ internal static class FullDisk
 {
     public static async Task<SmallVolume> MountAsync(string directory)
     {
-        if (await SmallVolume.GetUnavailableReasonAsync() is { } refused)
+        if (await SmallVolume.GetUnavailableReasonAsync() is { } reason)
         {
-            Assert.Skip(refused);
+            Assert.Skip(reason);
         }
 
         var volume = await SmallVolume.MountAsync(directory, mebibytes: 1);

@@ -66,7 +66,7 @@ internal sealed class ProbeOnlyPostgres(TimeProvider clock) : IPostgresServer
 
     public Task<StepResult> InitializeAsync(CancellationToken cancellationToken) => throw Unexpected();
 
-    public Task<StepResult> FinishInitializeAsync(CancellationToken cancellationToken) => throw Unexpected();
+    public Task<StepResult> CompleteBootstrapAsync(CancellationToken cancellationToken) => throw Unexpected();
 
     public Task<StartResult> StartAsync(
         StartPlan plan,

@@ -31,7 +31,7 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
     )
     {
         var checker = new ConfigChecker(catalog);
-        var repaired = checker.Repair(document, lastGood, DynamicSchema.GetRootRule, []);
+        var repaired = checker.Repair(document, lastGood, DynamicSchema.GetRootConstraint, []);
         return new CheckedConfig(repaired, [.. checker.Invalid]);
     }
 
@@ -44,7 +44,7 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
     /// Whether this member knew an earlier valid configuration. If not, the substituted values are only a guess, and
     /// the member must not become leader while a <see cref="Critical"/> setting is invalid.
     /// </param>
-    public HaSettings Annotate(HaSettings settings, bool hasLastGood)
+    public HaSettings ApplyTo(HaSettings settings, bool hasLastGood)
     {
         if (Invalid.IsEmpty)
         {
@@ -103,20 +103,20 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
         public JsonObject Repair(
             JsonObject section,
             JsonObject? lastGood,
-            Func<string, SettingConstraint> getRule,
+            Func<string, SettingConstraint> getConstraint,
             ImmutableArray<string> parent
         )
         {
             var repaired = new JsonObject();
             foreach (var (name, value) in section)
             {
-                var (rule, path) = (getRule(name), parent.Add(name));
-                var previous = Find(lastGood, name, rule.IsParameter);
-                if (TryAccept(value, previous, rule, path, out var accepted))
+                var (constraint, path) = (getConstraint(name), parent.Add(name));
+                var previous = Find(lastGood, name, constraint.IsParameter);
+                if (TryAccept(value, previous, constraint, path, out var accepted))
                 {
                     repaired[name] = accepted;
                 }
-                else if (previous is not null && IsStillValid(previous, rule, path, out accepted))
+                else if (previous is not null && IsStillValid(previous, constraint, path, out accepted))
                 {
                     repaired[name] = accepted;
                 }
@@ -133,45 +133,49 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
         // Validate the previous value again, because it may have been accepted before the catalog was known.
         private bool IsStillValid(
             JsonNode value,
-            SettingConstraint rule,
+            SettingConstraint constraint,
             ImmutableArray<string> path,
             out JsonNode? accepted
-        ) => new ConfigChecker(catalog).TryAccept(value, null, rule, path, out accepted);
+        ) => new ConfigChecker(catalog).TryAccept(value, null, constraint, path, out accepted);
 
         private bool TryAccept(
             JsonNode? value,
             JsonNode? previous,
-            SettingConstraint rule,
+            SettingConstraint constraint,
             ImmutableArray<string> path,
             out JsonNode? accepted
         )
         {
             accepted = null;
-            if (Check(value, rule, path) is { } invalid)
+            if (FindViolation(value, constraint, path) is { } invalid)
             {
                 Invalid.Add(invalid);
 
                 // Keep a timing value that is too low. Patroni raises it to the minimum, and all members must agree.
-                if (!(rule.IsTiming && invalid.IsBelowMinimum))
+                if (!(constraint.IsTiming && invalid.IsBelowMinimum))
                 {
                     return false;
                 }
             }
 
-            if (value is not JsonObject section || rule.Children is null)
+            if (value is not JsonObject section || constraint.Children is null)
             {
                 accepted = value?.DeepClone();
                 return true;
             }
 
             var before = Invalid.Count;
-            accepted = Repair(section, previous as JsonObject, rule.Children, path);
-            return !rule.IsAtomic || Invalid.Count == before;
+            accepted = Repair(section, previous as JsonObject, constraint.Children, path);
+            return !constraint.IsAtomic || Invalid.Count == before;
         }
 
-        private InvalidSetting? Check(JsonNode? value, SettingConstraint rule, ImmutableArray<string> path)
+        private InvalidSetting? FindViolation(
+            JsonNode? value,
+            SettingConstraint constraint,
+            ImmutableArray<string> path
+        )
         {
-            var hasCheckedChildren = value is JsonObject && rule.Children is not null;
+            var hasCheckedChildren = value is JsonObject && constraint.Children is not null;
             if (!IsCleanText(path[^1]) || (!hasCheckedChildren && !IsClean(value, MaxDepth)))
             {
                 return new InvalidSetting(
@@ -188,18 +192,18 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
 
             if (value is null)
             {
-                return rule.RejectsNull ? new InvalidSetting(path, "null", rule.Requirement) : null;
+                return constraint.RejectsNull ? new InvalidSetting(path, "null", constraint.Requirement) : null;
             }
 
-            if (!rule.Accepts(value))
+            if (!constraint.Accepts(value))
             {
-                return new InvalidSetting(path, Describe(value, rule.ShowsValue), rule.Requirement)
+                return new InvalidSetting(path, Describe(value, constraint.ShowsValue), constraint.Requirement)
                 {
-                    IsBelowMinimum = rule.IsBelowMinimum(value),
+                    IsBelowMinimum = constraint.IsBelowMinimum(value),
                 };
             }
 
-            if (!rule.IsParameter || catalog is null || catalog.Check(path[^1], value) is not { } requirement)
+            if (!constraint.IsParameter || catalog is null || catalog.Check(path[^1], value) is not { } requirement)
             {
                 return null;
             }

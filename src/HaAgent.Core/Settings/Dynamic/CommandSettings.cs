@@ -85,7 +85,7 @@ public static partial class CommandSettings
         foreach (var (key, value) in section)
         {
             var path = sectionPath.Add(key);
-            if (value is JsonObject inner && IsCheckedByKey(path))
+            if (value is JsonObject inner && IsCheckedPerKey(path))
             {
                 foreach (var setting in Find(inner, path))
                 {
@@ -99,7 +99,7 @@ public static partial class CommandSettings
         }
     }
 
-    private static bool IsCheckedByKey(ImmutableArray<string> path) =>
+    private static bool IsCheckedPerKey(ImmutableArray<string> path) =>
         path switch
         {
             ["postgresql" or StandbySection] => true,
@@ -117,8 +117,8 @@ public static partial class CommandSettings
                 name,
                 value
             ),
-            ["postgresql", "recovery_conf", "recovery_min_apply_delay"] => IsInert(value),
-            [StandbySection, "primary_slot_name" or "recovery_min_apply_delay"] => IsInert(value),
+            ["postgresql", "recovery_conf", "recovery_min_apply_delay"] => IsInjectionSafe(value),
+            [StandbySection, "primary_slot_name" or "recovery_min_apply_delay"] => IsInjectionSafe(value),
             ["postgresql" or StandbySection, ..] => false,
             _ => !IsSlotPlugin(path) || KnownOutputPlugins.Contains(ValueParsers.GetText(value)),
         };
@@ -135,7 +135,7 @@ public static partial class CommandSettings
 
     private static bool IsHarmlessParameter(string name, JsonNode value)
     {
-        if (!DynamicSchema.IsParameterName(name) || CodeOrPathParameter().IsMatch(name) || !IsInert(value))
+        if (!DynamicSchema.IsParameterName(name) || CodeOrPathParameter().IsMatch(name) || !IsInjectionSafe(value))
         {
             return false;
         }
@@ -152,11 +152,11 @@ public static partial class CommandSettings
     /// Returns whether the value is unable to break out of its line or its quotes in postgresql.conf, regardless of
     /// whether HaAgent or Patroni writes the file.
     /// </summary>
-    private static bool IsInert(JsonNode? value)
+    private static bool IsInjectionSafe(JsonNode? value)
     {
         if (value is JsonArray items)
         {
-            return items.All(IsInert);
+            return items.All(IsInjectionSafe);
         }
 
         return ValueParsers.GetText(value) is { } text && !text.Any(c => c == '\'' || char.IsControl(c));

@@ -41,10 +41,10 @@ internal static partial class DynamicSchema
         ShowsValue = true,
     }.OrBlank();
 
-    private static readonly SettingConstraint Parameters = Mapping(GetParameterRule);
+    private static readonly SettingConstraint Parameters = Mapping(GetParameterConstraint);
 
     /// <summary>Returns the constraint for a top-level key.</summary>
-    public static SettingConstraint GetRootRule(string name) =>
+    public static SettingConstraint GetRootConstraint(string name) =>
         name switch
         {
             "ttl" => TimingValue(TimingLimits.Minimums.Ttl),
@@ -62,13 +62,13 @@ internal static partial class DynamicSchema
                 ShowsValue = true,
             },
             "synchronous_mode_strict" or "failsafe_mode" or "check_timeline" or "pause" => SettingConstraint.Boolean,
-            _ when IsSlotSection(name) => Mapping(GetSlotRule).OrEmpty(),
+            _ when IsSlotSection(name) => Mapping(GetSlotConstraint).OrEmpty(),
             "ignore_slots" => new SettingConstraint(
                 "must be a list of mappings that describe slots",
                 IsSlotList
             ).OrEmpty(),
-            "standby_cluster" => Mapping(GetStandbyRule).OrBlank() with { IsAtomic = true },
-            "postgresql" => Mapping(GetPostgresqlRule),
+            "standby_cluster" => Mapping(GetStandbyConstraint).OrBlank() with { IsAtomic = true },
+            "postgresql" => Mapping(GetPostgresqlConstraint),
             _ => Anything,
         };
 
@@ -82,7 +82,7 @@ internal static partial class DynamicSchema
 
     public static bool IsParameterName(string name) => ParameterName().IsMatch(name);
 
-    private static SettingConstraint GetPostgresqlRule(string name) =>
+    private static SettingConstraint GetPostgresqlConstraint(string name) =>
         name switch
         {
             _ when IsParameterSection(name) => Parameters,
@@ -104,9 +104,9 @@ internal static partial class DynamicSchema
             _ => Anything with { Children = key => key == "command" ? Command : Anything, IsAtomic = true },
         };
 
-    private static SettingConstraint GetParameterRule(string name)
+    private static SettingConstraint GetParameterConstraint(string name)
     {
-        var rule = name.ToLowerInvariant() switch
+        var constraint = name.ToLowerInvariant() switch
         {
             _ when !IsParameterName(name) => new SettingConstraint("is not a valid parameter name", _ => false),
             "max_connections" => AtLeast(25, MaxBackends, lowestTolerated: 1),
@@ -132,10 +132,10 @@ internal static partial class DynamicSchema
             },
             _ => TextOrList,
         };
-        return rule with { IsParameter = true };
+        return constraint with { IsParameter = true };
     }
 
-    private static SettingConstraint GetStandbyRule(string name) =>
+    private static SettingConstraint GetStandbyConstraint(string name) =>
         name switch
         {
             "host" => ListOf("must be host names or IP addresses, separated by commas", IsHost),
@@ -147,7 +147,7 @@ internal static partial class DynamicSchema
             _ => Anything,
         };
 
-    private static SettingConstraint GetSlotRule(string name) =>
+    private static SettingConstraint GetSlotConstraint(string name) =>
         PermanentSlot.IsValidName(name)
             ? Slot
             : new SettingConstraint($"is not a slot name: use {SlotNameRequirement}", _ => false)

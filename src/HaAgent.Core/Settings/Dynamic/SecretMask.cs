@@ -33,21 +33,21 @@ public static partial class SecretMask
     /// </summary>
     public static string MaskCommand(string command)
     {
-        var isExecutable = true;
+        var expectsExecutable = true;
         foreach (var argument in command.Split(' ', StringSplitOptions.RemoveEmptyEntries))
         {
             if (argument is "&&" or "||" or "|" or ";")
             {
-                isExecutable = true;
+                expectsExecutable = true;
                 continue;
             }
 
-            if (!PlainArgument().IsMatch(argument) && !(isExecutable && ProgramName().IsMatch(argument)))
+            if (!PlainArgument().IsMatch(argument) && !(expectsExecutable && ExecutableName().IsMatch(argument)))
             {
                 return Text;
             }
 
-            isExecutable = false;
+            expectsExecutable = false;
         }
 
         return command;
@@ -169,7 +169,7 @@ public static partial class SecretMask
     }
 
     [GeneratedRegex(@"\A[A-Za-z0-9_./-]+\z")]
-    private static partial Regex ProgramName();
+    private static partial Regex ExecutableName();
 
     [GeneratedRegex(
         """

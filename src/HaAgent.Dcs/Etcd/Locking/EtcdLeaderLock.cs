@@ -103,7 +103,7 @@ internal sealed class EtcdLeaderLock(
             (_keys.GetPath(record), _cache.Find(DcsKeys.GetName(record))?.ModRevision ?? 0);
     }
 
-    public Task<LeaseResult> TakeAsync(Instant deadline, CancellationToken cancellationToken) =>
+    public Task<LeaseResult> ForceAcquireAsync(Instant deadline, CancellationToken cancellationToken) =>
         StartTenureAsync(id => EtcdRequests.Set(_keys.LeaderPath, _self.Value, id), deadline, cancellationToken);
 
     public Task<LeaseResult> ReclaimAsync(
@@ -205,14 +205,14 @@ internal sealed class EtcdLeaderLock(
             return true;
         }
 
-        return !MayBeRestored && (_hasHeld || IsLeaseOfLaterAgent(key.Lease));
+        return !WasEtcdRestoredSinceHeld && (_hasHeld || IsLeaseOfLaterAgent(key.Lease));
     }
 
     /// <summary>
     /// Whether etcd was restored or replaced since this process last held the lock. A restore can bring back the leader
     /// key of any earlier agent process of this node.
     /// </summary>
-    private bool MayBeRestored => _connection.TermTracker.Epoch != _heldInEpoch;
+    private bool WasEtcdRestoredSinceHeld => _connection.TermTracker.Epoch != _heldInEpoch;
 
     /// <summary>
     /// Returns whether another process has attached this node's member key to the lease after the name check. That can
@@ -235,18 +235,18 @@ internal sealed class EtcdLeaderLock(
             deadline,
             cancellationToken
         );
-        if (reply.Message is not { } answer)
+        if (reply.Message is not { } result)
         {
             client.RecordFailure(reply.Status);
             return LeaseResult.Unknown(reply.Status.ToString());
         }
 
-        if (answer.Outcome == LeaseOutcome.NotHeld)
+        if (result.Outcome == LeaseOutcome.NotHeld)
         {
             (_createRevision, _tenure) = (null, null);
         }
 
-        return answer;
+        return result;
     }
 
     private async Task<GrpcReply<LeaseResult>> RenewOnceAsync(
@@ -282,7 +282,7 @@ internal sealed class EtcdLeaderLock(
 
         if (!HasOwnName(key) || key.Lease == current.Id)
         {
-            return Evaluate(key, current, read.Header);
+            return EvaluateOwnership(key, current, read.Header);
         }
 
         if (MayBelongToOtherAgent(key))
@@ -366,7 +366,7 @@ internal sealed class EtcdLeaderLock(
                 _createRevision = key?.CreateRevision;
             }
 
-            return Evaluate(key, current, response.Header);
+            return EvaluateOwnership(key, current, response.Header);
         }
 
         if (EtcdErrors.Classify(reply.Status) != EtcdStatusKind.LeaseNotFound)
@@ -382,7 +382,7 @@ internal sealed class EtcdLeaderLock(
     /// <summary>
     /// Determines whether this process holds the lock. The key must have been read after the lease was renewed.
     /// </summary>
-    private GrpcReply<LeaseResult> Evaluate(StoredKey? key, EtcdLeaseState current, ResponseHeader header)
+    private GrpcReply<LeaseResult> EvaluateOwnership(StoredKey? key, EtcdLeaseState current, ResponseHeader header)
     {
         if (header.ClusterId != current.ClusterId)
         {

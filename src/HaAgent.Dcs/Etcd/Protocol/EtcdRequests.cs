@@ -55,7 +55,7 @@ internal static class EtcdRequests
         params ReadOnlySpan<(string Path, long Revision)> unchangedKeys
     ) =>
         Transaction(
-            [IsAbsent(path), .. unchangedKeys.ToArray().Select(record => HasVersion(record.Path, record.Revision))],
+            [IsAbsent(path), .. unchangedKeys.ToArray().Select(record => HasModRevision(record.Path, record.Revision))],
             [PutOp(path, value, lease), ReadOp(path)],
             [ReadOp(path)]
         );
@@ -78,7 +78,7 @@ internal static class EtcdRequests
 
     /// <summary>Writes a key, provided that it has this revision. Revision 0 means that the key is absent.</summary>
     public static TxnRequest SetIfVersion(string path, string value, long modRevision, long lease = 0) =>
-        Transaction([HasVersion(path, modRevision)], [PutOp(path, value, lease), ReadOp(path)], [ReadOp(path)]);
+        Transaction([HasModRevision(path, modRevision)], [PutOp(path, value, lease), ReadOp(path)], [ReadOp(path)]);
 
     /// <summary>
     /// Writes or deletes a key, provided that the key has the expected revision and the leader key still belongs to
@@ -100,7 +100,7 @@ internal static class EtcdRequests
     ) =>
         Transaction(
             [
-                HasVersion(path, modRevision),
+                HasModRevision(path, modRevision),
                 HasValue(leaderPath, name),
                 HasLease(leaderPath, tenure.Lease),
                 HasCreateRevision(leaderPath, tenure.CreateRevision),
@@ -129,7 +129,7 @@ internal static class EtcdRequests
 
     /// <summary>Deletes a key, provided that it has this revision.</summary>
     public static TxnRequest DeleteIfVersion(string path, long modRevision) =>
-        Transaction([HasVersion(path, modRevision)], [DeleteOp(path)], [ReadOp(path)]);
+        Transaction([HasModRevision(path, modRevision)], [DeleteOp(path)], [ReadOp(path)]);
 
     /// <summary>
     /// Builds a transaction that tests whether the user may read the cluster's keys and write the leader key. The write
@@ -190,7 +190,7 @@ internal static class EtcdRequests
             CreateRevision = revision,
         };
 
-    private static Compare HasVersion(string path, long revision) =>
+    private static Compare HasModRevision(string path, long revision) =>
         new()
         {
             Key = ToBytes(path),

@@ -68,7 +68,10 @@ internal sealed class AccessRules
         }
 
         var members = _options.AllowlistIncludeMembers && includeMembers ? cluster : null;
-        if (ChecksAddress(includeMembers) && !await IsAllowedAsync(request.RemoteAddress, members, cancellationToken))
+        if (
+            ChecksAddress(includeMembers)
+            && !await IsAddressAllowedAsync(request.RemoteAddress, members, cancellationToken)
+        )
         {
             return HttpReply.Text(403, "Access is denied");
         }
@@ -161,7 +164,7 @@ internal sealed class AccessRules
             : Unauthorized("not authenticated");
     }
 
-    private async ValueTask<bool> IsAllowedAsync(
+    private async ValueTask<bool> IsAddressAllowedAsync(
         IPAddress? address,
         ClusterState? cluster,
         CancellationToken cancellationToken

@@ -52,11 +52,11 @@ internal sealed class FailsafeEndpoint(
             return denied;
         }
 
-        var promise = new OperatorRequest.Failsafe(new NodeName(leaderName), ttl)
+        var failsafeRequest = new OperatorRequest.Failsafe(new NodeName(leaderName), ttl)
         {
             Slots = SlotPositionsRecord.Read(body.Value),
         };
-        return requestQueue.TryEnqueue(promise) is { } pending
+        return requestQueue.TryEnqueue(failsafeRequest) is { } pending
             ? await WaitForLoopAsync(pending, ttl, request.StoppingToken)
             : OperatorRequestDispatcher.QueueFullResponse();
     }

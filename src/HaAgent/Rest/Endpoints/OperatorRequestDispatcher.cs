@@ -31,7 +31,10 @@ internal sealed class OperatorRequestDispatcher(RequestQueue requestQueue, TimeP
 
         // Withdraw a request that the HA loop has not evaluated in time. Otherwise the request could run in addition to
         // the client's retry, and a second reinitialize would delete the new base backup.
-        if (await WaitOrNullAsync(pending.Evaluated, AcceptTimeout, cancellationToken) is null && pending.Withdraw())
+        if (
+            await WaitWithTimeoutAsync(pending.Evaluated, AcceptTimeout, cancellationToken) is null
+            && pending.Withdraw()
+        )
         {
             return HttpReply.Text(
                 503,
@@ -44,14 +47,14 @@ internal sealed class OperatorRequestDispatcher(RequestQueue requestQueue, TimeP
             return OutcomeReply.Create(refused.Outcome, refused.Text);
         }
 
-        return await WaitOrNullAsync(
+        return await WaitWithTimeoutAsync(
             pending.Finished,
             timeout?.Duration ?? Timeout.InfiniteTimeSpan,
             cancellationToken
         ) switch
         {
             RequestStatus.Finished finished => OutcomeReply.Create(finished.Outcome, finished.Text),
-            RequestStatus.Rejected late => OutcomeReply.Create(late.Outcome, late.Text),
+            RequestStatus.Rejected rejectedLater => OutcomeReply.Create(rejectedLater.Outcome, rejectedLater.Text),
             _ => HttpReply.Text(503, timeout!.Value.Text), // Only a wait with a timeout gets here.
         };
     }
@@ -60,7 +63,7 @@ internal sealed class OperatorRequestDispatcher(RequestQueue requestQueue, TimeP
         HttpReply.Text(503, "Too many requests are waiting for the HA loop; try again later");
 
     /// <returns>Null on timeout.</returns>
-    private async Task<RequestStatus?> WaitOrNullAsync(
+    private async Task<RequestStatus?> WaitWithTimeoutAsync(
         Task<RequestStatus> state,
         TimeSpan timeout,
         CancellationToken cancellationToken

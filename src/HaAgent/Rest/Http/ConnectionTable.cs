@@ -31,7 +31,7 @@ internal sealed class ConnectionTable : IDisposable
     private const int BodyBytesPerAction = 64 << 10;
 
     private const int MaxIdleCost = ClientConnection.BaseCost + (4 << 10);
-    private const int FewConnections = 4;
+    private const int QuietAddressConnections = 4;
     private const int MaxClosing = 256;
     private const int DisplacementsPerPause = 16;
     private const int MinPeakForRelease = 2 << 20;
@@ -118,7 +118,7 @@ internal sealed class ConnectionTable : IDisposable
 
             var entry = new Entry(connection, client)
             {
-                IsFromQuietAddress = client.OpenEntries.Count < FewConnections,
+                IsFromQuietAddress = client.OpenEntries.Count < QuietAddressConnections,
             };
             client.OpenEntries.Add(entry);
             _openCount++;

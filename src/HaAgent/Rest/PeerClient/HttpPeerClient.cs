@@ -149,10 +149,10 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
     {
         using var deadline = new CancellationTokenSource(timeout, _clock);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
-        var readings = await Task.WhenAll(peers.Select(peer => RequestAcknowledgementAsync(peer, body, linked.Token)))
+        var responses = await Task.WhenAll(peers.Select(peer => RequestAcknowledgementAsync(peer, body, linked.Token)))
             .ConfigureAwait(false);
         cancellationToken.ThrowIfCancellationRequested();
-        return [.. readings];
+        return [.. responses];
     }
 
     public void WarmUp(ImmutableArray<PeerAddress> peers)
@@ -214,8 +214,8 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
             return new PeerReading(peer.Name, requestedAt, new PeerResponse.Unreachable(PeerFailure.TimedOut));
         }
 
-        var answer = await FetchStatusAsync(peer, url, cancellationToken).ConfigureAwait(false);
-        return new PeerReading(peer.Name, requestedAt, answer);
+        var peerResponse = await FetchStatusAsync(peer, url, cancellationToken).ConfigureAwait(false);
+        return new PeerReading(peer.Name, requestedAt, peerResponse);
     }
 
     private async Task<PeerResponse> FetchStatusAsync(PeerAddress peer, Uri url, CancellationToken cancellationToken)

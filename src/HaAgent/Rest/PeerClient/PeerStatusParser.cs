@@ -25,7 +25,7 @@ internal static class PeerStatusParser
             return new PeerResponse.Unreachable(PeerFailure.TimedOut);
         }
 
-        return FindPosition(root) is { } position
+        return FindWalSection(root) is { } position
             ? ParseStatus(root, position)
             : new PeerResponse.Unreachable(PeerFailure.NoPosition);
     }
@@ -50,7 +50,7 @@ internal static class PeerStatusParser
             ReplayPaused = position.TryGetProperty("paused", out var paused) && paused.ValueKind == JsonValueKind.True,
             HasMoreToReplay = ReadLsn(position, "received_location") > ReadLsn(position, "replayed_location"),
             IsReplayingLocalWal =
-                position.TryGetProperty(StatusDocument.ReplaysOwnWalKey, out var replaysOwnWal)
+                position.TryGetProperty(StatusDocument.ReplayingLocalWalKey, out var replaysOwnWal)
                 && replaysOwnWal.ValueKind == JsonValueKind.True,
             IsStreaming =
                 WireFormat.ParseReplicationState(ReadText(root, "replication_state")) == ReplicationState.Streaming,
@@ -72,7 +72,7 @@ internal static class PeerStatusParser
             : null;
     }
 
-    private static JsonElement? FindPosition(JsonElement root) => FindObject(root, "xlog") ?? FindObject(root, "wal");
+    private static JsonElement? FindWalSection(JsonElement root) => FindObject(root, "xlog") ?? FindObject(root, "wal");
 
     private static JsonElement? FindObject(JsonElement parent, string name) =>
         parent.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.Object ? value : null;

@@ -26,7 +26,7 @@ internal static class StatusDocument
     /// The key in <c>xlog</c> that marks a standby that is still replaying its local WAL after a start. Patroni does
     /// not have this key.
     /// </summary>
-    public const string ReplaysOwnWalKey = "replays_own_wal";
+    public const string ReplayingLocalWalKey = "replays_own_wal";
 
     /// <summary>
     /// The key in <c>haagent</c> for the timeline of the last known leader. The value is 0 if the timeline is unknown.
@@ -225,7 +225,7 @@ internal static class StatusDocument
             };
         if (sql.IsReplayingLocalWal)
         {
-            document["xlog"]![ReplaysOwnWalKey] = true;
+            document["xlog"]![ReplayingLocalWalKey] = true;
         }
     }
 

@@ -148,7 +148,7 @@ internal static class DataDirectoryExamples
         Expect<Decision.ReleaseLock>(
             ReasonId.DirectoryReplacedWhileLeading,
             "The leader's server is stopped, and its data directory has been replaced",
-            Given.Stopped("a").WithLease(TimeSpan.Zero).WithState(s => s.With(new() { DirectoryReplaced = true }))
+            Given.Stopped("a").WithLease(TimeSpan.Zero).WithState(s => s.With(new() { IsDirectoryReplaced = true }))
         ),
         Expect<Decision.ReleaseLock>(
             ReasonId.DirectoryInvalidWhileLeading,

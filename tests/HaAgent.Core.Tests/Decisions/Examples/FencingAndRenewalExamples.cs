@@ -54,7 +54,7 @@ internal static class FencingAndRenewalExamples
             Given
                 .Replica()
                 .WithLease(TimeSpan.Zero)
-                .WithState(s => s.With(new() { PromoteIssued = true, LocalRole = LocalRole.Primary }))
+                .WithState(s => s.With(new() { IsPromotionIssued = true, LocalRole = LocalRole.Primary }))
         ),
         Expect<Decision.Fence>(
             ReasonId.LockHeldByOtherMember,

@@ -39,7 +39,7 @@ internal static class LogicalSlotExamples
         Expect<Decision.Wait>(
             ReasonId.PeerHasMoreSlots,
             "There is no leader, and an otherwise equal replica has a copy of a logical slot that this one lacks",
-            WithCopies(Given.Replica(), b: false, c: true)
+            WithSlotCopies(Given.Replica(), b: false, c: true)
                 .WithLeaderLost()
                 .WithUnreachablePeer("a")
                 .WithPeer("c", Given.DefaultLsn.Value)
@@ -48,10 +48,10 @@ internal static class LogicalSlotExamples
 
     /// <summary>
     /// Builds the view of the leader <c>a</c> after it has polled both replicas. The arguments are those of
-    /// <see cref="WithCopies"/>.
+    /// <see cref="WithSlotCopies"/>.
     /// </summary>
     public static Given Primary(bool? b, bool? c) =>
-        WithCopies(Given.Primary(), b, c)
+        WithSlotCopies(Given.Primary(), b, c)
             .WithSlots(Slot)
             .WithPeer("b", Given.DefaultLsn.Value)
             .WithPeer("c", Given.DefaultLsn.Value);
@@ -60,7 +60,7 @@ internal static class LogicalSlotExamples
     /// Sets whether the members <c>b</c> and <c>c</c> publish a usable copy of the slot. Null stands for a Patroni
     /// member, which does not publish this information.
     /// </summary>
-    public static Given WithCopies(Given given, bool? b, bool? c) =>
+    public static Given WithSlotCopies(Given given, bool? b, bool? c) =>
         given
             .WithSettings(settings => settings with { PermanentSlots = [Cdc] })
             .WithCluster(cluster =>

@@ -236,7 +236,7 @@ internal static class PrimaryAndPauseExamples
                 .WithFailoverRequest("", "b")
                 .WithLeader("b")
                 .WithLease(TimeSpan.Zero)
-                .WithState(s => s.With(new() { PromoteIssued = true, LocalRole = LocalRole.Primary }))
+                .WithState(s => s.With(new() { IsPromotionIssued = true, LocalRole = LocalRole.Primary }))
         ),
         Expect<Decision.ReleaseLock>(
             ReasonId.PauseReleaseNotPrimary,
@@ -295,7 +295,9 @@ internal static class PrimaryAndPauseExamples
             Expect<Decision.ClearFailoverRequest>(
                 ReasonId.RequestAlreadyAttempted,
                 "A switchover has already been attempted and failed" + suffix,
-                leader().WithFailoverRequest("a", "b").WithState(s => s.With(new() { AttemptedRequest = new(99) }))
+                leader()
+                    .WithFailoverRequest("a", "b")
+                    .WithState(s => s.With(new() { AttemptedRequestVersion = new(99) }))
             ),
             Expect<Decision.Wait>(
                 ReasonId.SwitchoverPollingCandidates,

@@ -63,7 +63,7 @@ internal static class RandomViews
                 .Primary("a")
                 .WithFailoverRequest("a", "b")
                 .WithPeer("b", 0x5000000)
-                .WithState(s => s.With(new() { AttemptedRequest = default })),
+                .WithState(s => s.With(new() { AttemptedRequestVersion = default })),
         (_, random) =>
             Given
                 .Primary("a")
@@ -104,7 +104,7 @@ internal static class RandomViews
         Maybe(random, 10, () => given.WithGuard(g => g with { HasFired = true, IsServerGone = random.Next(2) == 0 }));
         Maybe(random, 10, () => given.WithGuard(g => g with { MissingSince = Given.Now - RandomOffset(random, 40) }));
         ChangeDirectory(given, random);
-        ChangeState(given, random);
+        ChangeNodeState(given, random);
         ChangeDcs(given, random);
         Maybe(random, 6, () => given.WithDcsUnavailable());
         Maybe(random, 3, () => given.ReplayPaused());
@@ -353,7 +353,7 @@ internal static class RandomViews
         var given = Given
             .Primary("a")
             .WithLease(RandomOffset(random, 30))
-            .WithJob(new JobSpec.Stop("shutdown", IsDown: true))
+            .WithJob(new JobSpec.Stop("shutdown", IsCheckpointComplete: true))
             .WithState(s =>
                 s.With(
                     new()
@@ -422,7 +422,7 @@ internal static class RandomViews
         );
     }
 
-    private static void ChangeState(Given given, Random random)
+    private static void ChangeNodeState(Given given, Random random)
     {
         Maybe(random, 10, () =>
             given.WithState(s => s.With(new() { PendingDcsRequest = Pick(random, Enum.GetValues<DcsRequest>()) }))
@@ -450,16 +450,16 @@ internal static class RandomViews
         Maybe(random, 8, () =>
             given.WithState(s => s.With(new() { AbstainUntil = Given.Now + RandomOffset(random, 20) }))
         );
-        Maybe(random, 10, () => given.WithState(s => s.With(new() { PromoteIssued = true })));
+        Maybe(random, 10, () => given.WithState(s => s.With(new() { IsPromotionIssued = true })));
         Maybe(random, 10, () =>
             given.WithState(s => s.With(new() { Promotion = Pick(random, Enum.GetValues<PromotionStep>()) }))
         );
-        Maybe(random, 10, () => given.WithState(s => s.With(new() { DirectoryReplaced = true })));
+        Maybe(random, 10, () => given.WithState(s => s.With(new() { IsDirectoryReplaced = true })));
         Maybe(random, 8, () => given.WithState(s => s.With(new() { WasFencedDuringDcsOutage = true })));
         Maybe(random, 6, () => given.WithState(s => s.With(new() { HasAbandonedBootstrap = true })));
         Maybe(random, 4, () => given.WithState(s => s.With(new() { HasJoined = true })));
         Maybe(random, 3, () => given.WithState(s => s.With(new() { RegisteredSince = default(Instant) })));
-        Maybe(random, 4, () => given.WithState(s => s.With(new() { AttemptedRequest = new(99) })));
+        Maybe(random, 4, () => given.WithState(s => s.With(new() { AttemptedRequestVersion = new(99) })));
         Maybe(random, 8, () => given.WithTags(t => t with { FailoverPriority = random.Next(1, 4) }));
         Maybe(random, 8, () => given.WithSettings(s => s with { CheckTimeline = true }));
         Maybe(random, 10, () => given.WithSettings(s => s with { CanBootstrap = false }));

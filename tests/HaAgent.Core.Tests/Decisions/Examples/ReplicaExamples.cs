@@ -23,13 +23,13 @@ internal static class ReplicaExamples
 
     private static Given LockHolder() => Given.Replica().WithLeader("b").WithLease(TimeSpan.Zero);
 
-    private static Given WithRewindState(RewindState state) =>
+    private static Given ReplicaWithRewindState(RewindState state) =>
         Given
             .Replica()
             .WithSettings(s => s with { UsePgRewind = true })
             .WithState(s => s.With(new() { Rewind = state }));
 
-    private static Given WithMissingSlot() =>
+    private static Given ReplicaWithMissingSlot() =>
         Given
             .Replica()
             .WithSettings(s => s with { PermanentSlots = [new("reports", "app", "pgoutput")] })
@@ -49,7 +49,7 @@ internal static class ReplicaExamples
         Expect<Decision.Wait>(
             ReasonId.PromotionInProgress,
             "The promotion is in progress",
-            LockHolder().WithState(s => s.With(new() { PromoteIssued = true, LocalRole = LocalRole.Primary }))
+            LockHolder().WithState(s => s.With(new() { IsPromotionIssued = true, LocalRole = LocalRole.Primary }))
         ),
         Expect<Decision.ClearFailoverRequest>(
             ReasonId.PrePromoteFailed,
@@ -114,22 +114,23 @@ internal static class ReplicaExamples
         Expect<Decision.Wait>(
             ReasonId.ReadyToTakeOver,
             "A switchover names this replica while its divergence check is due",
-            WithRewindState(RewindState.CheckDue).WithFailoverRequest("a", "b")
+            ReplicaWithRewindState(RewindState.CheckDue).WithFailoverRequest("a", "b")
         ),
         Expect<JobSpec.CheckDivergence>(
             ReasonId.CheckingDivergence,
             "A running replica's divergence check is due",
-            WithRewindState(RewindState.CheckDue)
+            ReplicaWithRewindState(RewindState.CheckDue)
         ),
         Expect<JobSpec.Stop>(
             ReasonId.RewindNeeded,
             "A running replica has diverged",
-            WithRewindState(RewindState.Needed)
+            ReplicaWithRewindState(RewindState.Needed)
         ),
         Expect<JobSpec.Stop>(
             ReasonId.RemoveAfterFailedRewind,
             "pg_rewind has failed for a running replica, and the settings allow removing its data",
-            WithRewindState(RewindState.Failed).WithSettings(s => s with { RemoveDataDirectoryOnRewindFailure = true })
+            ReplicaWithRewindState(RewindState.Failed)
+                .WithSettings(s => s with { RemoveDataDirectoryOnRewindFailure = true })
         ),
         Expect<Decision.Wait>(
             ReasonId.DivergedNeedsReinit,
@@ -139,17 +140,19 @@ internal static class ReplicaExamples
         Expect<Decision.Wait>(
             ReasonId.RewindNeeded,
             "A replica has diverged, and its repair has just failed",
-            WithRewindState(RewindState.Needed).WithState(s => s.With(new() { RepairFailedAt = Given.Now }))
+            ReplicaWithRewindState(RewindState.Needed).WithState(s => s.With(new() { RepairFailedAt = Given.Now }))
         ),
         Expect<JobSpec.CopySlots>(
             ReasonId.LogicalSlotsMissing,
             "The replica lacks a permanent logical slot of the leader",
-            WithMissingSlot()
+            ReplicaWithMissingSlot()
         ),
         Expect<Decision.Wait>(
             ReasonId.WaitingForSyncRelease,
             "A synchronous standby must stop to copy a logical slot",
-            WithMissingSlot().WithSyncStandbys(0, "b").WithState(s => s.With(new() { StopPlannedSince = Given.Now }))
+            ReplicaWithMissingSlot()
+                .WithSyncStandbys(0, "b")
+                .WithState(s => s.With(new() { StopPlannedSince = Given.Now }))
         ),
         Expect<Decision.Wait>(
             ReasonId.NotStreaming,
@@ -189,7 +192,7 @@ internal static class ReplicaExamples
                 .Replica()
                 .WithLeaderLost()
                 .WithSettings(s => s with { PrimaryRaceBackoff = TimeSpan.FromSeconds(15) })
-                .WithState(s => s.With(new() { Wal = new(Given.Now, Given.DefaultLsn, HasMoved: true) }))
+                .WithState(s => s.With(new() { WalProgress = new(Given.Now, Given.DefaultLsn, HasAdvanced: true) }))
         ),
         Expect<Decision.Wait>(
             ReasonId.FailsafePromiseActive,

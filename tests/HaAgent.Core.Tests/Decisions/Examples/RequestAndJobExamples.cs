@@ -132,7 +132,9 @@ internal static class RequestAndJobExamples
             "A switchover to c is requested during a switchover to b",
             Given
                 .Primary()
-                .WithJob(new JobSpec.StopForHandover(new("b"), ForShutdown: false, Manual: false, Request: default))
+                .WithJob(
+                    new JobSpec.StopForHandover(new("b"), ForShutdown: false, IsManualFailover: false, Request: default)
+                )
                 .WithRestRequest(new OperatorRequest.Switchover(new("a"), new("c")))
         ),
         Expect<Decision.RejectRequest>(
@@ -153,12 +155,12 @@ internal static class RequestAndJobExamples
                 .WithPeer("b", Given.DefaultLsn.Value)
                 .WithRestRequest(new OperatorRequest.Switchover(new("a"), new("b")))
         ),
-        Expect<Decision.AnswerPermission>(
+        Expect<Decision.RespondToPermissionRequest>(
             ReasonId.PermissionGranted,
             "pg_rewind requests permission, and the leader is the running primary of this cluster",
             Given.Stopped().WithJob(Rewind, PermissionKind.RewindDataDirectory)
         ),
-        Expect<Decision.AnswerPermission>(
+        Expect<Decision.RespondToPermissionRequest>(
             ReasonId.PermissionDenied,
             "pg_rewind requests permission, and there is no leader",
             Given.Stopped().WithoutLeader().WithJob(Rewind, PermissionKind.RewindDataDirectory)

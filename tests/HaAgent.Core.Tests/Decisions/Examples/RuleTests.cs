@@ -61,7 +61,7 @@ public class RuleTests
     /// The invariant tests run on random views, so they prove nothing about a rule that no random view reaches.
     /// </summary>
     [Fact]
-    public void EveryRuleDecidesSomeRandomView() =>
+    public void EveryRuleIsReachedByARandomView() =>
         Assert.Empty(RuleNames.All.Except(RandomViews.All.Select(RuleNames.GetDecidingRule)));
 
     [Fact]
@@ -116,7 +116,7 @@ public class RuleTests
     }
 
     [Fact]
-    public void RuleMethodsAreNamed()
+    public void RuleMethodsAreNotAnonymous()
     {
         // The compiler gives lambdas and local functions names that contain angle brackets.
         Assert.All(Rules, rule => Assert.Matches(@"^[A-Z]\w+$", rule.Method.Method.Name));

@@ -309,7 +309,7 @@ internal static class ShutdownAndHandoverExamples
     private static Given WaitingForArchiver() =>
         Exiting(WithHandover(Given.Primary(), downFor: ConfirmationTimeout + ConfirmationTimeout, forShutdown: true))
             .WithState(s => s.With(new() { Operation = ((Switchover)s.Operation!).WithStreamingMembers([new("b")]) }))
-            .WithJob(new JobSpec.Stop("shutdown", IsDown: true));
+            .WithJob(new JobSpec.Stop("shutdown", IsCheckpointComplete: true));
 
     private static Given Exiting(Given given) => given.WithState(s => s.With(new() { IsShutdownRequested = true }));
 

@@ -10,15 +10,15 @@ namespace HaAgent.Core.Tests.Decisions.Examples;
 /// <summary>Rule examples for a standby cluster whose remote primary is 10.9.9.9:5432.</summary>
 internal static class StandbyClusterExamples
 {
-    private static Given Leader() => Given.Replica("a").WithLease(TimeSpan.Zero).InStandbyCluster();
+    private static Given StandbyLeader() => Given.Replica("a").WithLease(TimeSpan.Zero).InStandbyCluster();
 
-    private static Given StoppedLeader() => Given.Stopped("a").WithLease(TimeSpan.Zero).InStandbyCluster();
+    private static Given StoppedStandbyLeader() => Given.Stopped("a").WithLease(TimeSpan.Zero).InStandbyCluster();
 
     private static Given WithRewindState(Given given, RewindState state) =>
         given.WithSettings(s => s with { UsePgRewind = true }).WithState(s => s.With(new() { Rewind = state }));
 
-    private static Given WithScheduledSwitchover(double inSeconds) =>
-        Leader()
+    private static Given LeaderWithScheduledSwitchover(double inSeconds) =>
+        StandbyLeader()
             .WithCluster(c =>
                 c with
                 {
@@ -70,29 +70,31 @@ internal static class StandbyClusterExamples
                 .Replica("a")
                 .WithLease(TimeSpan.Zero)
                 .WithLeader("a")
-                .WithState(s => s.With(new() { FormerRemote = new(new("10.9.9.9:5432"), "postgres://10.9.9.9:5432") }))
+                .WithState(s =>
+                    s.With(new() { FormerRemotePrimary = new(new("10.9.9.9:5432"), "postgres://10.9.9.9:5432") })
+                )
         ),
         Expect<Decision.CancelJob>(
             ReasonId.PromotionCheckCancelsJob,
             "promote-cluster requests the check for missing commits while a timeline comparison is running",
-            Leader()
+            StandbyLeader()
                 .WithJob(new JobSpec.CheckDivergence(new(new("10.9.9.9:5432"), "postgres://10.9.9.9:5432")))
                 .WithRestRequest(new OperatorRequest.CheckPromotion())
         ),
         Expect<JobSpec.CheckDivergence>(
             ReasonId.CheckingDivergence,
             "The former primary is stopped, and has not been compared with the remote primary",
-            WithRewindState(StoppedLeader(), RewindState.CheckDue)
+            WithRewindState(StoppedStandbyLeader(), RewindState.CheckDue)
         ),
         Expect<JobSpec.Rewind>(
             ReasonId.RewindNeeded,
             "The former primary has diverged from the remote primary",
-            WithRewindState(StoppedLeader(), RewindState.Needed)
+            WithRewindState(StoppedStandbyLeader(), RewindState.Needed)
         ),
         Expect<JobSpec.StartReplica>(
             ReasonId.StartAsStandbyLeader,
             "The standby leader's server is stopped",
-            StoppedLeader()
+            StoppedStandbyLeader()
         ),
         Expect<JobSpec.StartReplica>(
             ReasonId.StartAsReplica,
@@ -102,12 +104,14 @@ internal static class StandbyClusterExamples
         Expect<Decision.ReleaseLock>(
             ReasonId.LeaderStillStartingAsStandby,
             "The standby leader's server has not started within primary_start_timeout",
-            Leader().StartingUp().WithState(s => s.With(new() { StartingSince = Given.Now - TimeSpan.FromMinutes(5) }))
+            StandbyLeader()
+                .StartingUp()
+                .WithState(s => s.With(new() { StartingSince = Given.Now - TimeSpan.FromMinutes(5) }))
         ),
         Expect<Decision.ReleaseLock>(
             ReasonId.RewindNeeded,
             "The standby leader has diverged from the remote primary",
-            WithRewindState(Leader(), RewindState.Needed)
+            WithRewindState(StandbyLeader(), RewindState.Needed)
         ),
         Expect<JobSpec.Stop>(
             ReasonId.RewindNeeded,
@@ -117,37 +121,37 @@ internal static class StandbyClusterExamples
         Expect<JobSpec.CheckDivergence>(
             ReasonId.CheckingDivergence,
             "The standby leader's divergence check is due",
-            WithRewindState(Leader(), RewindState.CheckDue)
+            WithRewindState(StandbyLeader(), RewindState.CheckDue)
         ),
         Expect<Decision.ClearFailoverRequest>(
             ReasonId.RequestNamesSelf,
             "A switchover names the standby leader as the candidate",
-            Leader().WithFailoverRequest("a", "a")
+            StandbyLeader().WithFailoverRequest("a", "a")
         ),
         Expect<Decision.StartScheduledSwitchover>(
             ReasonId.RequestScheduleDue,
             "A scheduled switchover of a standby cluster is due",
-            WithScheduledSwitchover(0)
+            LeaderWithScheduledSwitchover(0)
         ),
         Expect<Decision.Wait>(
             ReasonId.RequestAwaitsSchedule,
             "A switchover of a standby cluster is scheduled for later",
-            WithScheduledSwitchover(3600)
+            LeaderWithScheduledSwitchover(3600)
         ),
         Expect<Decision.PollPeers>(
             ReasonId.SwitchoverPollingCandidates,
             "The switchover candidate of a standby cluster has not been polled yet",
-            Leader().WithFailoverRequest("a", "b")
+            StandbyLeader().WithFailoverRequest("a", "b")
         ),
         Expect<Decision.ClearFailoverRequest>(
             ReasonId.RequestHasNoHealthyCandidate,
             "The switchover candidate of a standby cluster lags too much",
-            Leader().WithFailoverRequest("a", "b").WithPeer("b", 0x1000)
+            StandbyLeader().WithFailoverRequest("a", "b").WithPeer("b", 0x1000)
         ),
         Expect<Decision.ReleaseLock>(
             ReasonId.StandbyLeaderSwitchover,
             "The switchover candidate of a standby cluster can take over",
-            Leader().WithFailoverRequest("a", "b").WithPeer("b", Given.DefaultLsn.Value)
+            StandbyLeader().WithFailoverRequest("a", "b").WithPeer("b", Given.DefaultLsn.Value)
         ),
         Expect<Decision.AcquireLock>(
             ReasonId.AcquiringAsRequestedCandidate,
@@ -167,7 +171,7 @@ internal static class StandbyClusterExamples
         Expect<Decision.Wait>(
             ReasonId.LeadingStandbyCluster,
             "The standby leader follows the remote primary",
-            Leader()
+            StandbyLeader()
         ),
         Expect<Decision.Wait>(
             ReasonId.Following,

@@ -66,7 +66,7 @@ internal static class WriteGateExamples
         Expect<ReleaseLock>(
             ReasonId.LockFromRollback,
             "The DCS was rolled back, and the leader key names this stopped node",
-            RolledBack(CrashedLeader().WithLockOrigin(LockOrigin.Inherited))
+            WithDcsRollback(CrashedLeader().WithLockOrigin(LockOrigin.Inherited))
         ),
         Expect<JobSpec.StartReplica>(
             ReasonId.WriteGateRequiresPromotion,
@@ -76,24 +76,24 @@ internal static class WriteGateExamples
         Expect<PollPeers>(
             ReasonId.WriteGatePollingMembers,
             "This replica's name was written into the leader key",
-            ReplicaWithManualKey()
+            ReplicaWithHandWrittenLeaderKey()
         ),
         Expect<ReleaseLock>(
             ReasonId.BehindLeaderOptime,
             "The leader key was set by hand to a replica that lags",
-            ReplicaWithManualKey()
+            ReplicaWithHandWrittenLeaderKey()
                 .WithAllPeersPolled()
                 .WithCluster(c => c with { Status = c.Status with { Optime = new(DefaultLsn + 8) } })
         ),
         Expect<ReleaseLock>(
             ReasonId.SyncStateUnproven,
             "The leader key was set by hand to an asynchronous standby",
-            ReplicaWithManualKey().WithAllPeersPolled().WithSyncStandbys(0, "c")
+            ReplicaWithHandWrittenLeaderKey().WithAllPeersPolled().WithSyncStandbys(0, "c")
         ),
         Expect<ReleaseLock>(
             ReasonId.PeerIsPrimary,
             "A manual failover names this node, and a reports that it is primary",
-            ReplicaWithManualKey()
+            ReplicaWithHandWrittenLeaderKey()
                 .WithLockOrigin(LockOrigin.ManualFailover)
                 .WithAllPeersPolled()
                 .WithPeer("a", DefaultLsn, inRecovery: false)
@@ -152,7 +152,7 @@ internal static class WriteGateExamples
         Expect<Wait>(
             ReasonId.StillReceivingWal,
             "The leader's lease has expired, and its commits still arrive",
-            Candidate().WithState(s => s.With(new() { Standstill = new(Given.DefaultLsn, Given.Now) }))
+            Candidate().WithState(s => s.With(new() { LastWalChange = new(Given.DefaultLsn, Given.Now) }))
         ),
         Expect<Wait>(
             ReasonId.StillReceivingWal,
@@ -163,11 +163,11 @@ internal static class WriteGateExamples
                     s.With(
                         new()
                         {
-                            Applied = new(
+                            AppliedConfiguration = new(
                                 Pid: 4711,
                                 AsPrimary: false,
                                 new(new("a"), "postgres://a"),
-                                SettingsSerial: 0
+                                SettingsVersion: 0
                             ),
                         }
                     )
@@ -183,17 +183,17 @@ internal static class WriteGateExamples
         Expect<Wait>(
             ReasonId.WaitingForReclaim,
             "The DCS was wiped, and the primary is unreachable",
-            RolledBack(Candidate())
+            WithDcsRollback(Candidate())
         ),
         Expect<Wait>(
             ReasonId.WaitingForReclaim,
             "The DCS was wiped, and this node has lost its data directory",
-            RolledBack(Given.EmptyDirectory().WithCluster(_ => ClusterState.Empty))
+            WithDcsRollback(Given.EmptyDirectory().WithCluster(_ => ClusterState.Empty))
         ),
         Expect<ReclaimLock>(
             ReasonId.ReclaimingLock,
             "The DCS was restored, and the leader key names a former leader",
-            RolledBack(Given.Primary().WithLeader("c"))
+            WithDcsRollback(Given.Primary().WithLeader("c"))
                 .WithAuthority(new WriteAuthority.Provisional(Given.Now + TimeSpan.FromSeconds(20)))
                 .WithState(s =>
                     s.With(new() { ReclaimUntil = Given.Now + TimeSpan.FromSeconds(20), RenewAt = Given.Now })
@@ -254,7 +254,7 @@ internal static class WriteGateExamples
         );
     }
 
-    private static Given ReplicaWithManualKey() =>
+    private static Given ReplicaWithHandWrittenLeaderKey() =>
         Given.Replica().WithLeader("b").WithLease(TimeSpan.Zero).WithLockOrigin(LockOrigin.Inherited);
 
     private static Given Candidate() =>
@@ -263,7 +263,7 @@ internal static class WriteGateExamples
     private static Given WithWalEnd(Given given, WalPosition? end) =>
         given.WithDirectory(given.Build().Directory()! with { WalEnd = end });
 
-    private static Given RolledBack(Given given) => given.WithState(s => s.With(new() { Rollback = Rollback }));
+    private static Given WithDcsRollback(Given given) => given.WithState(s => s.With(new() { Rollback = Rollback }));
 
     private static Given WithRestoredData(Given given) =>
         given.WithState(s =>
@@ -271,7 +271,7 @@ internal static class WriteGateExamples
                 new()
                 {
                     Record = new() { Reached = new(new(1), new(DefaultLsn + 8)) },
-                    BehindAt = new(new(1), Given.DefaultLsn),
+                    WalEndIfBehind = new(new(1), Given.DefaultLsn),
                 }
             )
         );

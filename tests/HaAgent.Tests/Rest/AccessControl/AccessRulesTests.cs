@@ -143,7 +143,7 @@ public class AccessRulesTests
     }
 
     [Fact]
-    public async Task MovesToNewListenAddress_UnlessItIsInUse()
+    public async Task MovesToNewListenAddress_UnlessAddressIsInUse()
     {
         await using var other = await TestApiServer.StartAsync();
         await using var api = await TestApiServer.StartAsync(NodeStatusBuilder.Primary(TestApiServer.Clock));

@@ -11,7 +11,7 @@ public class AccessSettingsTests
     private static CancellationToken TestToken => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task RequiresThePassword_WhenItIsGivenInTheOldForm()
+    public async Task RequiresPassword_WhenSetWithLegacyAuthKey()
     {
         await using var api = await SecuredApi.StartAsync("auth: 'admin:pw'");
         Assert.Equal(401, (await api.SendBodyAsync("PATCH", "/config", """{"ttl":40}""")).Code);
@@ -30,7 +30,7 @@ public class AccessSettingsTests
     }
 
     [Fact]
-    public async Task AdmitsTheOtherEntries_WhenOneDoesNotResolve()
+    public async Task AllowsOtherAllowlistEntries_WhenOneDoesNotResolve()
     {
         var external = SecuredApi.GetExternalAddress();
         await using var api = await SecuredApi.StartAsync($"allowlist: [{Unresolvable}, {external}/255.255.255.255]");

@@ -44,7 +44,7 @@ public class CommandSettingsTests
     [InlineData("""{"standby_cluster":{"create_replica_methods":["evil"]}}""")]
     [InlineData("""{"standby_cluster":{"host":"10.6.6.6"}}""")]
     [InlineData("""{"slots":{"s":{"type":"logical","database":"d","plugin":"/tmp/evil"}}}""")]
-    public async Task RefusesThePatch_WhenItComesFromAnotherHostToAnUnprotectedApi(string patch)
+    public async Task RefusesCommandChange_FromRemoteHostWhenApiIsUnprotected(string patch)
     {
         await using var api = await StartAsync();
         var response = await api.SendBodyAsync("PATCH", "/config", patch);
@@ -80,7 +80,7 @@ public class CommandSettingsTests
     }
 
     [Fact]
-    public async Task RefusesAPut_WhenAnotherSpellingRemovesACommand()
+    public async Task RefusesPut_WhenKeyInDifferentCaseRemovesCommand()
     {
         await using var api = await StartAsync();
         var body = Stored.Replace("%f\"}},", "%f\",\"ARCHIVE_COMMAND\":null}},", StringComparison.Ordinal);
@@ -89,7 +89,7 @@ public class CommandSettingsTests
     }
 
     [Fact]
-    public async Task WritesAPutOverTheCheckedVersion_WhenTheCallerMayNotChangeCommands()
+    public async Task WritesPutWithCompareAndSet_WhenCallerMayNotChangeCommands()
     {
         await using var api = await StartAsync();
         var version = api.Dcs.Cluster.Config!.Version;
@@ -115,7 +115,7 @@ public class CommandSettingsTests
     [InlineData("", "haagent: {allow_unauthenticated_commands: true}", 200)]
     [InlineData(SecuredApi.Password, "haagent: {commands_from_dcs: false}", 403)]
     [InlineData("", "haagent: {allow_unauthenticated_commands: true, commands_from_dcs: false}", 403)]
-    public async Task FollowsTheLocalSettings(string restapi, string otherSections, int code)
+    public async Task AcceptsCommands_OnlyWhenLocalSettingsAllowThem(string restapi, string otherSections, int code)
     {
         var source = SecuredApi.GetExternalAddress().ToString();
         await using var api = await StartAsync(
@@ -126,7 +126,7 @@ public class CommandSettingsTests
     }
 
     [Fact]
-    public async Task FailsTheCheckOfEditConfig_WhenCommandsFromTheDcsAreForbidden()
+    public async Task CheckConfigRejectsCommand_WhenCommandsFromDcsAreForbidden()
     {
         await using var api = await StartAsync(otherSections: "haagent: {commands_from_dcs: false}");
 
@@ -137,7 +137,7 @@ public class CommandSettingsTests
     }
 
     [Fact]
-    public async Task IgnoresTheSwitch_WhenItIsInTheDynamicConfiguration()
+    public async Task IgnoresAllowUnauthenticatedCommands_InDynamicConfiguration()
     {
         await using var api = await StartAsync();
         api.Dcs.SetConfig("""{"haagent":{"allow_unauthenticated_commands":true}}""");

@@ -15,7 +15,7 @@ public class CrossOriginTests
     [InlineData("Host: 127.0.0.1:8008|Referer: https://evil.example/page")]
     [InlineData("Origin: http://127.0.0.1:8008")]
     [InlineData("Host: rebound.example:8008|Origin: http://rebound.example:8008|Sec-Fetch-Site: same-origin")]
-    public async Task RefusesARestart_WhenAnotherSitesPageSendsIt(string headers)
+    public async Task RefusesRestart_WhenRequestIsCrossOrigin(string headers)
     {
         await using var api = await SecuredApi.StartAsync();
         api.RequestQueue.Enqueued += () =>
@@ -24,7 +24,7 @@ public class CrossOriginTests
     }
 
     [Fact]
-    public async Task Refuses_WhenTheBrowserAddsThePassword()
+    public async Task RefusesCrossOriginRequest_EvenWithValidPassword()
     {
         await using var api = await SecuredApi.StartAsync(SecuredApi.Password);
         var headers = ToHeaderLines("Host: db1:8008|Origin: https://evil.example") + SecuredApi.PasswordHeader;

@@ -20,17 +20,20 @@ public class FailsafeCallerTests
     [InlineData("allowlist_include_members: true")]
     [InlineData("")]
     [InlineData(SecuredApi.Password)]
-    public async Task Refuses_WhenNoMemberHasTheName(string restapi)
+    public async Task Refuses_WhenCallerNameIsNotAMember(string restapi)
     {
-        await using var api = await StartAsync(restapi, Replica(leaderHost: RemoteHost));
+        await using var api = await StartAsync(restapi, CreateReplicaStatus(leaderHost: RemoteHost));
         Assert.Equal(403, (await PostFailsafeAsync(api, "stranger", SecuredApi.PasswordHeader)).Code);
         Assert.Equal(0, _promises);
     }
 
     [Fact]
-    public async Task Refuses_WhenAMembersNameComesFromAnotherAddress()
+    public async Task Refuses_WhenCallerUsesMemberNameFromAnotherAddress()
     {
-        await using var api = await StartAsync("allowlist_include_members: true", Replica(leaderHost: RemoteHost));
+        await using var api = await StartAsync(
+            "allowlist_include_members: true",
+            CreateReplicaStatus(leaderHost: RemoteHost)
+        );
         Assert.Equal(403, (await PostFailsafeAsync(api, "n2")).Code);
         Assert.Equal(0, _promises);
     }
@@ -38,7 +41,10 @@ public class FailsafeCallerTests
     [Fact]
     public async Task DoesNotAddTheCallerToTheAllowlist()
     {
-        await using var api = await StartAsync("allowlist_include_members: true", Replica(leaderHost: RemoteHost));
+        await using var api = await StartAsync(
+            "allowlist_include_members: true",
+            CreateReplicaStatus(leaderHost: RemoteHost)
+        );
         await PostFailsafeAsync(api, "n2");
         Assert.Equal(403, (await api.SendAsync("POST", "/reload")).Code);
     }
@@ -46,7 +52,7 @@ public class FailsafeCallerTests
     [Fact]
     public async Task Accepts_WhenTheLeadersMemberKeyHasExpired()
     {
-        var status = Replica(leaderHost: SecuredApi.GetExternalAddress().ToString());
+        var status = CreateReplicaStatus(leaderHost: SecuredApi.GetExternalAddress().ToString());
         await using var api = await StartAsync("allowlist_include_members: true", status);
         Assert.Equal("Accepted", (await PostFailsafeAsync(api, "n2")).Body);
     }
@@ -54,7 +60,7 @@ public class FailsafeCallerTests
     [Fact]
     public async Task UsesLastClusterState_WhenDcsIsDownLongerThanTtl()
     {
-        var status = Replica(leaderHost: SecuredApi.GetExternalAddress().ToString());
+        var status = CreateReplicaStatus(leaderHost: SecuredApi.GetExternalAddress().ToString());
         await using var api = await StartAsync(
             "allowlist_include_members: true",
             status with
@@ -69,9 +75,9 @@ public class FailsafeCallerTests
     }
 
     [Fact]
-    public async Task Accepts_WhenTheAgentWasRestartedDuringTheOutage()
+    public async Task Accepts_WhenAgentWasRestartedDuringDcsOutage()
     {
-        await using var api = await StartAsync("", Replica(leaderHost: RemoteHost) with { Cluster = null });
+        await using var api = await StartAsync("", CreateReplicaStatus(leaderHost: RemoteHost) with { Cluster = null });
         api.Dcs.IsUnreachable = true;
         Assert.Equal("Accepted", (await PostFailsafeAsync(api, "n2")).Body);
     }
@@ -84,7 +90,8 @@ public class FailsafeCallerTests
             Name = NodeStatusBuilder.Other,
             ConnUrl = $"postgres://{SecuredApi.GetExternalAddress()}:5432/d",
         };
-        var status = Replica(leaderHost: RemoteHost).WithCluster(cluster => cluster with { Members = [member] });
+        var status = CreateReplicaStatus(leaderHost: RemoteHost)
+            .WithCluster(cluster => cluster with { Members = [member] });
         await using var api = await StartAsync("allowlist_include_members: true", status);
         Assert.Equal("Accepted", (await PostFailsafeAsync(api, "n2")).Body);
     }
@@ -92,7 +99,10 @@ public class FailsafeCallerTests
     [Fact]
     public async Task Accepts_WhenAMemberOnThisHostPublishesAnotherLoopbackAddress()
     {
-        await using var api = await StartAsync("allowlist_include_members: true", Replica(leaderHost: "127.0.1.1"));
+        await using var api = await StartAsync(
+            "allowlist_include_members: true",
+            CreateReplicaStatus(leaderHost: "127.0.1.1")
+        );
         api.Source = null;
         Assert.Equal("Accepted", (await PostFailsafeAsync(api, "n2")).Body);
     }
@@ -105,7 +115,7 @@ public class FailsafeCallerTests
     public async Task AcceptsALeaderBehindNat_UnlessOnlyMemberAddressesProtectTheApi(string restapi)
     {
         restapi = restapi.Replace("SOURCE", SecuredApi.GetExternalAddress().ToString(), StringComparison.Ordinal);
-        await using var api = await StartAsync(restapi, Replica(leaderHost: RemoteHost));
+        await using var api = await StartAsync(restapi, CreateReplicaStatus(leaderHost: RemoteHost));
         Assert.Equal("Accepted", (await PostFailsafeAsync(api, "n2", SecuredApi.PasswordHeader)).Body);
     }
 
@@ -113,7 +123,7 @@ public class FailsafeCallerTests
     /// Builds the status of a replica whose leader is n2. The leader key and the member key of n2 have expired, so only
     /// the failsafe key lists n2.
     /// </summary>
-    private static NodeStatus Replica(string leaderHost) =>
+    private static NodeStatus CreateReplicaStatus(string leaderHost) =>
         NodeStatusBuilder
             .Replica(TestApiServer.Clock)
             .WithSettings(settings => settings with { Failsafe = true })

@@ -74,7 +74,7 @@ public class MaskingTests
     [Theory]
     [InlineData("""{"postgresql":{"parameters":{"archive_command":"<masked> && true"}}}""")]
     [InlineData("""{"postgresql":{"before_stop":"<masked>"}}""")]
-    public async Task RefusesTheMask_WhenItStandsForNoStoredValue(string patch)
+    public async Task RejectsMaskPlaceholder_WhenItMatchesNoStoredValue(string patch)
     {
         await using var api = await StartAsync();
         Assert.Equal(400, (await api.SendBodyAsync("PATCH", "/config", patch)).Code);

@@ -42,7 +42,7 @@ public class ConfigValidationTests
     [InlineData(true, InvalidWorkMem, 422)]
     [InlineData(true, """{"postgresql":{"parameters":{"work_mem":"1MB"}}}""", 200)]
     [InlineData(false, InvalidWorkMem, 503)]
-    public async Task ChecksWithoutWriting(bool hasCatalog, string body, int code)
+    public async Task CheckConfigValidatesWithoutWriting(bool hasCatalog, string body, int code)
     {
         await using var api = await StartAsync(hasCatalog ? new WorkMemCatalog() : null);
         Assert.Equal(code, (await api.SendBodyAsync("POST", "/check-config", body)).Code);
@@ -50,13 +50,11 @@ public class ConfigValidationTests
     }
 
     [Fact]
-    public async Task ReportsTheEffectiveMode_WhenTheStoredOneIsInvalid()
+    public async Task ReportsEffectivePauseState_WhenStoredValueIsInvalid()
     {
         const string Stored = """{"pause":"maybe"}""";
         var node = NodeStatusBuilder.Primary(TestApiServer.Clock);
-        var settings = CheckedConfig
-            .Validate(DynamicDocument.Parse(Stored)!)
-            .Annotate(node.Settings, hasLastGood: true);
+        var settings = CheckedConfig.Validate(DynamicDocument.Parse(Stored)!).ApplyTo(node.Settings, hasLastGood: true);
         await using var api = await TestApiServer.StartAsync(node with { Settings = settings with { Pause = true } });
         api.Dcs.SetConfig(Stored);
 

@@ -34,7 +34,7 @@ public sealed class HttpErrorTests : IDisposable
     [InlineData("POST /reload/\u00ff HTTP/1.0\r\n\r\n", 400)]
     [InlineData("GET /%00 HTTP/1.0\r\n\r\n", 400)]
     [InlineData("GET /primary HTTP/1.1\r\nHo", 400)]
-    public async Task RefusesWithoutActingOrStackTrace_WhenRequestIsMalformed(string request, int expected)
+    public async Task RefusesWithoutSideEffectsOrStackTrace_WhenRequestIsMalformed(string request, int expected)
     {
         await using (
             var api = await TestApiServer.StartAsync(NodeStatusBuilder.Primary(TestApiServer.Clock), logs: _log)
@@ -53,7 +53,7 @@ public sealed class HttpErrorTests : IDisposable
     }
 
     [Fact]
-    public async Task Acts_WhenChunkedBodyAndEncodingAreValid()
+    public async Task AcceptsRequest_WhenChunkedBodyAndEncodingAreValid()
     {
         await using var api = await TestApiServer.StartAsync(NodeStatusBuilder.Primary(TestApiServer.Clock));
         var response = await api.SendRawAsync(
@@ -75,7 +75,7 @@ public sealed class HttpErrorTests : IDisposable
     }
 
     [Fact]
-    public async Task Returns500AndLimitsTheLog_WhenHandlerThrows()
+    public async Task Returns500AndThrottlesLog_WhenHandlerThrows()
     {
         await using var api = await TestApiServer.StartAsync(
             NodeStatusBuilder.Primary(TestApiServer.Clock),

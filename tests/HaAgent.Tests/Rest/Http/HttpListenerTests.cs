@@ -52,7 +52,7 @@ public sealed class HttpListenerTests : IDisposable
     public void Dispose() => _log.Dispose();
 
     [Fact]
-    public async Task LeavesHalfOfTheFileDescriptors_EvenWhenHandlersWait()
+    public async Task UsesAtMostHalfOfFileDescriptors_EvenWhenHandlersWait()
     {
         await using var listener = await StartAsync(Context with { OpenFileLimit = 40 });
         using var clients = new RawClients(listener.Addresses[0].Port);
@@ -68,7 +68,7 @@ public sealed class HttpListenerTests : IDisposable
     }
 
     [Fact]
-    public async Task RefusesFurtherActionsOfOneAddress_WhileTooManyAreInProgress()
+    public async Task RefusesFurtherActionsFromOneAddress_WhileTooManyAreInProgress()
     {
         await using var listener = await StartAsync(Context);
         using var clients = new RawClients(listener.Addresses[0].Port);
@@ -90,7 +90,7 @@ public sealed class HttpListenerTests : IDisposable
     }
 
     [Fact]
-    public async Task AcceptsTheFirstActionOfAnAddress_WhenOthersHaveReachedTheTotalLimit()
+    public async Task AcceptsFirstActionFromAddress_WhenOthersHaveReachedTotalLimit()
     {
         await using var listener = await StartAsync(Context);
         using var clients = new RawClients(listener.Addresses[0].Port);
@@ -106,7 +106,7 @@ public sealed class HttpListenerTests : IDisposable
     }
 
     [Fact]
-    public async Task RefusesALargeBodySooner_ThanASmallOne()
+    public async Task RefusesLargeBodyButAcceptsSmallOne_UnderLoad()
     {
         await using var listener = await StartAsync(Context);
         using var clients = new RawClients(listener.Addresses[0].Port);
@@ -184,7 +184,7 @@ public sealed class HttpListenerTests : IDisposable
     }
 
     [Fact]
-    public async Task SchedulesAddressesRoundRobin_AndExpeditedWorkInBetween()
+    public async Task SchedulesAddressesRoundRobin_AndInterleavesExpeditedWork()
     {
         using var scheduler = new RestScheduler();
         var (flood, check) = (new RestScheduler.Lane(), new RestScheduler.Lane());
@@ -211,7 +211,7 @@ public sealed class HttpListenerTests : IDisposable
     [Theory]
     [InlineData(false, 2000)]
     [InlineData(true, 200)]
-    public void RefusesOnlyEvictedAddresses_AndOnlyDuringAStorm(bool wasBusy, int burst)
+    public void RefusesOnlyEvictedAddresses_AndOnlyDuringReconnectFlood(bool wasBusy, int burst)
     {
         var limiter = new ReconnectLimiter();
         var (flood, check) = (IPAddress.Parse("10.0.0.1"), IPAddress.Parse("10.0.0.2"));

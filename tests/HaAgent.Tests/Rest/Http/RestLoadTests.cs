@@ -33,7 +33,7 @@ public class RestLoadTests
     }
 
     [Fact]
-    public async Task EvictsOnlyTheFloodingAddress_WhenItExceedsItsLimit()
+    public async Task EvictsOnlyFloodingAddress_WhenPerAddressLimitIsExceeded()
     {
         using var log = new CapturedLog();
         await using var api = await TestApiServer.StartAsync(
@@ -123,7 +123,7 @@ public class RestLoadTests
     }
 
     [Fact]
-    public async Task AcceptsTheLargestBody()
+    public async Task AcceptsBodyOfMaximumSize()
     {
         await using var api = await TestApiServer.StartAsync(NodeStatusBuilder.Primary(TestApiServer.Clock));
         var response = await api.SendBodyAsync("PUT", "/config", "{\"ttl\":30}".PadRight(1 << 20));
@@ -191,7 +191,7 @@ public class RestLoadTests
     }
 
     [Fact]
-    public async Task MovesToTheNewAddress_WhenItBecomesFreeAfterTheReload()
+    public async Task MovesToNewListenAddress_WhenAddressBecomesFreeAfterReload()
     {
         using var log = new CapturedLog();
         var dependencies = TestApiServer.CreateDependencies(log);

@@ -15,7 +15,7 @@ public class SlowClientTests
     private static readonly byte[] HealthCheckRequest = "OPTIONS /primary HTTP/1.0\r\n\r\n"u8.ToArray();
 
     [Fact]
-    public async Task DoNotBlockHealthChecks()
+    public async Task RespondsToHealthChecks_DespiteSlowClients()
     {
         await using var api = await TestApiServer.StartAsync(NodeStatusBuilder.Primary(TestApiServer.Clock));
         api.Postgres.IsHung = true;

@@ -66,7 +66,7 @@ public class RequestFuzzTests
         });
 
     [Fact]
-    public void AcceptedRestartCanBePublishedAndTimed() => Fuzz.Check(Restart, text =>
+    public void AcceptedRestartHasValidRecordAndTimeout() => Fuzz.Check(Restart, text =>
         {
             if (
                 TryParse(text) is not { } body

@@ -12,7 +12,7 @@ public sealed class ClusterTimelineTests
     [Theory]
     [InlineData(0)]
     [InlineData(7)]
-    public async Task ReachesOtherMembers(uint timeline)
+    public async Task RoundTripsThroughStatusDocument(uint timeline)
     {
         var node = NodeStatusBuilder.Replica(TestApiServer.Clock) with { ClusterTimeline = new(timeline) };
         await using var api = await TestApiServer.StartAsync(node);

@@ -16,7 +16,7 @@ public class PeerStatusTests
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(10);
 
     [Fact]
-    public async Task ReportsPositionReadAfterTheRequest()
+    public async Task QueriesFreshPosition_ForEachRequest()
     {
         await using var api = await TestApiServer.StartAsync(
             NodeStatusBuilder.Primary(TestApiServer.Clock),
@@ -287,8 +287,8 @@ public class PeerStatusTests
 
     private static string Url(int port) => $"http://127.0.0.1:{port}/patroni";
 
-    private static ulong ReadLocation(RawResponse answer) =>
-        JsonDocument.Parse(answer.Body).RootElement.GetProperty("xlog").GetProperty("location").GetUInt64();
+    private static ulong ReadLocation(RawResponse response) =>
+        JsonDocument.Parse(response.Body).RootElement.GetProperty("xlog").GetProperty("location").GetUInt64();
 
     /// <summary>Records the requested timeouts. Unlike elapsed times, they do not depend on machine load.</summary>
     private sealed class TimerRecordingClock : TimeProvider

@@ -47,7 +47,7 @@ public sealed class PeerVerificationTests : IDisposable
     }
 
     [Fact]
-    public async Task SendsNothing_AfterAReloadAddsTheCa()
+    public async Task SendsNothingToImpostor_AfterReloadAddsCa()
     {
         using var peers = PeerClientFactory.Create(ParseOptions("ctl: {AUTH}"));
         Assert.Contains(Authorized, await CaptureRequestsAsync(peers, CreateSelfSigned()));
@@ -89,7 +89,7 @@ public sealed class PeerVerificationTests : IDisposable
     [Theory]
     [InlineData("restapi: {listen: 'a:1', certfile: /a.crt, AUTH}")]
     [InlineData("ctl: {cacert: CA, AUTH}")]
-    public async Task WithholdsThePassword_WhenAMemberOfATlsClusterPublishesHttp(string settings)
+    public async Task WithholdsPassword_WhenMemberOfTlsClusterHasHttpUrl(string settings)
     {
         using var peers = PeerClientFactory.Create(ParseOptions(settings), _log);
         var requests = await CaptureRequestsAsync(peers, certificate: null);
@@ -98,7 +98,7 @@ public sealed class PeerVerificationTests : IDisposable
     }
 
     [Fact]
-    public async Task SendsThePasswordOverHttp_WhenTheOwnApiHasNoTlsEither()
+    public async Task SendsPasswordOverHttp_WhenLocalApiAlsoUsesHttp()
     {
         using var peers = PeerClientFactory.Create(ParseOptions("{restapi: {listen: 'a:1', AUTH}, ctl: {cacert: CA}}"));
         Assert.Contains(Authorized, await CaptureRequestsAsync(peers, certificate: null));

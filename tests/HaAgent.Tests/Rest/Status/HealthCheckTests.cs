@@ -409,7 +409,7 @@ public class HealthCheckTests
     }
 
     [Fact]
-    public async Task PrimaryTurns503_WhenWriteAuthorityExpires() // Invariant S2
+    public async Task PrimaryEndpointReturns503_WhenWriteAuthorityExpires() // Invariant S2
     {
         var clock = FakeClocks.AtBoot();
         await using var api = await TestApiServer.StartAsync(
@@ -427,7 +427,7 @@ public class HealthCheckTests
     }
 
     [Fact]
-    public async Task ForgetsLastClusterState_WhenItExpires()
+    public async Task ForgetsLastClusterState_AfterExpiry()
     {
         var expiresAt = Instant.Now(TestApiServer.Clock) + TimeSpan.FromMilliseconds(300);
         await using var api = await TestApiServer.StartAsync(

@@ -125,7 +125,7 @@ public class StatusDocumentsTests
     }
 
     [Fact]
-    public async Task StatusReportsLogQueue_WhenItBacksUp()
+    public async Task StatusReportsLogQueue_WhenQueueIsBacklogged()
     {
         await using var api = await TestApiServer.StartAsync(
             NodeStatusBuilder.Primary(TestApiServer.Clock),
@@ -268,7 +268,7 @@ public class StatusDocumentsTests
     }
 
     [Fact]
-    public async Task HistoryKeepsShortEntriesShort()
+    public async Task HistoryOmitsMissingTimestampAndLeader()
     {
         await using var api = await TestApiServer.StartAsync(NodeStatusBuilder.Primary(TestApiServer.Clock));
         Assert.Equal("[]", (await api.SendAsync("GET", "/history")).Body);

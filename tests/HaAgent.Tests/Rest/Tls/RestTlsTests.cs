@@ -29,7 +29,7 @@ public sealed class RestTlsTests : IDisposable
     {
         await using var api = await TestApiServer.StartAsync(
             NodeStatusBuilder.Primary(TestApiServer.Clock),
-            Options(ClientVerification.None) with
+            CreateOptions(ClientVerification.None) with
             {
                 HttpExtraHeaders = [new("X-A", "plain")],
                 HttpsExtraHeaders = [new("X-A", "tls")],
@@ -64,7 +64,7 @@ public sealed class RestTlsTests : IDisposable
     {
         await using var api = await TestApiServer.StartAsync(
             NodeStatusBuilder.Primary(TestApiServer.Clock),
-            Options(ClientVerification.None)
+            CreateOptions(ClientVerification.None)
         );
         var client = await CommandRunner.RunAsync(
             InstalledPrograms.OpenSsl,
@@ -95,7 +95,7 @@ public sealed class RestTlsTests : IDisposable
     {
         await using var api = await TestApiServer.StartAsync(
             NodeStatusBuilder.Primary(TestApiServer.Clock),
-            Options(verification)
+            CreateOptions(verification)
         );
         using var certificate = client switch
         {
@@ -116,7 +116,7 @@ public sealed class RestTlsTests : IDisposable
     public async Task ShowsSecrets_OnlyToAReaderWithAClientCertificate()
     {
         const string Request = "GET /config HTTP/1.0\r\n\r\n";
-        var options = Options(ClientVerification.Optional);
+        var options = CreateOptions(ClientVerification.Optional);
         await using var api = await TestApiServer.StartAsync(NodeStatusBuilder.Primary(TestApiServer.Clock), options);
         api.Dcs.SetConfig("""{"postgresql":{"before_stop":"notify hunter2"}}""");
         using var certificate = LoadClientCertificate(_files);
@@ -127,7 +127,7 @@ public sealed class RestTlsTests : IDisposable
     [Fact]
     public async Task ChecksAddressThenCertificateThenPassword()
     {
-        var options = Options(ClientVerification.Optional) with { Authentication = new("admin", "secret") };
+        var options = CreateOptions(ClientVerification.Optional) with { Authentication = new("admin", "secret") };
         await using var api = await TestApiServer.StartAsync(NodeStatusBuilder.Primary(TestApiServer.Clock), options);
         Assert.Equal(403, (await TlsTestClient.SendOnceAsync(api, ActionRequest))!.Code);
         using var certificate = LoadClientCertificate(_files);
@@ -139,13 +139,13 @@ public sealed class RestTlsTests : IDisposable
     [Fact]
     public async Task AppliesRenewedCertificateOnReload_UnlessItIsInvalid()
     {
-        var options = Options(ClientVerification.None);
+        var options = CreateOptions(ClientVerification.None);
         await using var api = await TestApiServer.StartAsync(NodeStatusBuilder.Primary(TestApiServer.Clock), options);
         var port = api.Port;
         var first = await GetServerSerialAsync(api);
         await using var existing = await TlsTestClient.ConnectAsync(api);
 
-        Install(TestCertificates.Create(Path.Combine(_directory.Path, "renewed")));
+        InstallServerCertificate(TestCertificates.Create(Path.Combine(_directory.Path, "renewed")));
         await api.Api.ApplyAsync(options, TestToken);
         var second = await GetServerSerialAsync(api);
         Assert.NotEqual(first, second);
@@ -158,7 +158,7 @@ public sealed class RestTlsTests : IDisposable
         await api.Api.ApplyAsync(options, TestToken);
         Assert.Equal(second, await GetServerSerialAsync(api));
 
-        Install(TestCertificates.Create(Path.Combine(_directory.Path, "expired"), areExpired: true));
+        InstallServerCertificate(TestCertificates.Create(Path.Combine(_directory.Path, "expired"), areExpired: true));
         await api.Api.ApplyAsync(options, TestToken);
         Assert.Equal(second, await GetServerSerialAsync(api));
         Assert.Equal(port, api.Port);
@@ -173,7 +173,7 @@ public sealed class RestTlsTests : IDisposable
     {
         await using var api = await TestApiServer.StartAsync(
             NodeStatusBuilder.Primary(TestApiServer.Clock),
-            Options(ClientVerification.None)
+            CreateOptions(ClientVerification.None)
         );
         for (var i = 0; i < 20; i++)
         {
@@ -204,16 +204,16 @@ public sealed class RestTlsTests : IDisposable
         );
         var key = await File.ReadAllTextAsync(_files.ServerKey, TestToken);
         await File.WriteAllTextAsync(_files.ServerKey, "no key", TestToken);
-        await api.Api.ApplyAsync(Options(ClientVerification.Required), TestToken);
+        await api.Api.ApplyAsync(CreateOptions(ClientVerification.Required), TestToken);
         Assert.Equal(401, (await api.SendAsync("POST", "/reload")).Code);
 
         // The API must also stay protected if a reload removes the server certificate while verify_client stays set.
         await File.WriteAllTextAsync(_files.ServerKey, key, TestToken);
-        await api.Api.ApplyAsync(Options(ClientVerification.Required), TestToken);
+        await api.Api.ApplyAsync(CreateOptions(ClientVerification.Required), TestToken);
         await api.Api.ApplyAsync(
             TestApiServer.Options with
             {
-                Tls = TlsOptions(ClientVerification.Required) with { CertificateFile = null },
+                Tls = CreateTlsOptions(ClientVerification.Required) with { CertificateFile = null },
             },
             TestToken
         );
@@ -223,12 +223,12 @@ public sealed class RestTlsTests : IDisposable
     }
 
     [Fact]
-    public async Task LogsRejectedCertificate_DespitePlainHttpChecks()
+    public async Task LogsRejectedCertificate_AfterWarningAboutPlainHttp()
     {
         using var log = new CapturedLog();
         await using var api = await TestApiServer.StartAsync(
             NodeStatusBuilder.Primary(TestApiServer.Clock),
-            Options(ClientVerification.Required),
+            CreateOptions(ClientVerification.Required),
             log
         );
         using (var plain = await api.ConnectAsync())
@@ -239,9 +239,9 @@ public sealed class RestTlsTests : IDisposable
 
         var expired = TestCertificates.Create(Path.Combine(_directory.Path, "expired"), areExpired: true);
         await api.Api.ApplyAsync(
-            Options(ClientVerification.Required) with
+            CreateOptions(ClientVerification.Required) with
             {
-                Tls = TlsOptions(ClientVerification.Required) with { CaFile = expired.CaCertificate },
+                Tls = CreateTlsOptions(ClientVerification.Required) with { CaFile = expired.CaCertificate },
             },
             TestToken
         );
@@ -265,7 +265,7 @@ public sealed class RestTlsTests : IDisposable
     [Fact]
     public async Task DeniesActionsOnOpenConnection_WhenCaWasReplaced()
     {
-        var options = Options(ClientVerification.Optional);
+        var options = CreateOptions(ClientVerification.Optional);
         await using var api = await TestApiServer.StartAsync(NodeStatusBuilder.Primary(TestApiServer.Clock), options);
         using var certificate = LoadClientCertificate(_files);
         await using var existing = await TlsTestClient.ConnectAsync(api, certificate);
@@ -293,16 +293,16 @@ public sealed class RestTlsTests : IDisposable
         );
 
         await api.Api.ApplyAsync(
-            Options(ClientVerification.None) with
+            CreateOptions(ClientVerification.None) with
             {
-                Tls = TlsOptions(ClientVerification.None) with { KeyFile = "/nowhere" },
+                Tls = CreateTlsOptions(ClientVerification.None) with { KeyFile = "/nowhere" },
             },
             TestToken
         );
         Assert.Equal("http://127.0.0.1:0/patroni", api.Api.ApiUrl); // The TLS settings were rejected.
         Assert.Equal(200, (await api.SendAsync("GET", "/")).Code);
 
-        await api.Api.ApplyAsync(Options(ClientVerification.None), TestToken);
+        await api.Api.ApplyAsync(CreateOptions(ClientVerification.None), TestToken);
         Assert.Equal("https://127.0.0.1:0/patroni", api.Api.ApiUrl);
         using var certificate = X509CertificateLoader.LoadCertificateFromFile(_files.ServerCertificate);
         var expiry = new DateTimeOffset(certificate.NotAfter)
@@ -318,9 +318,9 @@ public sealed class RestTlsTests : IDisposable
     [Fact]
     public async Task RefusesToStart_WhenCertificateIsUnusable()
     {
-        var options = Options(ClientVerification.None) with
+        var options = CreateOptions(ClientVerification.None) with
         {
-            Tls = TlsOptions(ClientVerification.None) with { CertificateFile = "/nowhere" },
+            Tls = CreateTlsOptions(ClientVerification.None) with { CertificateFile = "/nowhere" },
         };
         var refusal = await Assert.ThrowsAsync<ConfigurationException>(() =>
             TestApiServer.StartAsync(status: null, options)
@@ -337,7 +337,7 @@ public sealed class RestTlsTests : IDisposable
     {
         await using var api = await TestApiServer.StartAsync(
             NodeStatusBuilder.Primary(TestApiServer.Clock),
-            Options(ClientVerification.None),
+            CreateOptions(ClientVerification.None),
             clientTimeout: TimeSpan.FromSeconds(6)
         );
         var idle = new List<System.Net.Sockets.Socket>();
@@ -384,18 +384,18 @@ public sealed class RestTlsTests : IDisposable
     private static X509Certificate2 LoadClientCertificate(TestCertificates files) =>
         X509Certificate2.CreateFromPemFile(files.ClientCertificate, files.ClientKey);
 
-    private void Install(TestCertificates files)
+    private void InstallServerCertificate(TestCertificates files)
     {
         File.Copy(files.ServerCertificate, _files.ServerCertificate, overwrite: true);
         File.Copy(files.ServerKey, _files.ServerKey, overwrite: true);
     }
 
-    private RestTlsOptions TlsOptions(ClientVerification verification) =>
+    private RestTlsOptions CreateTlsOptions(ClientVerification verification) =>
         new(_files.ServerCertificate, _files.ServerKey, null, _files.CaCertificate, null, verification);
 
-    private RestApiOptions Options(ClientVerification verification) =>
+    private RestApiOptions CreateOptions(ClientVerification verification) =>
         TestApiServer.Options with
         {
-            Tls = TlsOptions(verification),
+            Tls = CreateTlsOptions(verification),
         };
 }

@@ -5,22 +5,24 @@ namespace HaAgent.Core.Leadership;
 /// <summary>
 /// A command for the lease guard, the separate process that stops PostgreSQL if the agent misses its deadline.
 /// </summary>
-public abstract record GuardOrder
+public abstract record LeaseGuardCommand
 {
-    private GuardOrder() { }
+    private LeaseGuardCommand() { }
 
     /// <summary>Leaves the guard unchanged.</summary>
-    public sealed record NoChange : GuardOrder;
+    public sealed record NoChange : LeaseGuardCommand;
 
     /// <summary>Makes the guard stop the server at <see cref="Deadline"/>.</summary>
-    public sealed record Arm(Instant Deadline, Instant LeaseEnd, long LeaseId) : GuardOrder;
+    public sealed record Arm(Instant Deadline, Instant LeaseEnd, long LeaseId) : LeaseGuardCommand;
 
     /// <summary>Clears the deadline, because the server cannot accept writes or the cluster is paused.</summary>
-    /// <param name="OnlyIfNothingRuns">Whether to verify first that no backend has outlived the postmaster.</param>
-    public sealed record Disarm(bool OnlyIfNothingRuns = false) : GuardOrder;
+    /// <param name="RequireNoServerProcesses">
+    /// Whether to verify first that no backend has outlived the postmaster.
+    /// </param>
+    public sealed record Disarm(bool RequireNoServerProcesses = false) : LeaseGuardCommand;
 
     /// <summary>Resets a guard that has fired, once the server is down and the leader lock is released.</summary>
-    public sealed record Reset : GuardOrder;
+    public sealed record Reset : LeaseGuardCommand;
 
     /// <summary>Sends this command to the guard.</summary>
     /// <returns>
@@ -34,7 +36,7 @@ public abstract record GuardOrder
             case Arm arm:
                 return guard.TryArm(arm.Deadline, arm.LeaseEnd, arm.LeaseId);
             case Disarm disarm:
-                return guard.TryDisarm(disarm.OnlyIfNothingRuns);
+                return guard.TryDisarm(disarm.RequireNoServerProcesses);
             case Reset:
                 guard.Reset();
                 return true;

@@ -7,8 +7,8 @@ namespace HaAgent.Core.Server;
 /// WAL.
 /// </summary>
 /// <param name="At">When the server was queried.</param>
-/// <param name="HasMoved">Whether the LSN has advanced since the previous sample.</param>
-public sealed record WalMovement(Instant At, Lsn Position, bool HasMoved)
+/// <param name="HasAdvanced">Whether the LSN has advanced since the previous sample.</param>
+public sealed record WalProgressSample(Instant At, Lsn Position, bool HasAdvanced)
 {
     /// <summary>
     /// The minimum time between samples, as a fraction of <c>loop_wait</c>. It is below 1 because an iteration may
@@ -19,7 +19,7 @@ public sealed record WalMovement(Instant At, Lsn Position, bool HasMoved)
     /// <summary>Updates the sample from a new probe. A probe without an LSN is ignored.</summary>
     /// <param name="at">When the server was queried. Two iterations that see the same probe yield one sample.</param>
     /// <returns>Null if the LSN has never been known.</returns>
-    internal static WalMovement? Update(WalMovement? previous, Instant at, Lsn position, TimeSpan loopWait)
+    internal static WalProgressSample? Update(WalProgressSample? previous, Instant at, Lsn position, TimeSpan loopWait)
     {
         if (!position.IsKnown)
         {
@@ -28,10 +28,10 @@ public sealed record WalMovement(Instant At, Lsn Position, bool HasMoved)
 
         if (previous is null)
         {
-            return new WalMovement(at, position, HasMoved: false);
+            return new WalProgressSample(at, position, HasAdvanced: false);
         }
 
         var isTooSoon = at < previous.At + (loopWait * MinIntervalFactor);
-        return isTooSoon ? previous : new WalMovement(at, position, HasMoved: position > previous.Position);
+        return isTooSoon ? previous : new WalProgressSample(at, position, HasAdvanced: position > previous.Position);
     }
 }

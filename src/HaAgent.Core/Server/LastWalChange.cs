@@ -3,8 +3,8 @@ using HaAgent.Core.Model;
 namespace HaAgent.Core.Server;
 
 /// <summary>A replica's current WAL position, and when a probe first showed that position.</summary>
-public sealed record WalStandstill(Lsn Position, Instant Since)
+public sealed record LastWalChange(Lsn Position, Instant Since)
 {
-    internal static WalStandstill Update(WalStandstill? previous, SqlReading.Answered sql) =>
+    internal static LastWalChange Update(LastWalChange? previous, SqlReading.Answered sql) =>
         previous?.Position == sql.Position ? previous : new(sql.Position, sql.QueriedAt);
 }

@@ -9,14 +9,14 @@ namespace HaAgent.Core.Tests.Leadership;
 /// Tests the commands that the agent sends to the lease guard, a separate process that stops the primary if the lease
 /// is not renewed in time.
 /// </summary>
-public class GuardOrderTests
+public class LeaseGuardCommandTests
 {
     [Fact]
     public void Arms_WithLeaseOfPrimary()
     {
         NodeView view = Given.Primary().WithLease(TimeSpan.FromSeconds(3));
         Assert.Equal(
-            new GuardOrder.Arm(view.Authority.GuardAt, view.Authority.Until, view.State.Leadership.LeaseId),
+            new LeaseGuardCommand.Arm(view.Authority.GuardAt, view.Authority.Until, view.State.Leadership.LeaseId),
             GuardPolicy.GetCommand(view)
         );
     }
@@ -27,24 +27,27 @@ public class GuardOrderTests
         var deadline = Given.Now + TimeSpan.FromSeconds(7);
         NodeView view = Given.Primary().WithAuthority(new WriteAuthority.Provisional(deadline));
         Assert.Equal(
-            new GuardOrder.Arm(deadline, deadline, view.State.Leadership.LeaseId),
+            new LeaseGuardCommand.Arm(deadline, deadline, view.State.Leadership.LeaseId),
             GuardPolicy.GetCommand(view)
         );
     }
 
     [Fact]
     public void Disarms_ForReplicaThatHoldsLock() =>
-        Assert.Equal(new GuardOrder.Disarm(), GuardPolicy.GetCommand(Given.Replica("a").WithLease(TimeSpan.Zero)));
+        Assert.Equal(
+            new LeaseGuardCommand.Disarm(),
+            GuardPolicy.GetCommand(Given.Replica("a").WithLease(TimeSpan.Zero))
+        );
 
     [Fact]
     public void Arms_DuringPromotionOrStartAsPrimary()
     {
-        Assert.IsType<GuardOrder.Arm>(
+        Assert.IsType<LeaseGuardCommand.Arm>(
             GuardPolicy.GetCommand(
                 Given.Replica("a").WithLease(TimeSpan.Zero).WithJob(new JobSpec.Promote(default, Given.Now))
             )
         );
-        Assert.IsType<GuardOrder.Arm>(
+        Assert.IsType<LeaseGuardCommand.Arm>(
             GuardPolicy.GetCommand(
                 Given
                     .Stopped("a")
@@ -57,22 +60,28 @@ public class GuardOrderTests
     [Fact]
     public void Disarms_WhenPaused() =>
         Assert.Equal(
-            new GuardOrder.Disarm(),
+            new LeaseGuardCommand.Disarm(),
             GuardPolicy.GetCommand(Given.Primary().WithLease(TimeSpan.Zero).Paused())
         );
 
     [Fact]
     public void StaysArmed_WhenPauseIsKnownOnlyFromCache() =>
-        Assert.Equal(new GuardOrder.NoChange(), GuardPolicy.GetCommand(Given.Primary().Paused().WithDcsUnavailable()));
+        Assert.Equal(
+            new LeaseGuardCommand.NoChange(),
+            GuardPolicy.GetCommand(Given.Primary().Paused().WithDcsUnavailable())
+        );
 
     [Fact]
-    public void DisarmsOnlyIfNothingRuns_WhenPostmasterIsGone() =>
-        Assert.Equal(new GuardOrder.Disarm(OnlyIfNothingRuns: true), GuardPolicy.GetCommand(Given.Stopped()));
+    public void DisarmRequiresNoServerProcesses_WhenPostmasterIsGone() =>
+        Assert.Equal(
+            new LeaseGuardCommand.Disarm(RequireNoServerProcesses: true),
+            GuardPolicy.GetCommand(Given.Stopped())
+        );
 
     [Fact]
     public void StaysArmed_WhileFencing() =>
         Assert.Equal(
-            new GuardOrder.NoChange(),
+            new LeaseGuardCommand.NoChange(),
             GuardPolicy.GetCommand(
                 Given
                     .Primary()
@@ -84,14 +93,14 @@ public class GuardOrderTests
     [Fact]
     public void StaysArmed_WhenPrimaryHasNoWriteAuthority() =>
         Assert.Equal(
-            new GuardOrder.NoChange(),
+            new LeaseGuardCommand.NoChange(),
             GuardPolicy.GetCommand(Given.Primary().WithAuthority(new WriteAuthority.None()))
         );
 
     [Fact]
     public void Disarms_WhenOnlyArchiverRemainsAfterHandover() =>
         Assert.Equal(
-            new GuardOrder.Disarm(),
+            new LeaseGuardCommand.Disarm(),
             GuardPolicy.GetCommand(
                 Given
                     .Primary()
@@ -104,7 +113,7 @@ public class GuardOrderTests
                                     new("b"),
                                     new(0x5000001),
                                     new(1),
-                                    downAt: Given.Now,
+                                    shutDownAt: Given.Now,
                                     released: true,
                                     forShutdown: false,
                                     []
@@ -117,7 +126,7 @@ public class GuardOrderTests
 
     [Fact]
     public void Arms_WhenServerWasRestartedAfterHandover() =>
-        Assert.IsType<GuardOrder.Arm>(
+        Assert.IsType<LeaseGuardCommand.Arm>(
             GuardPolicy.GetCommand(
                 Given
                     .Primary()
@@ -130,7 +139,7 @@ public class GuardOrderTests
                                     new("b"),
                                     new(0x5000001),
                                     new(1),
-                                    downAt: Given.Now - TimeSpan.FromHours(2),
+                                    shutDownAt: Given.Now - TimeSpan.FromHours(2),
                                     released: false,
                                     forShutdown: false,
                                     []
@@ -144,7 +153,7 @@ public class GuardOrderTests
     [Fact]
     public void DoesNotReset_WhileStartIsInProgress() =>
         Assert.Equal(
-            new GuardOrder.NoChange(),
+            new LeaseGuardCommand.NoChange(),
             GuardPolicy.GetCommand(
                 WithFiredGuard(
                     Given
@@ -165,22 +174,25 @@ public class GuardOrderTests
     public void Resets_OnlyWhenServerIsGoneAndLockIsReleased()
     {
         Assert.Equal(
-            new GuardOrder.NoChange(),
+            new LeaseGuardCommand.NoChange(),
             GuardPolicy.GetCommand(Given.Stopped("a").WithLeader("b").WithGuard(g => g with { HasFired = true }))
         );
         Assert.Equal(
-            new GuardOrder.NoChange(),
+            new LeaseGuardCommand.NoChange(),
             GuardPolicy.GetCommand(WithFiredGuard(Given.Stopped("a").WithLeader("a")))
         );
         Assert.Equal(
-            new GuardOrder.NoChange(),
+            new LeaseGuardCommand.NoChange(),
             GuardPolicy.GetCommand(WithFiredGuard(Given.Stopped().WithDcsUnavailable()))
         );
         Assert.Equal(
-            new GuardOrder.Reset(),
+            new LeaseGuardCommand.Reset(),
             GuardPolicy.GetCommand(WithFiredGuard(Given.Stopped("a").WithLeader("b")))
         );
-        Assert.Equal(new GuardOrder.Reset(), GuardPolicy.GetCommand(WithFiredGuard(Given.Stopped().WithoutLeader())));
+        Assert.Equal(
+            new LeaseGuardCommand.Reset(),
+            GuardPolicy.GetCommand(WithFiredGuard(Given.Stopped().WithoutLeader()))
+        );
     }
 
     private static Given WithFiredGuard(Given given) =>
