@@ -74,7 +74,7 @@ public class PausedReplayTests
         var halted = Assert.IsType<JobResult.Failed>(
             await steps.PromoteAsync(new(default, TestServer.DeadlineIn(30)), _ => { }, TestServer.Cancellation)
         );
-        Assert.Contains("replay had halted", halted.Detail, StringComparison.Ordinal);
+        Assert.Contains("replay was paused", halted.Detail, StringComparison.Ordinal);
         Assert.IsType<ServerProcess.None>(b.Server.Latest.Process);
 
         await b.StartAsync(asPrimary: false);

@@ -165,7 +165,7 @@ public class RemotePrimaryTests
 
         var early = await a.Server.RewindAsync(remote, TestServer.Cancellation);
         Assert.Equal(RewindOutcome.NotStarted, early.Outcome);
-        Assert.Contains("the checkpoint of the remote primary has failed", early.Detail, StringComparison.Ordinal);
+        Assert.Contains("the checkpoint of the remote primary failed", early.Detail, StringComparison.Ordinal);
 
         Directory.CreateDirectory(readByEachCheckpoint);
         var rewound = await a.Server.RewindAsync(remote, TestServer.Cancellation);
