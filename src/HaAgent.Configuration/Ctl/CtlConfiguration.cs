@@ -9,14 +9,17 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Configuration.Ctl;
 
 /// <summary>
-/// The configuration of <c>haagentctl</c>. It has the same format as the agent's configuration, but only the sections
-/// that <c>haagentctl</c> uses are validated.
+/// The configuration of <c>haagentctl</c>. The format is the same as for the agent, but only the sections that
+/// <c>haagentctl</c> uses are validated.
 /// </summary>
 public sealed class CtlConfiguration
 {
     private static readonly string[] PathVariables = ["HAAGENTCTL_CONFIG_FILE", "PATRONICTL_CONFIG_FILE"];
 
-    /// <summary>An invalid environment variable is an error only if it belongs to one of these sections.</summary>
+    /// <summary>
+    /// An invalid environment variable is an error if it belongs to one of these sections, and only a warning
+    /// otherwise.
+    /// </summary>
     private static readonly string[] UsedSections = ["ctl", .. DcsSections.Supported];
 
     private CtlConfiguration(JsonObject root, string? path, ImmutableArray<string> warnings)
@@ -57,7 +60,7 @@ public sealed class CtlConfiguration
     /// <param name="environment">The environment variables of the process.</param>
     /// <param name="dcsUrl">The value of the <c>-d</c> option or of <c>DCS_URL</c>, or null.</param>
     /// <exception cref="ConfigurationException">
-    /// The specified file cannot be read, or the YAML, a setting or the URL is invalid.
+    /// The specified file is unreadable, or the YAML, a setting or the DCS URL is invalid.
     /// </exception>
     public static CtlConfiguration Load(
         string? optionPath,
@@ -103,6 +106,10 @@ public sealed class CtlConfiguration
         ];
     }
 
+    /// <summary>
+    /// Returns the configuration path; null if there is no readable file. A specified path that is unreadable is an
+    /// error, unless it is one of the default paths.
+    /// </summary>
     private static string? FindPath(string? optionPath, IReadOnlyDictionary<string, string> environment)
     {
         var defaults = GetDefaultPaths(environment);

@@ -22,7 +22,9 @@ public sealed record DcsUrl(string Scheme, string Host, int Port, string? Namesp
         ("consul", 8500),
     ];
 
-    /// <summary>The credentials and TLS settings, which still apply when the URL replaces the address.</summary>
+    /// <summary>
+    /// The keys for credentials and TLS settings. Their values are kept when the URL replaces a section.
+    /// </summary>
     private static readonly string[] PreservedKeys =
     [
         "protocol",
@@ -34,7 +36,8 @@ public sealed record DcsUrl(string Scheme, string Host, int Port, string? Namesp
     ];
 
     /// <summary>
-    /// Parses a DCS URL. If there is no scheme, it is inferred from the port and defaults to <c>etcd</c>.
+    /// Parses a DCS URL. A missing scheme is inferred from the port, and is <c>etcd</c> if the port is missing or not a
+    /// standard one.
     /// </summary>
     /// <exception cref="ConfigurationException">The text is not a valid DCS URL.</exception>
     public static DcsUrl Parse(string text)
@@ -60,8 +63,9 @@ public sealed record DcsUrl(string Scheme, string Host, int Port, string? Namesp
     }
 
     /// <summary>
-    /// Replaces all DCS sections of the configuration with one for this URL. If a section for the same scheme exists,
-    /// its credentials and TLS settings are preserved.
+    /// Replaces all DCS sections of the configuration with one section for this URL. If a section for the same scheme
+    /// exists, its credentials and TLS settings are preserved. If the URL has a namespace, the <c>namespace</c> setting
+    /// is replaced too.
     /// </summary>
     public void ApplyTo(JsonObject root)
     {

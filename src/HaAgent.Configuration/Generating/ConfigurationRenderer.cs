@@ -5,8 +5,7 @@ using HaAgent.Configuration.Yaml;
 namespace HaAgent.Configuration.Generating;
 
 /// <summary>
-/// Formats a generated configuration as YAML. The sections appear in their conventional order, separated by blank
-/// lines.
+/// Formats a generated configuration as YAML. The sections appear in a fixed order, separated by blank lines.
 /// </summary>
 public static class ConfigurationRenderer
 {
@@ -32,6 +31,7 @@ public static class ConfigurationRenderer
         "tags",
     ];
 
+    /// <summary>The keys that are written first in <c>bootstrap.dcs</c>. All other keys are sorted by name.</summary>
     private static readonly string[] LeadingDcsKeys = ["loop_wait", "retry_timeout", "ttl"];
 
     /// <summary>Returns the YAML text, without a trailing newline.</summary>

@@ -14,7 +14,7 @@ public static class ConfigurationTemplate
     /// <summary>Creates the template.</summary>
     /// <param name="parameters">The PostgreSQL parameters for <c>bootstrap.dcs</c>.</param>
     /// <param name="environment">
-    /// The environment. Its <c>PATRONI_</c> and <c>HAAGENT_</c> variables are written into the result.
+    /// The environment. Settings from <c>PATRONI_</c> and <c>HAAGENT_</c> variables override the defaults.
     /// </param>
     /// <exception cref="HaAgent.Core.Settings.ConfigurationException">An environment variable is invalid.</exception>
     public static JsonObject Create(
@@ -115,6 +115,7 @@ public static class ConfigurationTemplate
         MergePatch.Apply(root, overlay.Patch);
         foreach (var user in root["postgresql"]!["authentication"]!.AsObject().Select(pair => pair.Value!.AsObject()))
         {
+            // A password must not be given twice, so remove the placeholder if a file or credential supplies it.
             var hasPasswordFile = SecretFiles.GetKeyVariants("password").Skip(1).Any(user.ContainsKey);
             if (hasPasswordFile && ValueParsers.GetText(user["password"]) == Placeholder.Text)
             {
@@ -124,8 +125,8 @@ public static class ConfigurationTemplate
     }
 
     /// <summary>
-    /// Returns the directory of the newest PostgreSQL version in the Debian or Red Hat package locations. Returns an
-    /// empty string if the executables are in <c>$PATH</c> or were not found.
+    /// Returns the <c>bin</c> directory of the newest PostgreSQL version that is installed in a Debian or Red Hat
+    /// package location. Returns an empty string if the executables are in <c>$PATH</c> or were not found.
     /// </summary>
     private static string FindBinDirectory(string searchPath)
     {

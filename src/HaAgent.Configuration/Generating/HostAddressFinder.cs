@@ -9,8 +9,9 @@ namespace HaAgent.Configuration.Generating;
 internal static class HostAddressFinder
 {
     /// <summary>
-    /// Returns an IPv4 address if there is one, otherwise an IPv6 address in brackets. Returns
-    /// <see cref="Placeholder.Text"/> if the host has only loopback and link-local addresses.
+    /// Returns the address that the host name resolves to, or else the address of a network interface. IPv4 is
+    /// preferred, and an IPv6 address is returned in brackets. Returns <see cref="Placeholder.Text"/> if the host has
+    /// only loopback and IPv6 link-local addresses.
     /// </summary>
     public static string Find(string hostName)
     {

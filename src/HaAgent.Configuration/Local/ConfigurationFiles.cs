@@ -13,7 +13,7 @@ namespace HaAgent.Configuration.Local;
 internal static class ConfigurationFiles
 {
     /// <summary>
-    /// The maximum file size. It keeps the agent from exhausting memory if the path mistakenly names a huge file.
+    /// The maximum file size. Without a limit, a path that mistakenly names a huge file could exhaust memory.
     /// </summary>
     private const long MaxFileBytes = 16 * 1024 * 1024;
 
@@ -71,7 +71,7 @@ internal static class ConfigurationFiles
         catch (DecoderFallbackException)
         {
             throw new ConfigurationException(
-                $"invalid config file {file}: it is not UTF-8 text. Save it in that encoding."
+                $"invalid config file {file}: it is not UTF-8 text. Save it as UTF-8."
             );
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
@@ -110,7 +110,7 @@ internal static class ConfigurationFiles
     }
 
     private static ConfigurationException CreateReadError(string path, Exception cause) =>
-        new($"invalid config file {path}: {cause.Message} Make it readable by the user that runs this command.");
+        new($"invalid config file {path}: {cause.Message} Make the path readable by the user that runs this command.");
 
     private sealed class Utf8Order : IComparer<string>
     {

@@ -8,7 +8,8 @@ namespace HaAgent.Configuration.Local;
 public static class DcsSections
 {
     /// <summary>
-    /// The sections of all DCS types that Patroni supports. Those not in <see cref="Supported"/> are rejected.
+    /// The section names of all DCS types that Patroni supports. A section that is not in <see cref="Supported"/> is
+    /// rejected.
     /// </summary>
     public static readonly ImmutableArray<string> Known =
     [
@@ -29,7 +30,7 @@ public static class DcsSections
     /// <summary>Aliases of <c>srv</c>.</summary>
     public static readonly ImmutableArray<string> SrvAliases = ["discovery_srv", "srv_domain"];
 
-    /// <summary>Returns the first supported section that is configured.</summary>
+    /// <summary>Returns the first supported section that exists and is not empty.</summary>
     /// <exception cref="ConfigurationException">
     /// No supported section is configured. The message contains advice for <c>haagentctl</c> users.
     /// </exception>
@@ -60,7 +61,7 @@ public static class DcsSections
             : $"The configuration has no DCS section: {HowToConfigure}";
     }
 
-    /// <summary>Returns the first supported section that is configured, or null if there is none.</summary>
+    /// <summary>Returns the first supported section that exists and is not empty; null if there is none.</summary>
     public static (string Name, JsonObject Section)? Find(JsonObject root)
     {
         var name = Supported.FirstOrDefault(name => IsConfigured(root, name));

@@ -26,6 +26,10 @@ internal static class EnvironmentNames
     /// <summary>The variable that contains the whole configuration as inline YAML.</summary>
     public const string WholeConfiguration = "CONFIGURATION";
 
+    /// <summary>
+    /// Maps each variable that is listed by its full name to its setting. The other variables match a suffix in
+    /// <see cref="Generic"/>.
+    /// </summary>
     public static readonly FrozenDictionary<string, VariableTarget> Fixed = Build().ToFrozenDictionary();
 
     /// <summary>Maps deprecated names to current ones. The current name takes precedence if both are set.</summary>
@@ -39,7 +43,8 @@ internal static class EnvironmentNames
     }.ToFrozenDictionary();
 
     /// <summary>
-    /// The suffixes that are accepted after any section name, as in <c>PATRONI_ETCD3_HOSTS</c>, with their types.
+    /// The suffixes that are accepted after any section name, such as <c>HOSTS</c> in <c>PATRONI_ETCD3_HOSTS</c>, and
+    /// their types. <see cref="FindGenericType"/> has the exceptions.
     /// </summary>
     public static readonly FrozenDictionary<string, VariableType> Generic = new (VariableType Type, string Suffixes)[]
     {

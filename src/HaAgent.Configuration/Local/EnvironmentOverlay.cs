@@ -75,8 +75,8 @@ internal sealed record EnvironmentOverlay(
     }
 
     /// <summary>
-    /// Returns the errors in the variables that take effect. If inline YAML is used instead of a file, the other
-    /// variables are ignored, so the result is empty.
+    /// Returns the errors in the variables that take effect. If inline YAML is used instead of a file, all variables
+    /// except the one that holds the YAML are ignored, so the result is empty.
     /// </summary>
     public ImmutableArray<VariableError> GetEffectiveErrors(bool hasFile) => hasFile || Inline is null ? Errors : [];
 
@@ -127,6 +127,10 @@ internal sealed record EnvironmentOverlay(
         }
     }
 
+    /// <summary>
+    /// Applies a variable of the form <c>SECTION_SUFFIX</c> to the patch. Returns whether the name is recognized, even
+    /// if the value is invalid or ignored.
+    /// </summary>
     private static bool TrySetGenericValue(JsonObject patch, PrefixedVariable variable, List<VariableError> errors)
     {
         var split = variable.Name.IndexOf('_', StringComparison.Ordinal);
@@ -148,7 +152,7 @@ internal sealed record EnvironmentOverlay(
             return true;
         }
 
-        // An empty value is stored, so that it can clear a setting in the file.
+        // Store an empty value too, so that the variable can clear a setting from the file.
         var value =
             variable.Value.Length == 0
                 ? JsonValue.Create("")
@@ -191,7 +195,7 @@ internal sealed record EnvironmentOverlay(
                 throw new ConfigurationException(
                     variable.FullName,
                     value: null,
-                    "is not UTF-8 text. Use that encoding."
+                    "is not UTF-8 text. Set the variable in UTF-8."
                 );
             }
 
@@ -219,7 +223,7 @@ internal sealed record EnvironmentOverlay(
             _ => "a list, such as \"a, b\"",
         };
 
-    /// <summary>Converts the value of a variable. Returns null if the value does not have this type.</summary>
+    /// <summary>Converts the value of a variable. Returns null if the value is not of the given type.</summary>
     /// <exception cref="ConfigurationException">A list or a map is malformed YAML.</exception>
     private static JsonNode? Convert(PrefixedVariable variable, VariableType type) =>
         type switch

@@ -3,16 +3,16 @@ using HaAgent.Linux;
 namespace HaAgent.Configuration.Local;
 
 /// <summary>
-/// Checks the type and the owner of a file, and this user's access to it. The .NET file API does not expose this
-/// information.
+/// Checks the type and the owner of a file, and whether the user that runs this process can access the file. The checks
+/// call libc, because the .NET file API does not expose this information.
 /// </summary>
 internal static class FileAccessChecks
 {
     public static uint EffectiveUser => Libc.geteuid();
 
     /// <summary>
-    /// Returns whether the path is a regular file. Follows symbolic links. Reading a pipe, a socket or a device instead
-    /// could block forever.
+    /// Returns whether the path is a regular file, following symbolic links. Callers check this before they read a
+    /// file, because reading a pipe, a socket or a device could block forever.
     /// </summary>
     public static bool IsRegularFile(string path) => Stat(path, followLinks: true) is { IsRegularFile: true };
 

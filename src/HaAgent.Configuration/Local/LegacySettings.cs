@@ -22,7 +22,8 @@ internal static class LegacySettings
     ];
 
     /// <summary>
-    /// Maps the old user sections to users in <c>postgresql.authentication</c>. Later entries take precedence.
+    /// Maps each legacy user section, such as <c>postgresql.superuser</c>, to a user in
+    /// <c>postgresql.authentication</c>. If two sections map to the same user, the later entry takes precedence.
     /// </summary>
     private static readonly (string Old, string User)[] UserSections =
     [
@@ -78,7 +79,8 @@ internal static class LegacySettings
     }
 
     /// <summary>
-    /// Moves the old user sections into <c>authentication</c>. A <c>pg_rewind</c> user becomes the superuser.
+    /// Moves the legacy user sections into <c>authentication</c>. The user in a <c>pg_rewind</c> section becomes the
+    /// superuser.
     /// </summary>
     private static void UpgradeUserSections(JsonObject postgresql)
     {

@@ -85,7 +85,7 @@ public sealed class LocalConfiguration
     public JsonNode? GetNode(string path) => SettingTree.Find(Root, path);
 
     /// <summary>Loads the configuration and reads its password files.</summary>
-    /// <param name="path">A file or a directory. If it is null or does not exist, only the environment is used.</param>
+    /// <param name="path">A file or a directory. If null or nonexistent, only the environment is used.</param>
     /// <param name="environment">The environment at startup; see <see cref="ProcessEnvironment.Capture"/>.</param>
     /// <exception cref="ConfigurationException">
     /// The configuration is empty or invalid. The message is meant for the operator.
@@ -138,14 +138,14 @@ public sealed class LocalConfiguration
     /// <summary>
     /// Reads the configuration files and the password files again, with the environment from startup.
     /// </summary>
-    /// <returns>The new configuration, or null if no value has changed when compared as text.</returns>
+    /// <returns>The new configuration, or null if no value has changed. Values are compared as text.</returns>
     /// <exception cref="ConfigurationException">
     /// The new configuration is invalid. The caller should keep the old one.
     /// </exception>
     public LocalConfiguration? Reload()
     {
-        // Fail if the file has disappeared. The environment alone could be a valid configuration, but it would lack the
-        // file's security settings.
+        // Fail if the file has disappeared. The environment variables might form a valid configuration without the
+        // file, but the file's security settings would be lost.
         if (HasFile && !ConfigurationFiles.Exists(_path!))
         {
             throw new ConfigurationException($"'{_path}' no longer exists, or this user cannot access it. Restore it.");
@@ -157,7 +157,8 @@ public sealed class LocalConfiguration
 
     /// <summary>
     /// Returns the content of the configuration files, overridden by the environment variables. Without a file, returns
-    /// the inline YAML if there is any, and otherwise the settings from the environment variables.
+    /// the inline YAML (the value of <c>PATRONI_CONFIGURATION</c> or <c>HAAGENT_CONFIGURATION</c>) if there is any, and
+    /// otherwise the settings from the environment variables.
     /// </summary>
     internal static JsonObject MergeSources(string? existingPath, EnvironmentOverlay overlay)
     {
@@ -179,8 +180,8 @@ public sealed class LocalConfiguration
     }
 
     /// <summary>
-    /// Throws if an environment variable sets a TLS setting that the inline YAML lacks. Inline YAML makes the agent
-    /// ignore all other variables, and that must not silently disable TLS or certificate verification.
+    /// Throws if an environment variable sets a TLS setting that the inline YAML lacks. When inline YAML is used, all
+    /// other variables are ignored, which must not silently disable TLS or certificate verification.
     /// </summary>
     private static void RejectIgnoredTlsVariables(EnvironmentOverlay overlay, JsonObject inline)
     {
@@ -199,7 +200,7 @@ public sealed class LocalConfiguration
             throw new ConfigurationException(
                 ignored,
                 value: null,
-                $"its environment variable has no effect while {overlay.InlineName} is set. Move the setting there."
+                $"is set by an environment variable, which is ignored while {overlay.InlineName} is set. Move the setting into the inline YAML."
             );
         }
     }

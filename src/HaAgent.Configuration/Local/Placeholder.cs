@@ -17,8 +17,8 @@ public static class Placeholder
     public static ImmutableArray<string> FindPaths(JsonObject root) => [.. Search(root, "")];
 
     /// <summary>
-    /// Returns an error for each remaining placeholder. A placeholder that was accepted as a password would be publicly
-    /// known.
+    /// Returns an error for each remaining placeholder. Placeholders must be rejected, because one that was used as a
+    /// password would be a publicly known password.
     /// </summary>
     public static IEnumerable<ConfigurationException> GetErrors(JsonObject root) =>
         FindPaths(root)

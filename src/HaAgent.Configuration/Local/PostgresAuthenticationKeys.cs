@@ -25,7 +25,8 @@ internal static class PostgresAuthenticationKeys
     ];
 
     /// <summary>
-    /// Removes unknown keys. Misspelled security settings are kept, so that validation can reject them.
+    /// Removes unknown keys from each user's section. A key that looks like a misspelled security setting is kept, so
+    /// that validation can reject it.
     /// </summary>
     public static void RemoveUnknownKeys(JsonObject authentication)
     {

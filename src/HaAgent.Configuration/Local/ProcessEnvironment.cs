@@ -9,7 +9,8 @@ namespace HaAgent.Configuration.Local;
 public static class ProcessEnvironment
 {
     /// <summary>
-    /// Returns a copy of the environment. Call this once, before any variable is removed; a reload uses the same copy.
+    /// Returns a copy of the environment. Call this method once, before any variable is removed from the process. A
+    /// configuration reload uses the same copy.
     /// </summary>
     public static IReadOnlyDictionary<string, string> Capture() =>
         Environment
@@ -18,8 +19,9 @@ public static class ProcessEnvironment
             .ToFrozenDictionary(entry => (string)entry.Key, entry => entry.Value as string ?? "");
 
     /// <summary>
-    /// Returns whether a variable must be withheld from the operator's scripts. That applies to the agent's settings,
-    /// which may be passwords, and to the variables that the service manager sets for the agent's own process.
+    /// Returns whether a variable must be withheld from the operator's scripts. The agent's settings are withheld
+    /// because they may contain passwords. Variables from systemd are withheld if they apply only to the agent's own
+    /// process.
     /// </summary>
     public static bool IsAgentOnly(string name) =>
         name.StartsWith("PATRONI_", StringComparison.Ordinal)

@@ -3,8 +3,9 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Configuration.Local;
 
 /// <summary>
-/// Selects the directory for files that must survive a restart of the agent but not a reboot: the lease guard's
-/// deadline record, the lock file, and PostgreSQL's output.
+/// Selects the run directory, which holds the files that must survive a restart of the agent but not a reboot. These
+/// are the agent's lock file, PostgreSQL's output, and the deadline record of the lease guard (the process that kills
+/// the primary before the leader's lease expires).
 /// </summary>
 public static class RunDirectoryLocator
 {
@@ -54,8 +55,8 @@ public static class RunDirectoryLocator
     }
 
     /// <summary>
-    /// Creates a directory in <c>/tmp</c>, or verifies that an existing one is private to this user. The check is
-    /// needed because any user can create that path.
+    /// Creates the directory if it is missing, and verifies that it is private to this user. The check is needed
+    /// because the path is in <c>/tmp</c>, where another user could have created it first.
     /// </summary>
     internal static string EnsurePrivateDirectory(string path)
     {

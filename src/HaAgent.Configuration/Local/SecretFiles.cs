@@ -17,7 +17,8 @@ public static class SecretFiles
     private const string CredentialsVariable = "CREDENTIALS_DIRECTORY";
 
     /// <summary>
-    /// The credentials directory of the packaged systemd unit. Commands that run outside the unit fall back to it.
+    /// The credentials directory of the packaged systemd unit. This directory is used if <c>$CREDENTIALS_DIRECTORY</c>
+    /// is not set, as in a command that runs outside the unit.
     /// </summary>
     private const string ServiceCredentials = "/run/credentials/haagent.service";
 
@@ -38,7 +39,7 @@ public static class SecretFiles
     /// their ordinary keys.
     /// </summary>
     /// <param name="settings">Paths such as <c>etcd3.password</c>. The files of other secrets are not opened.</param>
-    /// <param name="warnings">Receives a line for each file that all users can read.</param>
+    /// <param name="warnings">Receives a warning for each file that all users can read.</param>
     /// <exception cref="ConfigurationException">
     /// A secret is given twice, or its file is missing, unreadable, empty or not a single line.
     /// </exception>
@@ -97,7 +98,7 @@ public static class SecretFiles
             throw new ConfigurationException(
                 $"{sectionPath}.{given[1]}",
                 value: null,
-                $"{given[0]} is set too, in the file or in the environment. Remove one of them."
+                $"{given[0]} is set too, in the configuration file or in the environment. Remove one of the two settings."
             );
         }
 
@@ -146,7 +147,7 @@ public static class SecretFiles
 
     private static string ReadSecret(string setting, string path)
     {
-        // Opening a FIFO would block the start or the reload.
+        // Opening a FIFO would block the agent's startup or the configuration reload.
         if (!FileAccessChecks.IsRegularFile(path))
         {
             throw new ConfigurationException(
@@ -184,7 +185,7 @@ public static class SecretFiles
         }
         catch (DecoderFallbackException)
         {
-            throw new ConfigurationException(setting, path, "the file is not UTF-8 text. Save it in that encoding.");
+            throw new ConfigurationException(setting, path, "the file is not UTF-8 text. Save it as UTF-8.");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -11,8 +11,8 @@ namespace HaAgent.Configuration.Local;
 internal static class SettingTree
 {
     /// <summary>
-    /// The sections whose values are hidden in messages. A scalar that is mistakenly given in place of such a section
-    /// is likely to be a URL or <c>user:password</c>.
+    /// The sections whose values are hidden in messages. If a scalar is mistakenly given in place of such a section,
+    /// the scalar is likely to contain a password, as in a URL or <c>user:password</c>.
     /// </summary>
     private static readonly string[] SectionsWithSecrets =
     [
@@ -25,6 +25,7 @@ internal static class SettingTree
         "postgresql.parameters",
     ];
 
+    /// <summary>Substrings of a path or a key which indicate that the value may contain a secret.</summary>
     private static readonly string[] SecretMarkers =
     [
         "passw",

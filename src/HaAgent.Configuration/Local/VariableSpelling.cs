@@ -24,7 +24,10 @@ internal static class VariableSpelling
 
     private static readonly string[] EtcdGroups = ["ETCD_", "ETCD3_"];
 
-    /// <summary>The known variable names, without their prefix, in the sections that have security settings.</summary>
+    /// <summary>
+    /// The known variable names in the sections that have security settings, without the <c>PATRONI_</c> or
+    /// <c>HAAGENT_</c> prefix.
+    /// </summary>
     private static readonly string[] Known =
     [
         .. EnvironmentNames.Fixed.Keys.Where(name => FindGroup(name) is not null).Order(StringComparer.Ordinal),

@@ -49,7 +49,8 @@ public static partial class AllowlistEntry
 
     private static IPAddress? ParseAddress(string text)
     {
-        // Check the pattern first, because IPAddress.TryParse also accepts "10.1", octal numbers and a port.
+        // Check the pattern first, because IPAddress.TryParse also accepts forms that are not allowed here: "10.1",
+        // octal numbers, and an address with a port.
         var bare = text is ['[', .. var inner, ']'] ? inner : text;
         return AddressPattern().IsMatch(bare) && IPAddress.TryParse(bare, out var address) ? address : null;
     }

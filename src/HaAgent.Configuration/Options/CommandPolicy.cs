@@ -4,8 +4,8 @@ using HaAgent.Core.Settings.Dynamic;
 namespace HaAgent.Configuration.Options;
 
 /// <summary>
-/// Controls who may change the settings that run commands (<see cref="CommandSettings"/>). The policy is read only from
-/// the local configuration.
+/// Controls who may change the command settings, which are the settings that can make a node run a command
+/// (<see cref="CommandSettings"/>). The policy is read only from the local configuration.
 /// </summary>
 public sealed record CommandPolicy
 {
@@ -46,10 +46,14 @@ public sealed record CommandPolicy
         };
     }
 
-    /// <summary>Returns the settings in a dynamic configuration that this node must not apply.</summary>
+    /// <summary>
+    /// Returns the settings in a dynamic configuration that this node must not apply. The result is empty if
+    /// <see cref="AllowsFromDcs"/> is true.
+    /// </summary>
     /// <remarks>
-    /// A value that equals the one in the local <c>bootstrap.dcs</c> is as trusted as the local file. The source
-    /// address of a standby cluster is always applied, because without a source the cluster would promote itself.
+    /// A value that equals the one in the local <c>bootstrap.dcs</c> is allowed, because the local file is trusted. The
+    /// address from which a standby cluster replicates is always allowed, because without that address the cluster
+    /// would promote itself.
     /// </remarks>
     public IEnumerable<CommandSetting> FindForbiddenSettings(JsonObject document) =>
         AllowsFromDcs

@@ -24,8 +24,8 @@ public sealed record CtlOptions
     public string? KeyFilePassword { get; init; }
 
     /// <summary>
-    /// Whether the members are expected to use TLS. True if this node's REST API uses TLS. If the configuration has no
-    /// REST API, true if a CA or a client certificate is configured.
+    /// Whether the members are expected to use TLS. True if this node's REST API uses TLS. If <c>restapi.listen</c> is
+    /// not set, a configured CA or client certificate also makes the value true.
     /// </summary>
     public bool ExpectsTls { get; init; }
 
@@ -76,7 +76,7 @@ public sealed record CtlOptions
         ReadCtlCredentials(root["ctl"] as JsonObject ?? []) ?? BasicCredentials.Read(root["restapi"] as JsonObject);
 
     /// <summary>
-    /// Returns whether the REST API requires authentication for this method. Read-only methods do not.
+    /// Returns whether a request with this HTTP method must carry credentials. Read-only methods need none.
     /// </summary>
     public static bool NeedsCredentials(HttpMethod method) =>
         method != HttpMethod.Get && method != HttpMethod.Head && method != HttpMethod.Options;

@@ -32,7 +32,8 @@ internal static class KeySpelling
     private static readonly string[] Harmless = ["sslcompression", "sslsni"];
 
     /// <summary>
-    /// Returns the known key that <paramref name="key"/> is probably a misspelling of; null if there is none.
+    /// Returns the known key that the operator probably meant by <paramref name="key"/>; null if no known key is
+    /// similar.
     /// </summary>
     public static string? FindIntendedKey(string key, IEnumerable<string> known)
     {
@@ -42,7 +43,10 @@ internal static class KeySpelling
             .MinBy(name => GetEditDistance(given, Normalize(name)));
     }
 
-    /// <summary>Returns whether ignoring this key could weaken security.</summary>
+    /// <summary>
+    /// Returns whether the key is unknown, has a value, and resembles a known key or a security setting. Ignoring such
+    /// a key could weaken security.
+    /// </summary>
     public static bool IsSuspicious(string key, JsonNode? value, string[] known)
     {
         var hasValue = PythonTruth.IsTruthy(value) || StripValue(key) != key;
@@ -52,7 +56,7 @@ internal static class KeySpelling
     }
 
     /// <summary>Returns whether the key contains a security-related term.</summary>
-    /// <param name="extraTerms">Additional lower-case terms for this section.</param>
+    /// <param name="extraTerms">Additional lower-case terms to search for.</param>
     public static bool LooksLikeSecuritySetting(string key, params string[] extraTerms)
     {
         var name = Normalize(StripValue(key));
@@ -61,8 +65,8 @@ internal static class KeySpelling
     }
 
     /// <summary>
-    /// Returns the key without any value that YAML parsed as part of it because a space was missing, as in
-    /// <c>{password:secret}</c>.
+    /// Returns the part of the key before any colon or equals sign. If the space is missing in
+    /// <c>{password:secret}</c>, YAML parses the value as part of the key, and that value must not be printed.
     /// </summary>
     public static string StripValue(string key) => key.Split([':', '='], 2)[0];
 

@@ -47,7 +47,7 @@ public sealed record LogOptions
     /// <summary>The directory of the log file; null to log to standard error.</summary>
     public string? Directory { get; init; }
 
-    /// <summary>The size in bytes at which the file is rotated; 0 disables rotation.</summary>
+    /// <summary>The size in bytes at which the log file is rotated; 0 disables rotation.</summary>
     public long FileSize { get; init; } = DefaultFileSize;
 
     /// <summary>The number of rotated files to keep; 0 disables rotation.</summary>

@@ -47,7 +47,10 @@ internal static class RestAccessReader
         return new BasicCredentials(ReadCredential(section, "username"), ReadCredential(section, "password"));
     }
 
-    /// <summary>Reads a list or a comma-separated string. The result is empty only if the key is absent.</summary>
+    /// <summary>
+    /// Reads <c>allowlist</c>, which is a list or a comma-separated string. The result is empty only if the key is
+    /// absent.
+    /// </summary>
     public static ImmutableArray<string> ReadAllowlist(JsonObject restapi)
     {
         if (!restapi.TryGetPropertyValue("allowlist", out var node))

@@ -26,7 +26,7 @@ public sealed record RestApiOptions
     /// <summary>The TLS settings; null for plain HTTP.</summary>
     public RestTlsOptions? Tls { get; init; }
 
-    /// <summary>The URL that is published in the member key.</summary>
+    /// <summary>The URL of this API, which the node publishes in its member key in the DCS.</summary>
     public string ApiUrl =>
         MemberUrl.BracketIpv6Host($"{(Tls is null ? "http" : "https")}://{ConnectAddress}/patroni")!;
 
@@ -45,7 +45,7 @@ public sealed record RestApiOptions
     public ImmutableArray<KeyValuePair<string, string>> HttpsExtraHeaders { get; init; } = [];
     public ServerTokens ServerTokens { get; init; }
 
-    /// <summary>The listen backlog, from 0 to 4096. A change requires a restart.</summary>
+    /// <summary>The listen backlog, from 0 to 4096. A change requires a restart of the agent.</summary>
     public int RequestQueueSize { get; init; } = 5;
 
     /// <summary>Patroni's <c>restapi.thread_pool_size</c>, at least 5. HaAgent's REST server ignores it.</summary>

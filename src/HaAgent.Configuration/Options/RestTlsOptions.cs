@@ -20,7 +20,7 @@ public enum ClientVerification
 }
 
 /// <summary>
-/// The TLS settings of the <c>restapi</c> section. The files are validated later, when they are read.
+/// The TLS settings of the <c>restapi</c> section. The files that they name are validated only when they are read.
 /// </summary>
 /// <param name="CertificateFile">
 /// A PEM file with the certificate and its intermediates. The file also holds the key if <see cref="KeyFile"/> is null.
@@ -58,13 +58,14 @@ public sealed record RestTlsOptions(
             return options;
         }
 
-        // cafile alone is valid: clients use it to verify the other members.
+        // cafile is valid without the other TLS settings, because this node also uses that file to verify the
+        // certificates of other members.
         if ((options.KeyFile ?? options.KeyFilePassword ?? options.Ciphers) is not null)
         {
             throw new ConfigurationException(
                 "restapi.certfile",
                 value: null,
-                "is not set, so the API would use plain HTTP. Set it, or remove the other TLS settings."
+                "is not set, so the API would use plain HTTP. Set certfile, or remove the other TLS settings."
             );
         }
 

@@ -75,7 +75,10 @@ internal static class SecurityKeys
         }
     }
 
-    /// <summary>Rejects security variables that would be ignored because <c>PATRONI_CONFIGURATION</c> is set.</summary>
+    /// <summary>
+    /// Rejects security settings in environment variables that would be ignored because the configuration is given as
+    /// inline YAML, in <c>PATRONI_CONFIGURATION</c> or <c>HAAGENT_CONFIGURATION</c>.
+    /// </summary>
     /// <param name="fromVariables">The settings from the other environment variables.</param>
     /// <exception cref="ConfigurationException">
     /// A variable sets a security setting that the inline YAML lacks.
@@ -89,7 +92,7 @@ internal static class SecurityKeys
                 throw new ConfigurationException(
                     $"{section}.{lost}",
                     value: null,
-                    $"its environment variable has no effect while {inlineName} is set. Move the setting there."
+                    $"is set by an environment variable, which is ignored while {inlineName} is set. Move the setting into the inline YAML."
                 );
             }
         }
@@ -119,7 +122,7 @@ internal static class SecurityKeys
             .Select(pair => pair.Key)
             .FirstOrDefault(ResemblesSecurityKey);
 
-    /// <summary>Whether a key is a security setting, or was probably meant to be one.</summary>
+    /// <summary>Returns whether a key is a security setting, or was probably meant to be one.</summary>
     private static bool ResemblesSecurityKey(string key) =>
         KeySpelling.LooksLikeSecuritySetting(key, AccessControlTerms)
         || KeySpelling.FindIntendedKey(key, RestKeys.Concat(AgentKeys)) is not null;
@@ -144,14 +147,15 @@ internal static class SecurityKeys
         };
 
     /// <summary>
-    /// Detects a dotted path used as a key, such as <c>restapi.allowlist: ...</c>. YAML treats it as one unknown key.
+    /// Returns whether a security setting is written as a dotted path, such as <c>restapi.allowlist: ...</c>. YAML
+    /// treats the path as one unknown key, so the setting would have no effect.
     /// </summary>
     private static bool IsDottedPath(string key) =>
         key.Split('.', 2) is [var section, var setting] && Sections.Contains(section) && ResemblesSecurityKey(setting);
 
     /// <summary>
-    /// Returns the key of an access restriction that appears only in an unrelated section, or null. That happens when
-    /// an operator appends the restriction to the end of the file.
+    /// Returns the key of an access restriction that appears only in an unrelated section; null if there is none. A
+    /// restriction ends up in the wrong section if an operator appends it to the end of the file.
     /// </summary>
     private static string? FindMisplacedRestriction(string name, JsonNode? section, JsonObject root)
     {

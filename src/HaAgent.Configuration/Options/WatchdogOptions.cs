@@ -18,7 +18,7 @@ public enum WatchdogMode
 
 /// <summary>The <c>watchdog</c> section.</summary>
 /// <param name="SafetyMargin">
-/// How long before the lease expires the watchdog resets the host; null for half of <c>ttl</c>.
+/// The time between the watchdog's reset of the host and the expiry of the leader's lease; null for half of <c>ttl</c>.
 /// </param>
 /// <param name="IsPipe">Whether the device is a named pipe for tests (<c>driver: testing</c>).</param>
 public sealed record WatchdogOptions(WatchdogMode Mode, string Device, TimeSpan? SafetyMargin, bool IsPipe)
@@ -39,7 +39,8 @@ public sealed record WatchdogOptions(WatchdogMode Mode, string Device, TimeSpan?
     }
 
     /// <summary>
-    /// Parses <c>watchdog.mode</c>. Returns the default for a missing value, and null for an invalid one.
+    /// Parses <c>watchdog.mode</c>. Returns <see cref="WatchdogMode.Automatic"/> for a missing value, and null for an
+    /// invalid one.
     /// </summary>
     public static WatchdogMode? ParseMode(JsonNode? mode) =>
         mode is null

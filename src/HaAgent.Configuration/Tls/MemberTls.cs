@@ -12,8 +12,8 @@ namespace HaAgent.Configuration.Tls;
 public static class MemberTls
 {
     /// <summary>
-    /// Creates the options for <c>haagentctl</c>. <c>ctl.insecure</c> disables the host name check. It also disables
-    /// chain verification, unless a client certificate is configured.
+    /// Creates the options for <c>haagentctl</c>. The <c>ctl.insecure</c> setting disables the host name check. That
+    /// setting also disables chain verification, unless a client certificate is configured.
     /// </summary>
     /// <exception cref="ConfigurationException">A certificate or key file is unusable.</exception>
     public static SslClientAuthenticationOptions CreateForCtl(CtlOptions settings)
@@ -37,8 +37,8 @@ public static class MemberTls
 
     /// <summary>
     /// Creates the options for an agent that must start even though <see cref="CreateForAgent"/> has failed. With these
-    /// options the agent presents no client certificate. If the CA file is unusable too, the agent accepts no server
-    /// certificate.
+    /// options the agent presents no client certificate. If verification is enabled and the CA file is unusable too,
+    /// the agent accepts no server certificate.
     /// </summary>
     public static SslClientAuthenticationOptions CreateFallback(CtlOptions settings)
     {
@@ -56,7 +56,7 @@ public static class MemberTls
         }
     }
 
-    /// <summary>Whether an agent with these settings verifies the certificates of other members.</summary>
+    /// <summary>Returns whether an agent with these settings verifies the certificates of other members.</summary>
     public static bool DoesAgentVerify(CtlOptions settings) =>
         settings is { CertificateFile: not null } or { CaCertificateFile: not null, Insecure: false };
 

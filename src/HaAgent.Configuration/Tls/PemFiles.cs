@@ -25,7 +25,8 @@ public static class PemFiles
         string? password
     )
     {
-        // Read each file only once, because it can be replaced at any moment.
+        // Read each file only once. A file can be replaced at any moment, so two reads could return different
+        // certificates.
         var certificatePem = ReadText($"{section}.certfile", certificateFile);
         var chain = Parse($"{section}.certfile", certificateFile, certificatePem);
         var (keySetting, keyPath) = keyFile is null
@@ -47,7 +48,7 @@ public static class PemFiles
             throw new ConfigurationException(
                 keySetting,
                 keyPath,
-                "the private key is encrypted in an old format. Convert it: openssl pkcs8 -topk8 -in OLD -out NEW."
+                "the private key is encrypted in an old format. Convert it with openssl pkcs8 -topk8 -in OLD -out NEW."
             );
         }
 

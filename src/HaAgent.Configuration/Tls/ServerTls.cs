@@ -5,7 +5,7 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Configuration.Tls;
 
 /// <summary>The REST API's server certificate, and the CAs that it trusts for client certificates.</summary>
-/// <param name="ClientCaCertificates">If empty, no client certificate is trusted.</param>
+/// <param name="ClientCaCertificates">The trusted CAs. If empty, no client certificate is trusted.</param>
 public sealed record ServerTls(CertificateWithKey ServerCertificate, X509Certificate2Collection ClientCaCertificates)
 {
     /// <summary>Reads the certificate files, at startup and on each reload.</summary>
@@ -29,7 +29,7 @@ public sealed record ServerTls(CertificateWithKey ServerCertificate, X509Certifi
             throw new ConfigurationException(
                 "restapi.cafile",
                 value: null,
-                "is not set, but restapi.verify_client is optional: no client could change anything. Set it to the CA that signs the client certificates."
+                "is not set, but restapi.verify_client is optional: no client could change anything. Set cafile to the CA that signs the client certificates."
             );
         }
 
@@ -38,7 +38,7 @@ public sealed record ServerTls(CertificateWithKey ServerCertificate, X509Certifi
             throw new ConfigurationException(
                 "restapi.cafile",
                 value: null,
-                "is not set, but restapi.verify_client is required: no client could connect. Set it to the CA that signs the client certificates."
+                "is not set, but restapi.verify_client is required: no client could connect. Set cafile to the CA that signs the client certificates."
             );
         }
 

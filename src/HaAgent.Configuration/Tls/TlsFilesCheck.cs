@@ -7,7 +7,7 @@ namespace HaAgent.Configuration.Tls;
 /// <summary>Checks that the TLS files in the <c>restapi</c> and <c>ctl</c> sections are usable.</summary>
 internal static class TlsFilesCheck
 {
-    /// <summary>Reads all TLS files.</summary>
+    /// <summary>Reads all TLS files, and warns about risky TLS settings.</summary>
     /// <param name="notices">Receives warnings about settings that are valid but risky.</param>
     /// <exception cref="ConfigurationException">A file is unusable, or the settings contradict each other.</exception>
     public static void Run(RestTlsOptions? server, CtlOptions client, ImmutableArray<string>.Builder notices)
@@ -15,7 +15,7 @@ internal static class TlsFilesCheck
         if (server is not null)
         {
             _ = ServerTls.Read(server);
-            // ServerTls.Read has thrown if the certificate file is null.
+            // CertificateFile is not null here, because ServerTls.Read would have thrown.
             WarnIfKeyIsWorldReadable("restapi", server.CertificateFile!, server.KeyFile, notices);
             if (server.VerifyClient == ClientVerification.Required && client.CertificateFile is null)
             {
@@ -33,7 +33,7 @@ internal static class TlsFilesCheck
         )
         {
             notices.Add(
-                "ctl.cacert: is not set, nor is restapi.cafile, so any server at a member's address can get the REST password in failsafe mode. Set it to the CA that signs the members' certificates."
+                "ctl.cacert: is not set, nor is restapi.cafile, so any server at a member's address can obtain the REST API password from requests sent in failsafe mode. Set ctl.cacert to the CA that signs the members' certificates."
             );
         }
 
@@ -42,7 +42,7 @@ internal static class TlsFilesCheck
             if (client.CaCertificateFile is null)
             {
                 notices.Add(
-                    "ctl.cacert: is not set, nor is restapi.cafile, but ctl.certfile is: this node can reach only members whose certificates the system's trust store accepts. In a failover it could not compare WAL positions with the others, and commits could be lost. Set it to the CA that signs the members' certificates."
+                    "ctl.cacert: is not set, nor is restapi.cafile, but ctl.certfile is: this node can reach only members whose certificates the system's trust store accepts. In a failover this node could not compare WAL positions with the other members, and commits could be lost. Set ctl.cacert to the CA that signs the members' certificates."
                 );
             }
 

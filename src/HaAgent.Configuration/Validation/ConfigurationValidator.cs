@@ -14,8 +14,8 @@ namespace HaAgent.Configuration.Validation;
 /// Implements <c>--validate-config</c>, which reports all problems of a configuration without changing anything.
 /// </summary>
 /// <remarks>
-/// Each problem is one line, in Patroni's format <c>PATH VALUE PROBLEM</c>. Unknown keys are ignored, except for
-/// misspelled security settings.
+/// Each problem is one line. The checks that Patroni also has use its format, <c>PATH VALUE PROBLEM</c>. Unknown keys
+/// are ignored, except for misspelled security settings.
 /// </remarks>
 public static class ConfigurationValidator
 {
@@ -82,8 +82,8 @@ public static class ConfigurationValidator
     }
 
     /// <summary>
-    /// Returns whether <paramref name="lines"/> already contains a problem with the same setting as
-    /// <paramref name="error"/>.
+    /// Returns whether one of the <paramref name="lines"/> already reports the setting that <paramref name="error"/> is
+    /// about.
     /// </summary>
     public static bool IsReported(ImmutableArray<string> lines, ConfigurationException error) =>
         ValidationContext.IsReported(lines, error);
@@ -228,7 +228,8 @@ public static class ConfigurationValidator
     }
 
     /// <summary>
-    /// Reports allowlist host names that cannot be resolved. Such names do not prevent startup, but are probably typos.
+    /// Checks that the allowlist is a list, and reports host names in it that cannot be resolved. Such names do not
+    /// prevent startup, but are probably typos.
     /// </summary>
     private static async Task CheckAllowlistAsync(ValidationContext validation)
     {

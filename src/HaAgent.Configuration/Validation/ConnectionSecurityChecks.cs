@@ -61,7 +61,7 @@ internal static class ConnectionSecurityChecks
         GetUserSections(root)
             .Where(user => PythonTruth.IsTruthy(user.Section["sslrootcert"]) && !RequiresTls(user.Section))
             .Select(user =>
-                $"{user.Path}.sslrootcert: this sslmode also accepts a server without TLS, so the CA protects nothing. Set sslmode to verify-full or verify-ca."
+                $"{user.Path}.sslrootcert: this user's sslmode does not require TLS, so the CA protects nothing. Set sslmode to verify-full or verify-ca."
             );
 
     private static IEnumerable<(string Path, JsonObject Section)> GetUserSections(JsonObject root)
@@ -86,7 +86,7 @@ internal static class ConnectionSecurityChecks
             yield return new ConfigurationException(
                 $"{path}.channel_binding",
                 "require",
-                "needs TLS, but sslmode is disable. Change one."
+                "needs TLS, but sslmode is disable. Change one of the two settings."
             );
         }
 

@@ -59,7 +59,7 @@ internal static class DirectoryValidator
         var parent = Path.GetFullPath(directory);
         while (!Path.Exists(parent))
         {
-            parent = Path.GetDirectoryName(parent)!; // The loop ends at "/", which always exists.
+            parent = Path.GetDirectoryName(parent)!; // The loop ends, because "/" always exists.
         }
 
         return !Path.Exists(directory) && FileAccessChecks.CanCreateIn(parent);

@@ -11,7 +11,9 @@ internal static class EtcdAddressParser
 {
     private const int DefaultPort = 2379;
 
-    /// <summary>Returns the hosts and ports in the setting <paramref name="key"/>.</summary>
+    /// <summary>Returns the hosts and ports in one setting of an etcd section.</summary>
+    /// <param name="path">The dotted path of the setting, for error messages.</param>
+    /// <param name="key">The name of the setting: <c>url</c>, <c>proxy</c>, <c>host</c> or <c>hosts</c>.</param>
     /// <exception cref="ConfigurationException">An address is invalid.</exception>
     public static List<(string Host, int Port)> Parse(JsonObject section, string path, string key)
     {

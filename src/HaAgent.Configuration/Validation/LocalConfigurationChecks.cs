@@ -49,8 +49,8 @@ public static class LocalConfigurationChecks
     }
 
     /// <summary>
-    /// Returns the errors in the addresses that are published as URLs in the member key. The other members must be able
-    /// to parse those URLs.
+    /// Returns the errors in the addresses that this node publishes as URLs in its member key in the DCS. The other
+    /// members must be able to parse those URLs.
     /// </summary>
     private static IEnumerable<ConfigurationException> GetAddressErrors(JsonObject root)
     {

@@ -58,7 +58,10 @@ internal static class NetworkProbes
         }
     }
 
-    /// <summary>Checks whether this process could listen on the port, by binding it briefly.</summary>
+    /// <summary>
+    /// Checks whether this process could listen on the port, by binding the port briefly. Returns
+    /// <see cref="PortState.Free"/> without a check if the host name cannot be resolved.
+    /// </summary>
     public static async Task<PortState> ProbePortAsync(string host, int port, CancellationToken cancellationToken)
     {
         foreach (var address in await GetBindAddressesAsync(host, cancellationToken))

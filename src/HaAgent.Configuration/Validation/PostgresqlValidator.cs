@@ -86,7 +86,7 @@ internal static class PostgresqlValidator
         }
         catch (ConfigurationException)
         {
-            // The startup checks report a malformed method.
+            // Do not report a malformed method here, because the startup checks already report it.
         }
     }
 
@@ -194,7 +194,8 @@ internal static class PostgresqlValidator
     }
 
     /// <summary>
-    /// Checks that the PostgreSQL executables exist. Returns the path of <c>postgres</c>, or null if it is missing.
+    /// Checks that the PostgreSQL executables exist. Returns the path of the <c>postgres</c> executable, or null if
+    /// that executable is missing.
     /// </summary>
     private static string? CheckBinaries(ValidationContext validation, JsonObject section, string searchPath)
     {

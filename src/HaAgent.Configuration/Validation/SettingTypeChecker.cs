@@ -61,9 +61,11 @@ internal sealed class SettingTypeChecker(JsonObject root)
 
     private SectionChecker RootChecker => new(root, "", _errors);
 
-    /// <summary>Returns the checker for a top-level section.</summary>
+    /// <summary>
+    /// Returns the checker for a top-level section, and records an error if the section is not a map.
+    /// </summary>
     /// <param name="isKnownToBeMap">
-    /// Whether <see cref="CheckClient"/> has already checked that the section is a map.
+    /// True to skip that check, because <see cref="CheckClient"/> has already made it.
     /// </param>
     private SectionChecker GetSection(string name, bool isKnownToBeMap = false) =>
         isKnownToBeMap ? new SectionChecker(root[name] as JsonObject, name + ".", _errors) : RootChecker.CheckMap(name);

@@ -10,7 +10,10 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Configuration.Validation;
 
-/// <summary>Checks the configuration at startup, and stops the agent at the first error.</summary>
+/// <summary>
+/// Checks the configuration at startup, and throws at the first error. If PostgreSQL may be running, DNS, port and TLS
+/// errors are only warnings.
+/// </summary>
 /// <remarks>The check reads files and uses the network, but changes nothing on disk or in the DCS.</remarks>
 public static class StartupCheck
 {
@@ -89,8 +92,9 @@ public static class StartupCheck
     }
 
     /// <summary>
-    /// Rejects timing settings that are not a positive number of seconds. Values that violate <c>loop_wait + 2 *
-    /// retry_timeout &lt;= ttl</c> are adjusted later.
+    /// Rejects timing settings in <c>bootstrap.dcs</c> that are not a positive whole number of seconds. Values that
+    /// violate <c>loop_wait + 2 * retry_timeout &lt;= ttl</c> are not rejected, because they are adjusted when they
+    /// are applied.
     /// </summary>
     private static void CheckTimingSettings(JsonObject root)
     {
@@ -148,7 +152,7 @@ public static class StartupCheck
             );
         if (key is not ("proxy" or "url" or "hosts" or "host"))
         {
-            return; // SRV discovery finds the hosts, and its records may not exist yet.
+            return; // With SRV discovery there are no hosts to check, and the SRV records may not exist yet.
         }
 
         var path = $"{name}.{key}";

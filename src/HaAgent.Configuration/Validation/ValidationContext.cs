@@ -52,7 +52,8 @@ internal sealed class ValidationContext(JsonObject root, bool ignoreListenPort, 
     public JsonNode? Find(string path) => SettingTree.Find(root, path);
 
     /// <summary>
-    /// Returns the value, or null if it is missing. A missing value is reported if it is <paramref name="required"/>.
+    /// Returns the value, or null if the setting is missing. A missing setting is reported if
+    /// <paramref name="required"/> is true.
     /// </summary>
     public JsonNode? CheckPresent(string path, bool required)
     {
@@ -187,7 +188,8 @@ internal sealed class ValidationContext(JsonObject root, bool ignoreListenPort, 
     }
 
     /// <summary>
-    /// Checks a listen address. Unless the <c>-i</c> option was given, the port must be free on each host.
+    /// Checks a listen address, which may list several hosts. Unless the <c>-i</c> option was given, the port must be
+    /// free on each of them.
     /// </summary>
     public async Task CheckListenAddressAsync(string path, int? defaultPort)
     {

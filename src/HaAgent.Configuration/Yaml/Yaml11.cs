@@ -8,7 +8,8 @@ namespace HaAgent.Configuration.Yaml;
 /// <summary>Parses YAML 1.1 with the safe schema into JSON nodes, preserving the order of keys.</summary>
 /// <remarks>
 /// Dates, infinities and binary data have no JSON type and remain strings. If a key is repeated, the last value
-/// applies. Each alias becomes a copy of its anchor. The parser uses YamlDotNet's event stream and needs no reflection.
+/// applies. Each alias becomes a copy of the anchored node. The parser uses YamlDotNet's event stream and needs no
+/// reflection.
 /// </remarks>
 public static class Yaml11
 {
@@ -53,7 +54,8 @@ public static class Yaml11
     }
 
     /// <summary>
-    /// Rejects control characters. They are never intended, and YamlDotNet treats some of them as the end of the input.
+    /// Rejects control characters other than tabs and line breaks. Such characters are never intended, and YamlDotNet
+    /// treats some of them as the end of the input.
     /// </summary>
     private static void RequirePrintable(string text, string source)
     {
@@ -83,7 +85,7 @@ public static class Yaml11
     private static string NormalizeMessage(string problem) =>
         (problem.Length == 0 ? "malformed YAML" : char.ToLowerInvariant(problem[0]) + problem[1..]).TrimEnd('.') + ".";
 
-    /// <summary>Returns whether YAML can represent the character without escaping. Tabs are excluded.</summary>
+    /// <summary>Returns whether YAML can represent the character without escaping. False for a tab.</summary>
     internal static bool IsPrintable(Rune c) =>
         c.Value
             is (>= ' ' and <= '~')

@@ -14,8 +14,8 @@ namespace HaAgent.Configuration.Yaml;
 /// </summary>
 /// <remarks>
 /// YamlDotNet's emitter produces the text; this class determines the key order and the quoting. A string that would be
-/// parsed as another type is quoted. Long strings are never folded, because they are easier to copy from one line and
-/// the emitter drops a tab at a fold.
+/// parsed as another type is quoted. Long strings are never folded, because a single line is easier to copy, and
+/// because the emitter drops a tab at a fold.
 /// </remarks>
 public static class Yaml11Writer
 {
@@ -42,8 +42,8 @@ public static class Yaml11Writer
         emitter.Emit(new DocumentEnd(isImplicit: true));
         emitter.Emit(new StreamEnd());
 
-        // The emitter does not escape all characters that can affect a terminal. Strings with such characters are
-        // double-quoted, so they can be escaped here.
+        // The emitter does not escape all characters that can affect a terminal, so escape the rest here. The escape
+        // sequences are valid, because ChooseStyle double-quotes every string that has such a character.
         return Escape(text.ToString());
     }
 

@@ -9,6 +9,7 @@ namespace HaAgent.Configuration.Yaml;
 internal sealed class YamlReader(Parser events, Action<string, JsonNode?, JsonNode?>? onRepeatedKey)
 {
     private readonly Dictionary<AnchorName, (JsonNode? Node, YamlScalarKind Kind)> _anchors = [];
+    /// <summary>The anchors whose nodes are still being read. An alias to one of them would be recursive.</summary>
     private readonly HashSet<AnchorName> _openAnchors = [];
     private int _nodes;
     private long _characters;
@@ -62,7 +63,7 @@ internal sealed class YamlReader(Parser events, Action<string, JsonNode?, JsonNo
         if (!anchor.IsEmpty)
         {
             _openAnchors.Remove(anchor);
-            // No copy is needed here: nodes are never modified, and each alias gets its own copy.
+            // Store the node without copying it: nodes are never modified, and each alias gets its own copy.
             _anchors[anchor] = read;
         }
 
@@ -166,7 +167,7 @@ internal sealed class YamlReader(Parser events, Action<string, JsonNode?, JsonNo
 
         if (!_anchors.TryGetValue(alias.Value, out var found))
         {
-            // The name is not printed, because it is often an unquoted password.
+            // Do not print the alias name, because the "alias" is often an unquoted password that begins with *.
             throw new SemanticErrorException(
                 alias.Start,
                 alias.End,

@@ -18,7 +18,9 @@ internal enum YamlScalarKind
     Integer,
     Real,
     Timestamp,
+    /// <summary>The merge key, <c>&lt;&lt;</c>.</summary>
     Merge,
+    /// <summary>The default-value key, <c>=</c>.</summary>
     Value,
 }
 
@@ -26,8 +28,8 @@ internal enum YamlScalarKind
 internal static partial class YamlScalars
 {
     /// <summary>
-    /// The maximum length of a number, because conversion takes time quadratic in the length. Python has the same
-    /// limit.
+    /// The maximum length of a number, in characters. The limit is needed because the conversion time grows
+    /// quadratically with the length. Python has the same limit.
     /// </summary>
     private const int MaxDigits = 4300;
 

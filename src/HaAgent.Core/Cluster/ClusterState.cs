@@ -58,10 +58,14 @@ public sealed record ClusterState
 
     public RecreatedSlots RecreatedSlots { get; init; } = RecreatedSlots.None;
 
-    /// <summary>The keys that could not be read. The other properties hold safe substitutes for them.</summary>
+    /// <summary>
+    /// The keys whose name or value is invalid. For each of them, the corresponding property holds a safe substitute.
+    /// </summary>
     public ImmutableArray<UnreadableRecord> Unreadable { get; init; } = [];
 
-    /// <summary>The high-water mark of this snapshot, for detecting a DCS rollback.</summary>
+    /// <summary>
+    /// The high-water mark of this snapshot. A decrease reveals a DCS rollback, such as a restore from a backup.
+    /// </summary>
     public DcsMark Mark { get; init; }
 
     /// <summary>
@@ -70,7 +74,10 @@ public sealed record ClusterState
     /// </summary>
     public long Epoch { get; init; }
 
-    /// <summary>The highest timeline in any record, including a timeline that is only reserved.</summary>
+    /// <summary>
+    /// The highest timeline in any record. This includes a timeline that a member has reserved for a promotion but not
+    /// yet started.
+    /// </summary>
     public Timeline HighestTimeline =>
         Timeline.Max(new Timeline(1), Timelines.Highest, ClusterTimeline, Status.Timeline);
 
@@ -94,7 +101,8 @@ public sealed record ClusterState
     }
 
     /// <summary>
-    /// The member that holds the leader lock, or null. If its member key is missing, only the name is set.
+    /// The member that holds the leader lock; null if there is no leader. If the leader's member key is missing, only
+    /// the member's name is set.
     /// </summary>
     public Member? LeaderMember =>
         Leader is { } leader ? FindMember(leader.Name) ?? new Member { Name = leader.Name } : null;
@@ -109,7 +117,8 @@ public sealed record ClusterState
         && ulong.TryParse(text, CultureInfo.InvariantCulture, out _);
 
     /// <summary>
-    /// The timeline of the last leader; unknown without <c>/history</c>, and 1 if the history is empty.
+    /// The timeline of the last leader. The timeline is 1 if <c>/history</c> is empty, and unknown if that key is
+    /// absent or its last line has no valid timeline.
     /// </summary>
     /// <remarks>
     /// A history line names only the parent timeline. The child has the next ID unless that ID was already in use, in
@@ -134,7 +143,7 @@ public sealed record ClusterState
     /// switch point of its timeline, or the cluster skipped that timeline.
     /// </summary>
     /// <returns>
-    /// False if the history or the position is unknown. Callers then compare LSNs only, as Patroni does.
+    /// Also false if the history or the position is unknown. Callers then compare LSNs only, as Patroni does.
     /// </returns>
     public bool IsOnAbandonedBranch(Timeline timeline, Lsn position) =>
         timeline.IsKnown
@@ -172,8 +181,9 @@ public sealed record ConfigDocument(string Json, DcsVersion Version)
     public bool IsEmpty => Json.All(c => c is '{' or '}' || char.IsWhiteSpace(c));
 
     /// <summary>
-    /// Whether the document is empty although settings were in effect, which means that the DCS has lost them. The
-    /// <c>pause</c> setting does not count, because resuming a cluster removes it.
+    /// Returns whether the document is empty although settings were in effect, which means that the DCS has lost them.
+    /// The <c>pause</c> setting does not count, because resuming a cluster removes that setting and may leave the
+    /// document empty.
     /// </summary>
     /// <param name="current">The settings in effect.</param>
     public bool HasLostSettings(HaSettings current)
@@ -197,7 +207,8 @@ public sealed record FailoverRequest(
     public static readonly FailoverRequest None = new(NodeName.None, NodeName.None, null, DcsVersion.Absent);
 
     /// <summary>
-    /// Whether the operator accepts a candidate without copies of the logical slots (<c>allow_slot_loss</c>).
+    /// Whether the operator accepts a candidate that lacks copies of the logical replication slots
+    /// (<c>allow_slot_loss</c>).
     /// </summary>
     public bool AllowSlotLoss { get; init; }
 
@@ -213,7 +224,7 @@ public sealed record FailoverRequest(
 /// The <c>/sync</c> key, which lists the synchronous standbys. The key is inactive if it is absent or names no leader.
 /// </summary>
 /// <param name="Quorum">
-/// How many other listed members a candidate must compare itself with; 0 if every listed standby has every commit.
+/// How many other listed members a candidate must compare its LSN with; 0 if every listed standby has every commit.
 /// </param>
 /// <param name="Voters">The names of the synchronous standbys.</param>
 public sealed record SyncState(NodeName Leader, int Quorum, ImmutableArray<string> Voters, DcsVersion Version)
@@ -223,8 +234,8 @@ public sealed record SyncState(NodeName Leader, int Quorum, ImmutableArray<strin
     public bool IsActive => !Leader.IsNone;
 
     /// <summary>
-    /// Whether the key is unreadable. An unreadable key counts as active and names no member, so no member can win an
-    /// election.
+    /// Whether the key is unreadable. An unreadable key counts as active and lists no member. Only listed members are
+    /// eligible, so no member can win an election.
     /// </summary>
     public bool IsUnreadable => Leader == NodeName.Unreadable;
 

@@ -1,7 +1,7 @@
 namespace HaAgent.Core.Cluster;
 
 /// <summary>
-/// A high-water mark of the DCS. The mark decreases only if the DCS loses data, so it reveals a rollback.
+/// A high-water mark of the DCS. The revision decreases only if the DCS loses data, so a decrease reveals a rollback.
 /// </summary>
 /// <param name="ClusterId">Identifies the DCS cluster; 0 if unknown.</param>
 /// <param name="Revision">

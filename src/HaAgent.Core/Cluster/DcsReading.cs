@@ -15,8 +15,8 @@ public abstract record DcsReading
     public sealed record Available(ClusterState Cluster, Instant AsOf) : DcsReading;
 
     /// <summary>
-    /// The DCS gave no usable response before the deadline. This proves nothing about the leader lock (S6 in
-    /// docs/invariants.md).
+    /// The DCS gave no usable response before the deadline. This result does not prove that the leader lock is held, or
+    /// that it is lost (S6 in docs/invariants.md).
     /// </summary>
     public sealed record Unavailable(DcsFailure Failure) : DcsReading;
 }
@@ -24,7 +24,7 @@ public abstract record DcsReading
 /// <summary>The reason why the DCS is unavailable.</summary>
 public enum DcsFailure
 {
-    /// <summary>No endpoint responded in time.</summary>
+    /// <summary>No endpoint responded before the deadline.</summary>
     TimedOut,
 
     /// <summary>No endpoint accepted a connection.</summary>

@@ -3,9 +3,9 @@ using HaAgent.Core.Model;
 namespace HaAgent.Core.Cluster;
 
 /// <summary>
-/// Records that the DCS was restored, wiped or replaced, and that no leader has repaired its keys yet.
+/// Records that the DCS was restored, wiped or replaced, and that no leader has repaired the cluster's keys yet.
 /// </summary>
-/// <param name="Evidence">How the rollback was detected, for the log.</param>
+/// <param name="Evidence">How the rollback was detected, for the log. "Its" in the text refers to the DCS.</param>
 /// <remarks>See docs/adr/0028-dcs-rollback.md.</remarks>
 public sealed record DcsRollback(Instant NoticedAt, string Evidence)
 {
@@ -16,8 +16,8 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
     public (DcsVersion? Key, DcsVersion? Member) LeaderVersions { get; init; }
 
     /// <summary>
-    /// Whether the rollback happened while the agent was down. The agent may then have missed changes before the
-    /// rollback.
+    /// Whether the rollback happened while the agent was down. If so, the agent may not have seen the last changes that
+    /// were made before the rollback.
     /// </summary>
     public bool WasAgentDown { get; init; }
 
@@ -26,7 +26,9 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
     /// </summary>
     public DcsVersion? StaleConfig { get; init; }
 
-    /// <summary>The version of a <c>/failover</c> request that the rollback restored; otherwise null.</summary>
+    /// <summary>
+    /// The version of <c>/failover</c> if the rollback may have restored an old request; otherwise null.
+    /// </summary>
     public DcsVersion? StaleRequest { get; init; }
 
     /// <summary>The version of <c>/sync</c> when the rollback was noticed; null if the key was inactive.</summary>
@@ -83,7 +85,9 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
         };
     }
 
-    /// <summary>Whether the leader has replaced every record that the rollback restored.</summary>
+    /// <summary>
+    /// Returns whether <c>/config</c> exists and every record that the rollback may have restored has been replaced.
+    /// </summary>
     internal bool IsRepairedIn(ClusterState cluster) =>
         cluster.Config is not null
         && cluster.ConfigVersion != StaleConfig

@@ -8,21 +8,25 @@ public sealed record DcsState
     /// <summary>The last snapshot that had a leader; null if there was none.</summary>
     public ClusterState? LastWithLeader { get; private init; }
 
-    /// <summary>How and when the leader key disappeared; null while there is a leader.</summary>
+    /// <summary>
+    /// How and when the leader key disappeared; null while there is a leader, or if this node has never seen one.
+    /// </summary>
     public LeaderLoss? Loss { get; private init; }
 
-    /// <summary>When the leader last changed the leader key, its member key or <c>/status</c>.</summary>
+    /// <summary>
+    /// When this node last saw the leader change the leader key, the leader's member key or <c>/status</c>.
+    /// </summary>
     public Instant? LeaderActiveAt { get; private init; }
 
     /// <summary>
-    /// Since when the DCS has been continuously available and has held this node's member key; null if either is not
-    /// the case.
+    /// The start of the current period in which the DCS has been available and has held this node's member key; null if
+    /// the DCS is unavailable or lacks that key.
     /// </summary>
     public Instant? RegisteredSince { get; private init; }
 
     /// <summary>
-    /// Whether this node has seen an initialized cluster in the DCS or has been the leader. The checks for a node that
-    /// joins a cluster are then skipped.
+    /// Whether this node has seen an initialized cluster in the DCS or has been the leader. If so, the checks for a
+    /// node that joins a cluster are skipped.
     /// </summary>
     public bool HasJoined { get; private init; }
 
@@ -40,12 +44,13 @@ public sealed record DcsState
 
     /// <summary>
     /// Returns whether the last leader provably released the lock: the leader key is gone, but that leader's member key
-    /// is still attached to the same lease. This test is stricter than <see cref="LeaderLoss.ByExpiry"/>, because a
-    /// wrong result could allow two primaries.
+    /// is still attached to the lease that the leader key had. This test is stricter than
+    /// <see cref="LeaderLoss.ByExpiry"/>, because a wrong result could allow two primaries.
     /// </summary>
     /// <remarks>
-    /// Another member may have been leader in the meantime, unseen by this node, and may now run in failsafe mode. Such
-    /// a leader would have written <c>/failsafe</c> first, so the test also requires that key to be unchanged.
+    /// Another member may have been leader since the last snapshot, unseen by this node, and may now run in failsafe
+    /// mode. Such a leader would have written <c>/failsafe</c> first, so the test also requires that key to be
+    /// unchanged.
     /// </remarks>
     internal bool WasLockReleased(ClusterState cluster) =>
         cluster.Leader is null
@@ -71,7 +76,8 @@ public sealed record DcsState
             return this;
         }
 
-        // An expiring lease deletes all its keys in one revision. A release deletes only the leader key.
+        // An expiring lease deletes all its keys in one revision, whereas a release deletes only the leader key. So the
+        // lease has expired if the former leader's member key is gone too.
         var isUnknown =
             LastWithLeader.FindMember(formerLeader) is null
             || cluster.FindMember(formerLeader) is { IsUnreadable: true };
@@ -95,7 +101,10 @@ public sealed record DcsState
         return this with { LastWithLeader = cluster, Loss = null, LeaderActiveAt = isUnchanged ? LeaderActiveAt : at };
     }
 
-    /// <summary>Records one iteration's observation, whether or not the DCS is available.</summary>
+    /// <summary>
+    /// Records whether this node's member key is in the DCS, and the short timing state. Called in every iteration of
+    /// the HA loop, even if the DCS is unavailable.
+    /// </summary>
     internal DcsState WithObservation(bool isRegistered, ShortTimingState shortTiming, Instant at) =>
         this with
         {

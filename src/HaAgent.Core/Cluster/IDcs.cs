@@ -9,7 +9,7 @@ namespace HaAgent.Core.Cluster;
 /// <remarks>
 /// Timeouts, network errors and rejected writes are returned as values, not thrown.
 /// <see cref="OperationCanceledException"/> is thrown only if the caller's token is canceled. Every call completes by
-/// its deadline, which is on the monotonic clock. The caller must not run two calls that concern the lease
+/// its deadline, which is on the monotonic clock. The caller must not run two calls that use the agent's lease
 /// concurrently.
 /// </remarks>
 public interface IDcs : IAsyncDisposable
@@ -32,7 +32,7 @@ public interface IDcs : IAsyncDisposable
 
     /// <summary>Acquires the leader lock if it is free. A lease is granted first if this agent has none.</summary>
     /// <remarks>
-    /// If the response is lost, the key is read back before <see cref="LeaseOutcome.Unknown"/> is returned.
+    /// If the response is lost, the leader key is read back before <see cref="LeaseOutcome.Unknown"/> is returned.
     /// </remarks>
     Task<LeaseResult> AcquireAsync(Instant deadline, CancellationToken cancellationToken);
 
@@ -42,15 +42,15 @@ public interface IDcs : IAsyncDisposable
     Task<LeaseResult> ForceAcquireAsync(Instant deadline, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Renews the lease and confirms that this node still holds the leader lock. If the key has this node's name but
-    /// another lease, as after a restart of the agent, a compare-and-set attaches it to the current lease.
+    /// Renews the lease and confirms that this node still holds the leader lock. If the leader key has this node's name
+    /// but another lease, as after a restart of the agent, a compare-and-set attaches the key to the current lease.
     /// </summary>
     /// <param name="mayCreate">
-    /// Whether to create the key if it is missing. Must be false for a primary that has held a confirmed lease.
+    /// Whether to create the leader key if it is missing. Must be false for a primary that has held a confirmed lease.
     /// </param>
     /// <returns>
     /// <see cref="LeaseOutcome.Held"/> with the guaranteed TTL; <see cref="LeaseOutcome.NotHeld"/> if the DCS proves
-    /// the loss; otherwise <see cref="LeaseOutcome.Unknown"/>.
+    /// that the lock is lost; otherwise <see cref="LeaseOutcome.Unknown"/>.
     /// </returns>
     Task<LeaseResult> RenewAsync(bool mayCreate, Instant deadline, CancellationToken cancellationToken);
 
@@ -79,7 +79,8 @@ public interface IDcs : IAsyncDisposable
     Task<WriteOutcome> WriteMemberAsync(string json, Instant deadline, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Renews the lease of the member key on a node that is not the leader. Grants a lease if there is none.
+    /// Renews the lease of this node's member key, while this node is not the leader. If the agent has no lease, a new
+    /// one is granted.
     /// </summary>
     Task<WriteOutcome> RenewSessionAsync(Instant deadline, CancellationToken cancellationToken);
 
@@ -131,7 +132,8 @@ public interface IDcs : IAsyncDisposable
     void Configure(TimeSpan ttl, TimeSpan loopWait, TimeSpan retryTimeout);
 
     /// <summary>
-    /// Warnings about this DCS, for example about an unsupported version. The caller logs each one once. May be empty.
+    /// Warnings about this DCS, for example about an unsupported version. The list may be empty. The caller logs each
+    /// warning once.
     /// </summary>
     IReadOnlyList<string> Notices { get; }
 }
@@ -173,7 +175,7 @@ public enum LeaseOutcome
     Held,
 
     /// <summary>
-    /// The DCS proved that this node does not hold the lock: the comparison failed, or the lease has expired.
+    /// The DCS proved that this node does not hold the lock: the compare-and-set failed, or the lease has expired.
     /// </summary>
     NotHeld,
 
@@ -194,12 +196,14 @@ public enum LeaseOutcome
 public sealed record LeaseResult(LeaseOutcome Outcome, Instant SentAt, TimeSpan GuaranteedFor, string Detail)
 {
     /// <summary>
-    /// The ID of the lease of the leader key, for the lease guard's deadline record; 0 if the lock is not held.
+    /// The ID of the leader key's lease; 0 if the lock is not held. The ID is stored with the deadline at which the
+    /// lease guard process kills the primary.
     /// </summary>
     public long LeaseId { get; init; }
 
     /// <summary>
-    /// Whether no other member holds the lock either. Meaningful only with <see cref="LeaseOutcome.NotHeld"/>.
+    /// Whether the lock is free, rather than held by another member. Meaningful only with
+    /// <see cref="LeaseOutcome.NotHeld"/>.
     /// </summary>
     public bool IsFree { get; init; }
 
@@ -213,7 +217,10 @@ public enum WriteOutcome
 {
     Written,
 
-    /// <summary>The comparison failed: the key does not have the expected version or holder.</summary>
+    /// <summary>
+    /// The condition of the write failed: the key does not have the expected version, or this node does not hold the
+    /// leader lock.
+    /// </summary>
     Conflict,
 
     /// <summary>The response was lost or inconclusive. The write may or may not have happened.</summary>

@@ -4,7 +4,7 @@ namespace HaAgent.Core.Cluster;
 
 /// <summary>
 /// Provides the effective settings, which merge the dynamic configuration in the DCS with the local configuration. If a
-/// new value is invalid, the last valid one stays in effect.
+/// new value is invalid, the last valid value stays in effect.
 /// </summary>
 public interface ISettingsSource
 {

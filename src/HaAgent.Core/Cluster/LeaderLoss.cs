@@ -10,8 +10,9 @@ namespace HaAgent.Core.Cluster;
 public sealed record LeaderLoss(Instant At, NodeName Leader, bool? ByExpiry, bool IsEarly)
 {
     /// <summary>
-    /// A lease that expires at most this early counts as on time. The tolerance covers the granularity of the DCS and
-    /// the housekeeping writes that follow a renewal.
+    /// A lease counts as expiring early only if it falls short of <c>ttl</c> by more than this tolerance. The tolerance
+    /// covers the timer granularity of the DCS, and the fact that the leader's last visible write comes shortly after
+    /// its last renewal.
     /// </summary>
     internal static readonly TimeSpan ExpiryTolerance = TimeSpan.FromSeconds(2);
 }

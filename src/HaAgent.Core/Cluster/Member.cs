@@ -45,7 +45,9 @@ public sealed record Member
     /// <summary>The replication state as it was published, for display only; null if missing.</summary>
     public string? ReplicationStateText { get; init; }
 
-    /// <summary>False while a new leader has not finished its first checkpoint; null when not published.</summary>
+    /// <summary>
+    /// False while a newly promoted primary has not finished its first checkpoint; null if not published.
+    /// </summary>
     public bool? CheckpointAfterPromote { get; init; }
 
     public bool Pause { get; init; }
@@ -69,14 +71,18 @@ public sealed record Member
     public ImmutableArray<string>? UsableLogicalSlots { get; init; }
 
     /// <summary>
-    /// Whether the member has detected a DCS rollback that, to its knowledge, no leader has repaired yet.
+    /// Whether the member has detected a DCS rollback (such as a restore from a backup) that, to the member's
+    /// knowledge, no leader has repaired yet.
     /// </summary>
     public bool ReportsDcsRollback { get; init; }
 
     /// <summary>The timeline of the last leader known to the member; published only after a DCS rollback.</summary>
     public Timeline ClusterTimeline { get; init; }
 
-    /// <summary>Whether the member's data directory may lack commits that were acknowledged under its name.</summary>
+    /// <summary>
+    /// Whether the member's data directory may lack commits that this member once acknowledged, for example because the
+    /// directory was replaced, restored or rewound.
+    /// </summary>
     public bool IsDataUnverified { get; init; }
 
     /// <summary>

@@ -11,7 +11,8 @@ namespace HaAgent.Core.Cluster;
 public sealed record RecreatedSlot(string Name, NodeName Member, string At);
 
 /// <summary>
-/// The key <c>haagent/recreated_slots</c>, which lists the lost logical slots that no operator has acknowledged yet.
+/// The <c>/haagent/recreated_slots</c> key, which lists the logical slots that were lost and recreated. A slot stays in
+/// the list until an operator acknowledges the loss.
 /// </summary>
 public sealed record RecreatedSlots(ImmutableArray<RecreatedSlot> Slots, DcsVersion Version)
 {

@@ -7,13 +7,13 @@ namespace HaAgent.Core.Cluster;
 /// <summary>
 /// The permanent logical slots that the next primary should have, and which members have copies of them.
 /// </summary>
-/// <remarks>Only the member records in the DCS count, so all members come to the same result.</remarks>
+/// <remarks>Only data in the DCS is used, so all members come to the same result.</remarks>
 /// <param name="names">The names of the slots.</param>
 public sealed class RequiredSlots(ClusterState cluster, ImmutableArray<string> names)
 {
     /// <summary>
     /// Creates the set from the configured logical slots whose position the last leader has published in
-    /// <c>/status</c>.
+    /// <c>/status</c>. The set is empty if <c>use_slots</c> is off or the cluster is a standby cluster.
     /// </summary>
     public static RequiredSlots FromStatus(ClusterState cluster, HaSettings settings)
     {
@@ -38,8 +38,8 @@ public sealed class RequiredSlots(ClusterState cluster, ImmutableArray<string> n
 
     /// <summary>Ranks a candidate by its slot copies; lower is better.</summary>
     /// <returns>
-    /// 0 if the candidate has all copies, 1 if it does not report its copies (Patroni), otherwise 1 plus the number of
-    /// missing copies.
+    /// 0 if the candidate has all copies or no slot is required; 1 if the candidate does not report its copies
+    /// (Patroni); otherwise 1 plus the number of missing copies.
     /// </returns>
     public int Rank(NodeName member)
     {
@@ -48,7 +48,7 @@ public sealed class RequiredSlots(ClusterState cluster, ImmutableArray<string> n
         return missing > 0 || isUnknown ? 1 + missing : 0;
     }
 
-    /// <summary>Checks that at least one of the switchover candidates has all slots.</summary>
+    /// <summary>Checks that at least one switchover candidate is not known to lack a slot.</summary>
     /// <returns>The error message for the operator; null if a candidate qualifies or the list is empty.</returns>
     public string? CheckSwitchover(IReadOnlyCollection<NodeName> candidates)
     {

@@ -10,7 +10,8 @@ namespace HaAgent.Core.Cluster;
 /// </summary>
 /// <param name="Others">The last sighting of each other member, by name.</param>
 /// <param name="SupportedSince">
-/// Since when all other members have supported short timing; null if one does not, or if the DCS was unavailable.
+/// Since when all other members have supported short timing. Null if a member does not support it, or if the DCS became
+/// unavailable before short timing was active.
 /// </param>
 /// <param name="IsActive">Whether this node currently uses short timing.</param>
 /// <remarks>
@@ -25,13 +26,14 @@ public sealed record ShortTimingState(
 )
 {
     /// <summary>
-    /// How long a member is remembered after its key has disappeared. The member may return during that time.
+    /// How long a member is remembered after its key has disappeared. The member may return, so if it lacks support, it
+    /// keeps blocking short timing during that time.
     /// </summary>
     public static readonly TimeSpan MemberRetention = TimeSpan.FromHours(1);
 
     /// <summary>
-    /// How long all members must have supported short timing before the leader switches to it, as a multiple of the
-    /// longer <c>ttl</c>.
+    /// The waiting period: how long all members must have supported short timing before the leader switches to short
+    /// timing. The unit is the <c>ttl</c> that is in effect before the switch.
     /// </summary>
     public const int WaitingPeriodInTtls = 10;
 
@@ -61,7 +63,7 @@ public sealed record ShortTimingState(
     }
 
     /// <summary>
-    /// Returns when a leader may switch to short timing; null if not all members are known to support it.
+    /// Returns when a leader may switch to short timing; null if not all members are known to support short timing.
     /// </summary>
     public Instant? GetActivationTime(TimeSpan longerTtl) => SupportedSince + (WaitingPeriodInTtls * longerTtl);
 

@@ -3,20 +3,23 @@ using HaAgent.Core.Model;
 namespace HaAgent.Core.Cluster;
 
 /// <summary>
-/// The <c>/haagent/timelines</c> key, which records the timeline IDs that the cluster has used. Patroni ignores it.
+/// The <c>/haagent/timelines</c> key, which records the timeline IDs that the cluster has used. Patroni ignores the
+/// key.
 /// </summary>
 /// <param name="Highest">
-/// The highest ID known to be used or reserved. The promotion that reserved it may never have happened.
+/// The highest ID known to be used, or reserved for a promotion. A reserved ID may never have been used.
 /// </param>
-/// <param name="Current">The timeline of the last leader that wrote the key; unknown if none did.</param>
+/// <param name="Current">
+/// The timeline of the last leader that recorded its timeline; unknown if no leader has done so.
+/// </param>
 /// <param name="Leader">The leader on <see cref="Current"/>.</param>
 /// <param name="Parent">
 /// The parent timeline and switch point of <see cref="Current"/>; unknown for a cluster's first timeline.
 /// </param>
 /// <remarks>
-/// On promotion, PostgreSQL picks the first ID for which it has no history file. A server that never received the last
-/// leader's history file would reuse that leader's ID, and the two timelines would be indistinguishable. See
-/// docs/adr/0015-timeline-numbers-are-used-once.md.
+/// On promotion, PostgreSQL picks the first ID for which it has no history file. Without this key, a server that never
+/// received the last leader's history file would reuse that leader's ID, and the two timelines would be
+/// indistinguishable. See docs/adr/0015-timeline-numbers-are-used-once.md.
 /// </remarks>
 public sealed record TimelineNumbers(
     Timeline Highest,

@@ -11,7 +11,7 @@ using HaAgent.Core.Server;
 namespace HaAgent.Core.Decisions;
 
 /// <summary>
-/// The next action of this node, with its reason. Each iteration of the HA loop produces exactly one.
+/// The next action of this node, with its reason. Each iteration of the HA loop produces exactly one decision.
 /// </summary>
 public abstract record Decision
 {
@@ -19,8 +19,12 @@ public abstract record Decision
 
     public Reason Reason { get; }
 
-    /// <summary>Do only housekeeping until something changes.</summary>
-    /// <param name="Until">When to evaluate the rules again at the latest; null means after <c>loop_wait</c>.</param>
+    /// <summary>
+    /// Take no action until something changes. Housekeeping tasks, such as updating the member key, still run.
+    /// </summary>
+    /// <param name="Until">
+    /// When to evaluate the rules again if nothing changes first; null means after <c>loop_wait</c>.
+    /// </param>
     public sealed record Wait(Reason Reason, Instant? Until = null) : Decision(Reason);
 
     /// <summary>Renew the lease and confirm that this node holds the leader lock.</summary>
@@ -32,14 +36,14 @@ public abstract record Decision
     /// <summary>Create the leader key if it does not exist.</summary>
     public sealed record AcquireLock(Reason Reason) : Decision(Reason)
     {
-        /// <summary>On what grounds this node acquires the lock.</summary>
+        /// <summary>The grounds on which this node acquires the lock.</summary>
         public LockOrigin Origin { get; init; }
     }
 
     /// <summary>Overwrite the leader key after a DCS rollback, if the key still has the expected version.</summary>
     public sealed record ReclaimLock(DcsVersion ExpectedVersion, Reason Reason) : Decision(Reason);
 
-    /// <summary>Create the first leader key of a cluster that this node has bootstrapped.</summary>
+    /// <summary>Write the first leader key of a cluster that this node has bootstrapped.</summary>
     public sealed record CreateFirstLock(Reason Reason) : Decision(Reason);
 
     /// <summary>Release the leader lock.</summary>
@@ -63,13 +67,15 @@ public abstract record Decision
     /// </summary>
     public sealed record Fence(Instant Deadline, Reason Reason) : Decision(Reason);
 
-    /// <summary>Record the ID of the next timeline in the DCS before the promotion.</summary>
+    /// <summary>
+    /// Record the ID of the next timeline in the DCS before a promotion, so that no other member uses that ID.
+    /// </summary>
     public sealed record ReserveTimeline(Timeline Next, Reason Reason) : Decision(Reason);
 
     /// <summary>Start a long-running job on the local server.</summary>
     public sealed record StartJob(JobSpec Job, Reason Reason) : Decision(Reason)
     {
-        /// <summary>The operation that starts with this job, or null if there is none.</summary>
+        /// <summary>The multi-step operation, such as a restart, that starts with this job; null if none.</summary>
         public Operation? NewOperation { get; init; }
     }
 
@@ -79,7 +85,9 @@ public abstract record Decision
     /// <summary>Allow or forbid the running job to change the data directory.</summary>
     public sealed record RespondToPermissionRequest(long JobId, bool IsGranted, Reason Reason) : Decision(Reason);
 
-    /// <summary>Try to create the <c>initialize</c> key, whose owner may bootstrap the cluster.</summary>
+    /// <summary>
+    /// Try to create the <c>initialize</c> key. The node that creates the key may bootstrap the cluster.
+    /// </summary>
     public sealed record CreateInitializeKey(Reason Reason) : Decision(Reason);
 
     /// <summary>Write the system identifier to the <c>initialize</c> key.</summary>

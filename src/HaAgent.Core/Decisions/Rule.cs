@@ -11,7 +11,8 @@ namespace HaAgent.Core.Decisions;
 /// </param>
 /// <param name="Description">One sentence for operators, printed in docs/decisions.md.</param>
 /// <param name="Method">
-/// A pure function that returns the decision, or null if the rule does not apply to the view.
+/// A pure function that takes the view (a snapshot of this node and the cluster) and returns the decision, or null if
+/// the rule does not apply.
 /// </param>
 public sealed record Rule(string Id, string Description, Func<NodeView, Decision?> Method)
 {
@@ -23,14 +24,16 @@ public sealed record Rule(string Id, string Description, Func<NodeView, Decision
         new(id, description, method) { IsAutomatic = true };
 
     /// <summary>Evaluates the rule.</summary>
-    /// <returns>The decision, or null if the rule does not apply.</returns>
+    /// <returns>The decision; null if the rule does not apply, or is skipped because the cluster is paused.</returns>
     public Decision? Decide(NodeView view) => IsAutomatic && view.IsPaused() ? null : Method(view);
 }
 
 /// <summary>What the HA loop does when a rule throws an exception.</summary>
 public enum RuleFailure
 {
-    /// <summary>Do nothing in this iteration, because later rules may rely on the check that failed.</summary>
+    /// <summary>
+    /// Do nothing in this iteration, because later rules may rely on a check that the failed rule should have made.
+    /// </summary>
     Wait,
 
     /// <summary>

@@ -5,12 +5,12 @@ using HaAgent.Core.Server;
 namespace HaAgent.Core.Effects;
 
 /// <summary>
-/// Runs the operator's <c>before_stop</c> script before a clean shutdown. The shutdown proceeds whatever the result,
-/// and fencing never waits for the script.
+/// Runs the operator's <c>before_stop</c> script before a clean shutdown of PostgreSQL. The shutdown proceeds even if
+/// the script fails. Fencing (the forced stop of a primary) never waits for the script.
 /// </summary>
 internal sealed class BeforeStopScript(IPostgresServer postgres, IOperatorScripts scripts, ISettingsSource settings)
 {
-    /// <summary>Runs the script, and returns when the script ends or the server exits.</summary>
+    /// <summary>Runs the script, if one is configured. Returns when the script ends or the server exits.</summary>
     /// <exception cref="OperationCanceledException">The token was canceled.</exception>
     public async Task RunAsync(Action<string> setPhase, CancellationToken cancellationToken)
     {

@@ -23,8 +23,8 @@ internal sealed class DcsEffects(
 )
 {
     /// <summary>
-    /// The time limit for acquiring the leader lock. The decision to acquire it is based on WAL positions that become
-    /// stale quickly, so after this time the election is repeated.
+    /// The time limit for acquiring the leader lock. The decision to acquire the lock is based on WAL positions that
+    /// become stale quickly, so after this time the election is repeated.
     /// </summary>
     private static readonly TimeSpan MaxAcquireTime = TimeSpan.FromSeconds(2);
 
@@ -37,8 +37,9 @@ internal sealed class DcsEffects(
         var sentAt = Now;
         renewalMeter.RecordSent(view.State.Leadership.RenewAt, sentAt, view.State.Leadership.Authority);
 
-        // Take the deadline from the view's write authority, which has no deadline during a pause. The deadline of the
-        // stored lease may have passed by then, which would leave no time for any renewal.
+        // If the server may be writable, the renewal must finish before fencing is due. Take that time from the view's
+        // write authority, which has no deadline while the cluster is paused. The deadline of the stored lease may pass
+        // during a pause, and would then leave no time for any renewal.
         var deadline =
             view.MayBeWritable() && view.State.Leadership.Authority is not WriteAuthority.None
                 ? Instant.Min(GetDeadline(view), view.Authority.FenceAt)
@@ -67,8 +68,9 @@ internal sealed class DcsEffects(
 
     /// <summary>
     /// Writes the first leader key after a bootstrap. Once the key exists, other members can clone this primary and
-    /// take over from it, even if the DCS response is lost. So before the request is sent, the write authority gets a
-    /// deadline and the lease guard is armed.
+    /// take over from it, even if the DCS response is lost. So before the request is sent, the write authority (this
+    /// node's permission to accept writes) gets a deadline, and the lease guard is armed to enforce that deadline. If
+    /// the guard cannot be armed, no request is sent.
     /// </summary>
     public void ForceAcquire(NodeView view)
     {
@@ -124,8 +126,8 @@ internal sealed class DcsEffects(
         );
 
     /// <summary>
-    /// Deletes the initialize key, but only in the version that this node has seen. If an earlier delete succeeded
-    /// without a response, the key may now belong to another node.
+    /// Deletes the initialize key, but only if the key still has the version that this node has seen. If an earlier
+    /// delete succeeded without a response, the key may now belong to another node.
     /// </summary>
     public void DeleteInitialize(NodeView view) =>
         StartWrite("initialize", () =>
@@ -155,7 +157,7 @@ internal sealed class DcsEffects(
     /// </summary>
     public void ReserveTimeline(NodeView view, Timeline next)
     {
-        var stored = view.Cluster!.Timelines; // The lock holder has read the DCS.
+        var stored = view.Cluster!.Timelines; // Not null: a node that holds the lock has read the DCS.
         StartWrite("timelines", async () =>
         {
             var deadline = Instant.Min(GetDeadline(view), view.State.Leadership.Authority.FenceAt);
@@ -183,7 +185,7 @@ internal sealed class DcsEffects(
     /// </summary>
     public void SetCandidate(NodeView view, NodeName candidate)
     {
-        var request = view.Cluster!.Failover; // the decision was based on this snapshot
+        var request = view.Cluster!.Failover; // Not null: the decision was based on this snapshot.
         var value = FailoverRecordWriter.Write(request.Leader, candidate, scheduledAt: null, request.AllowSlotLoss);
         StartWrite("failover", () =>
             dcs.WriteAsync(DcsRecord.Failover, value, request.Version, GetDeadline(view), CancellationToken.None)
@@ -236,9 +238,9 @@ internal sealed class DcsEffects(
     }
 
     /// <summary>
-    /// Clears the <c>/failover</c> request after this node has won the election. During a pause, a request that names
-    /// this node as the candidate is kept, with its leader field removed, so that the other members can see the
-    /// request.
+    /// Clears the <c>/failover</c> request after this node has won the election. While the cluster is paused, only a
+    /// switchover request that names another member as the leader is changed. If that request names this node as the
+    /// candidate, only its leader field is removed, so that the other members can still see the request.
     /// </summary>
     private async Task ClearFailoverRequestAsync(NodeView view, LeaseResult result)
     {
@@ -340,7 +342,8 @@ internal sealed class DcsEffects(
 
     private async Task WriteRecordAsync(string record, Func<Task<WriteOutcome>> write)
     {
-        // After an exception, do not wait for the usual backoff: the lease is not renewed while this write is pending.
+        // EvaluateAsync does not back off after an exception. A long backoff would be dangerous, because the lease is
+        // not renewed while this write is pending.
         var outcome = await loop.Faults.EvaluateAsync($"the {record} record", write, WriteOutcome.Unknown);
         LogIfNotWritten(record, outcome);
         if (outcome != WriteOutcome.Written)
@@ -352,7 +355,10 @@ internal sealed class DcsEffects(
         loop.Node.ApplyAndWake(new RecordWriteCompleted());
     }
 
-    /// <summary>A conflict is normal when several members compete, as they do for the initialize key.</summary>
+    /// <summary>
+    /// Returns the log level for a failed write. A conflict is normal when several members compete, as they do for the
+    /// initialize key.
+    /// </summary>
     private static LogLevel GetLevel(WriteOutcome outcome) =>
         outcome == WriteOutcome.Conflict ? LogLevel.Information : LogLevel.Warning;
 

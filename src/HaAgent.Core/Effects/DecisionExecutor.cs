@@ -145,7 +145,8 @@ internal sealed class DecisionExecutor(
 
         var timedOut = fence.Reason.Id == ReasonId.StartTimedOut;
 
-        // A lease that is only close to expiry may still be renewed and reused. A lost lease may not.
+        // After fencing for a start timeout or for a lease that is only close to expiry, the lease may still be renewed
+        // and reused. In the other cases the lease must not be reused.
         var mayKeepLease = timedOut || fence.Reason.Id == ReasonId.LeaseAboutToExpire;
         loop.Node.Apply(new FenceStarted(timedOut, view.At));
         loop.Background.Run(FenceAsync(view, fence.Deadline, mayKeepLease));

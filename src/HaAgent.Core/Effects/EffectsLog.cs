@@ -51,7 +51,7 @@ internal static partial class EffectsLog
     [LoggerMessage(
         EventId = 2034,
         Level = LogLevel.Warning,
-        Message = "PostgreSQL has been stopping for {Seconds} s; it waits for {WaitsFor}"
+        Message = "PostgreSQL has been stopping for {Seconds} s; the shutdown is waiting for {WaitsFor}"
     )]
     public static partial void StopIsSlow(ILogger logger, int seconds, string waitsFor);
 
@@ -65,7 +65,7 @@ internal static partial class EffectsLog
         EventId = 2052,
         Level = LogLevel.Information,
         Message = "The leader {Leader} cannot reach the DCS and stays primary in failsafe mode. "
-            + "This node will not become leader for {Length:0.#} s after each of its requests"
+            + "This node will not become leader for {Length:0.#} s after each failsafe request"
     )]
     public static partial void PromiseGiven(ILogger logger, NodeName leader, double length);
 

@@ -13,7 +13,8 @@ namespace HaAgent.Core.Effects;
 
 /// <summary>
 /// Implements <c>failsafe_mode</c>, in which a leader that cannot reach the DCS stays primary as long as all other
-/// members promise not to take over. As the leader, this node requests those promises. As a replica, it gives them.
+/// members promise not to take over. As the leader, this node requests those promises. As a replica, this node gives a
+/// promise when the leader requests one.
 /// </summary>
 internal sealed class FailsafeEffects(
     IPeers peers,
@@ -42,8 +43,8 @@ internal sealed class FailsafeEffects(
     }
 
     /// <summary>
-    /// Deletes a saved promise that no longer applies. Otherwise the promise would bind the next agent process,
-    /// although this node may be the leader by then.
+    /// Deletes the saved promise if the node's state no longer contains a promise. Otherwise the saved promise would
+    /// bind the next agent process, although this node may be the leader by then.
     /// </summary>
     public void Update(NodeState state)
     {
@@ -66,7 +67,7 @@ internal sealed class FailsafeEffects(
     /// </summary>
     public void GivePromise(PendingRequest pending, OperatorRequest.Failsafe request)
     {
-        var now = Instant.Now(clock); // the view may predate the request
+        var now = Instant.Now(clock); // Use the current time, because the last view may predate the request.
         var promise = new FailsafePromise(request.Leader, now, now + request.Duration);
         if (node.State.Failsafe.Promise is not { } last || last.Until < now)
         {
@@ -94,7 +95,8 @@ internal sealed class FailsafeEffects(
             EffectsLog.FailsafeRefused(logger, level, refusal.Name, refusal.Detail);
         }
 
-        // The leader is covered only if every member gave a promise, and only for the shortest promise, at most ttl.
+        // The leader may stay primary only if every member gave a promise. The shortest promise determines for how
+        // long, up to a maximum of ttl.
         var allPromised = responses.All(response => response.PromisedFor is not null);
         var promisedFor = allPromised
             ? responses.Select(response => response.PromisedFor).Append(view.Settings.Ttl).Min()

@@ -9,7 +9,7 @@ namespace HaAgent.Core.Effects;
 
 /// <summary>
 /// Runs at most one job at a time on the event loop. A job is a long operation on the local server, such as a start, a
-/// stop or pg_rewind. The runner exposes the job as a <see cref="JobView"/> and reports its result.
+/// stop or pg_rewind. The runner exposes the job as a <see cref="JobView"/> and reports the job's result.
 /// </summary>
 internal sealed class JobRunner(
     IPostgresServer postgres,
@@ -31,7 +31,10 @@ internal sealed class JobRunner(
     /// <summary>The running job; null when none runs.</summary>
     public JobView? Current { get; private set; }
 
-    /// <summary>Raised on the loop thread when the job changes its phase, requests permission or ends.</summary>
+    /// <summary>
+    /// Raised on the loop thread when the job changes its phase, ends, or requests permission to change the data
+    /// directory.
+    /// </summary>
     public event Action? Changed;
 
     /// <summary>
@@ -43,7 +46,10 @@ internal sealed class JobRunner(
     /// <summary>Raised on the loop thread immediately before a promotion or a start as primary.</summary>
     public event Action<JobSpec>? AboutToBecomeWritable;
 
-    /// <summary>Returns the command that the lease guard must accept before the server becomes writable.</summary>
+    /// <summary>
+    /// Returns the command that the lease guard must accept before the server becomes writable. The lease guard is a
+    /// separate process that kills the primary before the lease expires.
+    /// </summary>
     public required Func<LeaseGuardCommand> GetGuardCommand { get; init; }
 
     public void Start(JobSpec spec)
@@ -67,7 +73,7 @@ internal sealed class JobRunner(
         if (Current is { } job && job.Id == id && !job.IsCancelRequested)
         {
             Current = job with { IsCancelRequested = true };
-            _cancellation!.Cancel(); // set together with Current
+            _cancellation!.Cancel(); // Not null: set together with Current.
             _permission?.TrySetResult(false);
         }
     }
@@ -97,13 +103,14 @@ internal sealed class JobRunner(
             // An exception during a promotion or a start as primary is deliberately not caught: the server may be
             // accepting writes and must be fenced.
             loop.Faults.Report(spec.Label, e);
-            await Task.WhenAny(loop.Faults.BackOffAsync(spec.Label, cancellationToken)); // ends early if canceled
+            // WhenAny does not throw if the backoff is canceled.
+            await Task.WhenAny(loop.Faults.BackOffAsync(spec.Label, cancellationToken));
             result = new JobResult.Failed(StepResult.InternalError.Detail);
         }
 
         var duration = Instant.Now(loop.Clock) - Current!.StartedAt; // Current is still set here.
         Current = null;
-        _cancellation!.Dispose(); // set together with Current
+        _cancellation!.Dispose(); // Not null: set together with Current.
         _cancellation = null;
         LogResult(spec, result, duration);
         Ended?.Invoke(spec, result, duration);
@@ -132,7 +139,7 @@ internal sealed class JobRunner(
             case JobSpec.StartPrimary start:
                 var primary = new StartPlan(AsPrimary: true, Follow: null, start.Directory, start.SyncStandbyNames);
 
-                // If the guard cannot be armed, nothing was attempted, so this does not count as a failed start.
+                // If the guard cannot be armed, report DeadlinePassed, which does not count as a failed start.
                 return TryArmGuard(spec)
                     ? await _steps.StartAsync(primary, start.Deadline, start.Timeout, cancellationToken)
                     : new JobResult.Started(StartOutcome.DeadlinePassed, NoGuardMessage);
@@ -212,7 +219,7 @@ internal sealed class JobRunner(
     private Task<bool> RequestPermissionAsync(PermissionKind kind)
     {
         _permission = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
-        Current = Current! with { PendingPermission = kind }; // a job is running
+        Current = Current! with { PendingPermission = kind }; // Not null: a job is running.
         Changed?.Invoke();
         return _permission.Task;
     }

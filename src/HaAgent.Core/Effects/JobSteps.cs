@@ -14,7 +14,8 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
     public const string PermissionDenied = "not permitted: no other running primary of this cluster is known";
 
     /// <summary>
-    /// If a checkpoint takes longer than this, a second one follows, so that the shutdown has little left to write.
+    /// If a checkpoint before a handover takes longer than this, a second checkpoint follows, so that the shutdown has
+    /// little left to write.
     /// </summary>
     private static readonly TimeSpan SecondCheckpointThreshold = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan CheckpointTimeout = TimeSpan.FromMinutes(10);
@@ -24,6 +25,10 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
     private static readonly TimeSpan FirstStartTimeout = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(10);
+    /// <summary>
+    /// If saving the diverged WAL takes longer than this, the leader is checked again before the data directory is
+    /// discarded.
+    /// </summary>
     private static readonly TimeSpan LeaderRecheckThreshold = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan FinalCheckTimeout = TimeSpan.FromMilliseconds(200);
 
@@ -34,7 +39,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
 
     /// <summary>
     /// How many times a promotion tries to set <c>synchronous_standby_names</c>. A busy host may take seconds to reload
-    /// the setting, and giving up is costly because there may be no other candidate.
+    /// the setting, and failing the promotion is costly because there may be no other candidate.
     /// </summary>
     private const int MaxSetNamesAttempts = 3;
 
@@ -162,9 +167,10 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
                 );
             }
 
-            // A promotion ends a replay pause that an operator requested. It does not end a pause caused by
-            // insufficient parameter settings; only a shutdown does. Replay can also be reported as paused while it
-            // continues (a pending pause request, or PostgreSQL 13), so check that the replay LSN has really stopped.
+            // Detect a promotion that cannot finish because replay is paused. A promotion ends a pause that an operator
+            // requested, but only a shutdown ends a pause caused by insufficient parameter settings. Replay can also be
+            // reported as paused while it continues (a pending pause request, or PostgreSQL 13), so check that the
+            // replay LSN has stopped advancing.
             var replayed = (await postgres.ProbeAsync(Now + ProbeTimeout, CancellationToken.None)).Sql
                 is SqlReading.Answered { InRecovery: true, ReplayPaused: true } sql
                 ? sql.Replayed
@@ -172,7 +178,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
             if (replayed.IsKnown && replayed == previousLsn)
             {
                 isReplayStuck = true;
-                await StopImmediatelyAsync(CancellationToken.None); // The next pass detects the exit.
+                await StopImmediatelyAsync(CancellationToken.None); // The next iteration detects the exit.
             }
 
             previousLsn = replayed;
@@ -182,7 +188,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
         return new JobResult.Done();
     }
 
-    /// <summary>Stops the primary for a handover and returns its final WAL position.</summary>
+    /// <summary>Stops the primary before the leader lock is handed over, and returns the final LSN.</summary>
     /// <param name="reportSlowStop">
     /// Called every 10 s during the shutdown, with the elapsed time and what the shutdown is waiting for.
     /// </param>
@@ -236,8 +242,8 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
             );
 
             // Terminating hung WAL senders is safe in a switchover: if no candidate has all WAL, this server restarts
-            // as primary. When the agent is exiting, the lock is released regardless, so leave the replicas the full
-            // wal_sender_timeout to receive the remaining WAL.
+            // as primary. When the agent is exiting, the lock is released even if the replicas lack WAL, so give them
+            // the full wal_sender_timeout to receive the rest.
             if (!stop.ForShutdown)
             {
                 await postgres.TerminateHungWalSendersAsync(CancellationToken.None);
@@ -332,7 +338,11 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
             : await StopImmediatelyAsync(CancellationToken.None);
     }
 
-    /// <summary>Stops the server with a fast shutdown, and escalates if that does not finish.</summary>
+    /// <summary>
+    /// Stops the server with a fast shutdown, and escalates to an immediate shutdown and SIGKILL if the server does not
+    /// exit. If the job specifies an immediate shutdown, the fast one is skipped. If the shutdown checkpoint is already
+    /// complete, waits for the running shutdown instead of starting one.
+    /// </summary>
     public async Task<JobResult> StopAsync(
         JobSpec.Stop stop,
         Action<string> setPhase,
@@ -360,11 +370,12 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
     }
 
     /// <summary>
-    /// Waits for the postmaster to exit for as long as the shutdown makes progress. The archiver may need hours for its
-    /// backlog, and interrupting the archiver would leave a gap in the archive.
+    /// Waits for the postmaster to exit, and keeps waiting as long as the shutdown makes progress. The archiver may
+    /// need hours for its backlog, and interrupting the archiver would leave a gap in the archive.
     /// </summary>
     /// <returns>
-    /// False if there was no progress for a minute, for example because <c>archive_command</c> hangs.
+    /// True if the postmaster exited. False if there was no progress for a minute, for example because
+    /// <c>archive_command</c> hangs.
     /// </returns>
     private async Task<bool> WaitWhileProgressingAsync(CancellationToken cancellationToken)
     {
@@ -388,8 +399,8 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
     }
 
     /// <summary>
-    /// Compares the local timeline with the leader's. Saves any diverged WAL before a restartpoint or a shutdown
-    /// recycles it.
+    /// Compares the local timeline with the leader's. If the local WAL has diverged, saves that WAL before a
+    /// restartpoint or a shutdown recycles it.
     /// </summary>
     public async Task<JobResult> CheckDivergenceAsync(Upstream leader, CancellationToken cancellationToken)
     {
@@ -398,7 +409,8 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
         {
             try
             {
-                await postgres.SaveDivergedWalAsync(facts, cancellationToken); // Retried before any repair.
+                // A failure is ignored here, because the save is retried before any repair.
+                await postgres.SaveDivergedWalAsync(facts, cancellationToken);
             }
             catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
             {
@@ -449,8 +461,9 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
     }
 
     /// <summary>
-    /// Discards the data directory, after verifying that the leader is a running primary of the same cluster (S5 in
-    /// docs/invariants.md).
+    /// Discards the data directory. If the job names a leader, first verifies that the leader is a running primary of
+    /// the same cluster (S5 in docs/invariants.md), and saves any diverged WAL unless an operator requested the
+    /// discard.
     /// </summary>
     public async Task<JobResult> DiscardAsync(
         JobSpec.Discard discard,

@@ -21,8 +21,8 @@ internal sealed class PeerPoller(IPeers peers, IPostgresServer postgres, LoopSer
 
     private async Task PollAllAsync(ImmutableArray<PeerAddress> addresses, TimeSpan timeout)
     {
-        // Probe the local server too, so that its position is as recent as the peers' positions that it is compared
-        // with.
+        // Probe the local server too. Its WAL position is compared with those of the other members, and must be equally
+        // recent.
         var localProbe = loop.Faults.RunAsync("a probe of PostgreSQL", () =>
             postgres.ProbeAsync(Instant.Now(loop.Clock) + timeout, CancellationToken.None)
         );

@@ -24,8 +24,8 @@ internal sealed class RequestEffects(
     private static readonly TimeSpan HandoverTimeout = TimeSpan.FromMinutes(5);
 
     /// <summary>
-    /// The requests that were written to <c>/failover</c>, each with the member that was the leader when the request
-    /// was admitted.
+    /// The requests that were written to <c>/failover</c> and have not finished. Each maps to the member that was the
+    /// leader when the request was admitted.
     /// </summary>
     private readonly Dictionary<PendingRequest, NodeName> _written = [];
 
@@ -52,7 +52,8 @@ internal sealed class RequestEffects(
     }
 
     /// <summary>
-    /// Responds to restarts, switchovers and failovers that have finished. Called with each new view.
+    /// Responds to restart, switchover and failover requests that have finished or timed out. Called in each iteration
+    /// of the HA loop.
     /// </summary>
     public void Update(NodeView view)
     {
@@ -69,9 +70,9 @@ internal sealed class RequestEffects(
             }
             else if (view.At - pending.ReceivedAt > HandoverTimeout)
             {
-                // The client has timed out by now, so remove the request from the queue.
+                // The client has timed out by now, so stop tracking the request.
                 _written.Remove(pending);
-                pending.Finish(RequestOutcome.Failed, "status unknown: the request did not finish in time");
+                pending.Finish(RequestOutcome.Failed, "status unknown: the request did not finish within 5 minutes");
             }
         }
     }
@@ -127,7 +128,8 @@ internal sealed class RequestEffects(
     }
 
     /// <summary>
-    /// Responds to finished restarts. A restart has no timeout, because a shutdown can take arbitrarily long.
+    /// Responds to the restart requests that have finished. A restart request has no timeout, because a shutdown can
+    /// take arbitrarily long.
     /// </summary>
     private void CompleteRestarts(NodeView view)
     {

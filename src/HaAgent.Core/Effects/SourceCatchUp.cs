@@ -4,12 +4,13 @@ using HaAgent.Core.Server;
 namespace HaAgent.Core.Effects;
 
 /// <summary>
-/// Waits until the leader of a standby cluster has received all WAL from the source cluster. This runs before the
-/// standby leader is promoted.
+/// Waits until the leader of a standby cluster has received all WAL from the source cluster, which is the cluster that
+/// it replicates from. The wait happens before the standby leader is promoted.
 /// </summary>
 internal sealed class SourceCatchUp(IPostgresServer postgres, TimeProvider clock)
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(10);
+    /// <summary>If no WAL arrives for this long, the standby is pointed at the source host that is ahead.</summary>
     private static readonly TimeSpan RedirectDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);
@@ -28,7 +29,8 @@ internal sealed class SourceCatchUp(IPostgresServer postgres, TimeProvider clock
             survey = await postgres.SurveySourceAsync(source, cancellationToken);
         }
 
-        // Catch up only once. If the source primary still accepts writes, its standbys would be ahead again each time.
+        // Catch up only once, and only if no source host is a primary. While a primary accepts writes, its standbys
+        // would be ahead again after each attempt.
         if (!IsWritable(survey) && SourceLossCheck.FindHostAhead(survey) is { } ahead)
         {
             var received = await CatchUpAsync(ahead.Address, ahead.Position, cancellationToken);
@@ -65,7 +67,9 @@ internal sealed class SourceCatchUp(IPostgresServer postgres, TimeProvider clock
         SourceLossCheck.FindHost(survey, SourceHostState.Primary) is not null;
 
     /// <summary>Waits until the local server has received WAL up to <paramref name="target"/>.</summary>
-    /// <returns>The received LSN. It is below the target if the transfer stalled for 10 seconds.</returns>
+    /// <returns>
+    /// The received LSN. The LSN is below the target if neither the transfer nor replay advanced for 10 seconds.
+    /// </returns>
     private async Task<Lsn> CatchUpAsync(Upstream source, Lsn target, CancellationToken cancellationToken)
     {
         var (received, receivedAt) = (Lsn.Unknown, Instant.Now(clock));
@@ -102,8 +106,9 @@ internal sealed class SourceCatchUp(IPostgresServer postgres, TimeProvider clock
     }
 
     /// <summary>
-    /// Points the standby at a single source host, without a replication slot. The normal recovery settings could block
-    /// the transfer: they may require a writable host or a slot, or delay replay.
+    /// Points the standby at a single source host, without a replication slot, and returns whether that succeeded. The
+    /// normal recovery settings could block the transfer: they may require a writable host or a slot, or they may delay
+    /// replay.
     /// </summary>
     private async Task<bool> RedirectAsync(Upstream source, CancellationToken cancellationToken)
     {

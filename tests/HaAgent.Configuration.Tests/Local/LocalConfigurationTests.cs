@@ -85,7 +85,7 @@ public sealed class LocalConfigurationTests : IDisposable
         var path = Path.Combine(_directory.Path, "x.yml");
         File.WriteAllBytes(path, [(byte)'a', (byte)':', (byte)' ', 0xE9, 0x0A]);
         var error = Assert.Throws<ConfigurationException>(() => LocalConfiguration.Load(path, TestVariables.Empty));
-        Assert.Equal($"invalid config file {path}: it is not UTF-8 text. Save it in that encoding.", error.Message);
+        Assert.Equal($"invalid config file {path}: it is not UTF-8 text. Save it as UTF-8.", error.Message);
     }
 
     [Fact]

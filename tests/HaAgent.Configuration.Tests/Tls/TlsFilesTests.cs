@@ -87,7 +87,7 @@ public sealed class TlsFilesTests : IDisposable
             CreateServerOptions(certificate, encrypted, password: "wrong")
         );
         AssertRejected(
-            $"restapi.keyfile = '{legacyKey}': the private key is encrypted in an old format. Convert it: ",
+            $"restapi.keyfile = '{legacyKey}': the private key is encrypted in an old format. Convert it with ",
             CreateServerOptions(certificate, legacyKey, password: "x")
         );
         AssertRejected(

@@ -5,8 +5,8 @@ using HaAgent.Core.Model;
 namespace HaAgent.Core.Cluster.Records;
 
 /// <summary>
-/// Serializes the <c>/failsafe</c> key and the body of <c>POST /failsafe</c>. The key lists the members to which the
-/// leader must send that request during a DCS outage.
+/// Serializes the <c>/failsafe</c> key and the body of <c>POST /failsafe</c>. During a DCS outage, the leader stays
+/// primary only if every member listed in the key acknowledges that request.
 /// </summary>
 public static class FailsafeRecordWriter
 {

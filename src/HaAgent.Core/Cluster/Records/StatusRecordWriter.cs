@@ -12,7 +12,7 @@ public static class StatusRecordWriter
     /// <summary>Returns the JSON for the key.</summary>
     /// <param name="optime">The leader's LSN, which must be known.</param>
     /// <param name="slots">
-    /// The slot positions in the server's order, with the leader's own slot last. Omitted if empty.
+    /// The slot positions in output order, with the leader's own slot last. Omitted from the JSON if empty.
     /// </param>
     /// <param name="retainSlots">The names of the member slots to retain, in any order. Omitted if empty.</param>
     /// <param name="timeline">The primary's timeline. If it is unknown, the <c>haagent</c> field is omitted.</param>
@@ -59,7 +59,9 @@ public static class StatusRecordWriter
         return JsonText.Compact(record);
     }
 
-    /// <summary>Returns the stored record with a new LSN. The leader writes this as its final status.</summary>
+    /// <summary>
+    /// Returns the stored record with a new LSN. The leader writes the result just before it releases the leader lock.
+    /// </summary>
     /// <param name="stored">The stored value. If it is not a JSON object, the result contains only the LSN.</param>
     public static string WithOptime(string? stored, Lsn optime)
     {

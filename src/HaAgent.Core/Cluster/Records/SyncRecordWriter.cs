@@ -11,10 +11,10 @@ public static class SyncRecordWriter
 {
     /// <summary>Returns the JSON for the key.</summary>
     /// <param name="quorum">
-    /// The number of other listed members that a candidate must compare itself with; 0 if every listed standby has
+    /// The number of other listed members that a candidate must compare its LSN with; 0 if every listed standby has
     /// every commit.
     /// </param>
-    /// <param name="standbys">The standby names, in any order. The leader's own name is omitted.</param>
+    /// <param name="standbys">The standby names, in any order. The leader's name, if present, is left out.</param>
     public static string Write(NodeName leader, int quorum, IEnumerable<string> standbys)
     {
         var names = string.Join(
