@@ -32,8 +32,8 @@ internal static class CandidateRanking
         Paused,
 
         /// <summary>
-        /// Replay is paused, but the other members had time to acquire the lock and did not. This node therefore no
-        /// longer yields because of the pause.
+        /// Replay is paused, but the other members have had time to acquire the lock, and none has acquired it. Paused
+        /// replay is therefore no longer a reason for this node to yield.
         /// </summary>
         PausedAfterWaiting,
     }
@@ -44,17 +44,20 @@ internal static class CandidateRanking
     /// <param name="position">This node's WAL position, measured during this election.</param>
     /// <param name="replay">This node's replay state.</param>
     /// <param name="priority">This node's <c>failover_priority</c>.</param>
-    /// <param name="formerLeader">The leader that failed. Its priority is ignored.</param>
+    /// <param name="formerLeader">
+    /// The leader that failed. At an equal LSN, this node never yields to that member.
+    /// </param>
     /// <param name="clusterTimeline">
-    /// Known only if <c>check_timeline</c> is on. Members on an older timeline are then ignored.
+    /// The cluster's current timeline; unknown unless <c>check_timeline</c> is on. Standbys on an older timeline are
+    /// ignored.
     /// </param>
     /// <param name="isOnAbandonedBranch">
-    /// Tests whether a member's position is on an abandoned branch. Such a position ranks below any position in the
-    /// cluster's history, whatever its LSN.
+    /// Tests whether a member's position lies past the point at which the cluster switched to a newer timeline. Such a
+    /// position ranks below any position in the cluster's history, whatever its LSN.
     /// </param>
     /// <remarks>
-    /// Members that are unreachable, ineligible or without a position are ignored. A separate rule waits for members
-    /// that are alive but cannot be queried.
+    /// Unreachable members are ignored, and so are standbys that are ineligible or report no position. A separate
+    /// election rule waits for members that are alive but cannot be queried.
     /// </remarks>
     public static RankingResult Rank(
         NodeName self,
@@ -126,7 +129,10 @@ internal static class CandidateRanking
     /// The old primary's final LSN, which the member must have reached. If this LSN is unknown, the member's lag behind
     /// <paramref name="optime"/> must not exceed <paramref name="maximumLag"/>.
     /// </param>
-    /// <param name="clusterTimeline">Known only if <c>check_timeline</c> is on.</param>
+    /// <param name="optime">The last LSN that the leader published in the DCS.</param>
+    /// <param name="clusterTimeline">
+    /// The cluster's current timeline; unknown unless <c>check_timeline</c> is on.
+    /// </param>
     public static bool CanTakeOver(
         PeerReading? reading,
         Lsn target,

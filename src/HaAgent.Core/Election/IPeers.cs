@@ -4,7 +4,7 @@ using HaAgent.Core.Model;
 namespace HaAgent.Core.Election;
 
 /// <summary>
-/// A client for the REST APIs of the other members. Network errors are returned as readings, not thrown.
+/// A client for the REST APIs of the other members. Network errors are reported in the results, not thrown.
 /// </summary>
 public interface IPeers
 {
@@ -17,8 +17,8 @@ public interface IPeers
     );
 
     /// <summary>
-    /// Sends <c>POST /failsafe</c> to all given members in parallel, asking each to promise not to become leader for a
-    /// time.
+    /// Sends <c>POST /failsafe</c> to all given members in parallel. The request asks each member to promise not to
+    /// become leader for a limited time, so that this node can stay primary during a DCS outage.
     /// </summary>
     /// <param name="body">The request body, in JSON.</param>
     /// <returns>One response per member, in the given order.</returns>
@@ -35,14 +35,14 @@ public interface IPeers
 
 /// <summary>One member's response to <c>POST /failsafe</c>.</summary>
 /// <param name="PromisedFor">
-/// For how long after the request the member will not become leader; null if it refused or did not respond.
+/// For how long after the request the member will not become leader; null if the member refused or did not respond.
 /// </param>
 /// <param name="Detail">The reason for a missing promise, for the log.</param>
 public readonly record struct FailsafeResponse(NodeName Name, TimeSpan? PromisedFor, string Detail)
 {
     /// <summary>
-    /// The assumed duration of a Patroni member's promise. Patroni promises for <c>ttl</c> but does not report the
-    /// value, so the smallest <c>ttl</c> that Patroni allows is assumed.
+    /// The assumed duration of a Patroni member's promise. Patroni's promise lasts for its <c>ttl</c>, but the response
+    /// does not include that value, so the smallest <c>ttl</c> that Patroni allows is assumed.
     /// </summary>
     public static readonly TimeSpan PatroniMinimumTtl = TimeSpan.FromSeconds(20);
 

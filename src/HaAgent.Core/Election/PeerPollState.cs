@@ -3,7 +3,7 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Election;
 
-/// <summary>The results of polling the other members.</summary>
+/// <summary>The results of polling the other members for their status and WAL position.</summary>
 public sealed record PeerPollState
 {
     /// <summary>The latest reading of each polled member.</summary>
@@ -11,8 +11,9 @@ public sealed record PeerPollState
         ImmutableDictionary<NodeName, PeerReading>.Empty;
 
     /// <summary>
-    /// When a TLS handshake with a member first failed after the loss of the leader; null if none has. Such a member is
-    /// alive but cannot be queried, and the election waits for it for a limited time from this instant.
+    /// When a TLS handshake with any member first failed since a leader was last seen; null if no handshake has failed.
+    /// Such a member is alive but cannot be queried, so the election waits for the member. The wait is limited, and
+    /// counts from this instant.
     /// </summary>
     public Instant? TlsFailedSince { get; private init; }
 

@@ -15,7 +15,7 @@ public abstract record PeerResponse
     /// <param name="Position">
     /// The flush LSN of a primary, or the greater of a standby's receive LSN and replay LSN.
     /// </param>
-    /// <param name="State">Null if the state is missing or unknown to this version.</param>
+    /// <param name="State">The server's state; null if it is missing or this agent does not recognize it.</param>
     public sealed record Answered(
         bool InRecovery,
         Lsn Position,
@@ -35,7 +35,7 @@ public abstract record PeerResponse
 
         /// <summary>
         /// Whether the member is still replaying the WAL that it had at startup, and so has more WAL than
-        /// <see cref="Position"/> shows. Always false for Patroni.
+        /// <see cref="Position"/> shows. Always false if the member runs Patroni.
         /// </summary>
         public bool IsReplayingLocalWal { get; init; }
 
@@ -47,7 +47,9 @@ public abstract record PeerResponse
         /// <summary>Whether the member's WAL receiver is streaming.</summary>
         public bool IsStreaming { get; init; }
 
-        /// <summary>The timeline of the last leader that the member knows of; null for Patroni.</summary>
+        /// <summary>
+        /// The timeline of the last leader that the member knows of; null if the member runs Patroni.
+        /// </summary>
         public Timeline? ClusterTimeline { get; init; }
     }
 
@@ -60,7 +62,7 @@ public enum PeerFailure
     /// <summary>The connection was refused, so no agent is listening.</summary>
     Refused,
 
-    /// <summary>The request timed out. The member's state is unknown (S6 in docs/invariants.md).</summary>
+    /// <summary>The request timed out, so the member's state is unknown (invariant S6 in docs/invariants.md).</summary>
     TimedOut,
 
     /// <summary>

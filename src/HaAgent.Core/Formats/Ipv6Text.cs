@@ -1,7 +1,8 @@
 namespace HaAgent.Core.Formats;
 
 /// <summary>
-/// Recognizes IPv6 addresses by their syntax, because this project must not depend on <c>System.Net</c>.
+/// Recognizes IPv6 addresses by their syntax. <c>IPAddress.TryParse</c> is not used, because HaAgent.Core must not
+/// depend on <c>System.Net</c>.
 /// </summary>
 internal static class Ipv6Text
 {

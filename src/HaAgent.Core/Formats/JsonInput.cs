@@ -9,8 +9,9 @@ namespace HaAgent.Core.Formats;
 /// <summary>Parses JSON that comes from outside the process: DCS records, REST bodies, peer responses, files.</summary>
 /// <remarks>
 /// System.Text.Json decodes strings and property names lazily, so a document that was parsed successfully can still
-/// throw when it is read or serialized. A document that this class accepts never does: all of its text is valid Unicode
-/// without NUL, all numbers are finite, and it is shallow enough to be embedded in another document.
+/// throw when it is read or serialized. A document that this class accepts cannot throw later: all of its text is valid
+/// Unicode without NUL, all numbers are finite, and the nesting is shallow enough for the document to be embedded in
+/// another one.
 /// </remarks>
 public static class JsonInput
 {
@@ -125,7 +126,8 @@ public static class JsonInput
         }
         catch (InvalidOperationException)
         {
-            // The library has no way to test an escape sequence other than decoding it.
+            // System.Text.Json throws this exception when it decodes an escaped unpaired surrogate. The library offers
+            // no way to detect one without decoding.
             return $"{Describe(path)} holds an unpaired surrogate";
         }
     }
@@ -141,8 +143,8 @@ public static class JsonInput
                 return $"{Describe(path)} has a key with a NUL character";
             }
 
-            // Messages show only the beginning of a path, so stop extending a long one. Copying it for every member
-            // would take quadratic time.
+            // Messages show only the beginning of a path, so stop extending a long path. Copying a long path for every
+            // property would take quadratic time.
             var inner = path.Length > PrintableText.ExcerptLength ? path : Join(path, name);
             if (names?.Add(name) == false)
             {

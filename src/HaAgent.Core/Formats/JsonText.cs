@@ -9,8 +9,8 @@ namespace HaAgent.Core.Formats;
 /// Serializes JSON exactly as Patroni does: ASCII only, with lowercase <c>\uXXXX</c> escapes and an unescaped <c>/</c>.
 /// </summary>
 /// <remarks>
-/// Tools compare stored values as text, so these details are part of the format. Parsed numbers keep their original
-/// text.
+/// Other tools compare DCS values as text, so the escaping must match Patroni's. A number that was parsed from JSON is
+/// written with its original text.
 /// </remarks>
 public static class JsonText
 {

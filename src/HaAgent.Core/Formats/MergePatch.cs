@@ -3,13 +3,13 @@ using System.Text.Json.Nodes;
 namespace HaAgent.Core.Formats;
 
 /// <summary>
-/// Overlays one configuration on another. Used for files, environment variables, <c>PATCH /config</c> and
+/// Overlays one configuration on another. Used for configuration files, environment variables, <c>PATCH /config</c> and
 /// <c>edit-config</c>.
 /// </summary>
 /// <remarks>
-/// The algorithm is RFC 7396 with Patroni's two deviations. First, a scalar is replaced only if its
-/// <see cref="TextualForm"/> differs, so an equal value keeps its stored type. Second, a mapping that replaces a
-/// non-mapping is stored as is, including its nulls.
+/// The algorithm is RFC 7396 with Patroni's two deviations. First, a scalar or a list is replaced only if its
+/// <see cref="TextualForm"/> differs, so patching <c>5</c> with <c>"5"</c> keeps the number. Second, a mapping that
+/// replaces a non-mapping is stored as is, including its nulls.
 /// </remarks>
 public static class MergePatch
 {

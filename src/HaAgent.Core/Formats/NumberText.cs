@@ -5,7 +5,9 @@ namespace HaAgent.Core.Formats;
 /// <summary>Parses the numeric part of a setting in decimal, octal or hexadecimal notation.</summary>
 internal static class NumberText
 {
-    /// <summary>Splits text into a number and a unit; null if it does not have that form.</summary>
+    /// <summary>
+    /// Splits text into a number and a unit, which may be empty. Returns null if the text does not have that form.
+    /// </summary>
     public static (string Number, string Unit)? Split(string? text)
     {
         text = text?.Trim();
@@ -51,8 +53,8 @@ internal static class NumberText
     }
 
     /// <summary>
-    /// Parses a number with a fraction or an exponent, or an integer too large for 64 bits. Returns null for octal and
-    /// hexadecimal numbers.
+    /// Parses a decimal number, which may have a fraction or an exponent, or be too large for 64 bits. Returns null if
+    /// the number is octal, hexadecimal or invalid.
     /// </summary>
     public static double? ParseReal(string number)
     {

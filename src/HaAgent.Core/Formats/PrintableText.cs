@@ -55,12 +55,12 @@ public static class PrintableText
     }
 
     /// <summary>Returns the escaped beginning of a text, for quoting in a message.</summary>
-    /// <param name="maxLength">How many characters to keep. A longer text ends with <c>...</c>.</param>
+    /// <param name="maxLength">How many characters to keep. If any are cut off, <c>...</c> is appended.</param>
     public static string Excerpt(string text, int maxLength = ExcerptLength) => Escape(Truncate(text, maxLength));
 
     /// <summary>
-    /// Like <see cref="Excerpt"/>, but escapes everything except printable ASCII, as a JSON string does. Use it for
-    /// setting names and values in which an invisible or look-alike character would hide the error.
+    /// Works like <see cref="Excerpt"/>, but escapes everything except printable ASCII, in JSON notation. Use this
+    /// method to quote an invalid setting name or value, so that an invisible or look-alike character stands out.
     /// </summary>
     public static string AsciiExcerpt(string text, int maxLength) => JsonText.Quote(Truncate(text, maxLength))[1..^1];
 

@@ -72,6 +72,9 @@ public static class ShellArguments
     private static bool IsSafe(char c) =>
         char.IsAsciiLetterOrDigit(c) || "_@%+=:,./-".Contains(c, StringComparison.Ordinal);
 
+    /// <summary>
+    /// Appends one character. Like the other <c>Take</c> methods, returns the index of the last character consumed.
+    /// </summary>
     private static int Take(char c, int at, StringBuilder current)
     {
         current.Append(c);

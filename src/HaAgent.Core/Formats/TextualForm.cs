@@ -14,7 +14,7 @@ public static class TextualForm
     public static bool AreEqual(JsonNode? a, JsonNode? b) => Format(a) == Format(b);
 
     /// <summary>
-    /// Compares mappings key by key, ignoring the order of the keys. All other values are compared by their text.
+    /// Compares mappings recursively, in any key order. Values that are not mappings are compared by their text.
     /// </summary>
     public static bool AreDeepEqual(JsonObject a, JsonObject b) =>
         a.Count == b.Count
@@ -28,8 +28,8 @@ public static class TextualForm
         );
 
     /// <summary>
-    /// Formats a value. Strings are quoted only inside lists and mappings, so that <c>[5]</c> differs from
-    /// <c>["5"]</c>.
+    /// Formats a value. A top-level string is not quoted. Strings inside lists and mappings are quoted, so <c>[5]</c>
+    /// differs from <c>["5"]</c>.
     /// </summary>
     public static string Format(JsonNode? node) =>
         node is JsonValue value && value.GetValueKind() == JsonValueKind.String

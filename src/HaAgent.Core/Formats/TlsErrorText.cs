@@ -1,12 +1,15 @@
 namespace HaAgent.Core.Formats;
 
-/// <summary>Describes a TLS failure in the terms of an administrator instead of those of .NET and OpenSSL.</summary>
+/// <summary>Translates the TLS error messages of .NET and OpenSSL into text that an administrator can act on.</summary>
 public static class TlsErrorText
 {
     private const string OpenSslMarker = "SSL routines:";
     private const string AlertMarker = " alert ";
 
-    /// <summary>.NET reports these causes only as part of the message. The first match is used.</summary>
+    /// <summary>
+    /// The known causes. .NET exposes them only in the exception's message, so each cause is recognized by a substring.
+    /// The first match is used.
+    /// </summary>
     private static readonly (string Marker, string Description)[] Causes =
     [
         ("NotTimeValid", "the certificate has expired or is not yet valid"),
@@ -22,7 +25,7 @@ public static class TlsErrorText
     ];
 
     /// <summary>Describes the innermost cause of a failure.</summary>
-    /// <returns>A clause without a final period, or null if the cause is not a known TLS error.</returns>
+    /// <returns>A clause without a final period, or null if the cause is not recognized as a TLS error.</returns>
     public static string? TryDescribe(Exception failure)
     {
         ArgumentNullException.ThrowIfNull(failure);

@@ -3,7 +3,8 @@ using System.Globalization;
 namespace HaAgent.Core.Formats;
 
 /// <summary>
-/// Converts PostgreSQL's units of memory and time. Names are case-sensitive, and memory units are multiples of 1024.
+/// Converts between PostgreSQL's units of memory, or between its units of time. Unit names are case-sensitive, and
+/// memory units are multiples of 1024.
 /// </summary>
 /// <remarks>See "Parameter Names and Values" in the PostgreSQL manual.</remarks>
 internal static class Units
@@ -29,8 +30,9 @@ internal static class Units
     ];
 
     /// <summary>
-    /// Converts <paramref name="value"/> from <paramref name="unit"/> to <paramref name="baseUnit"/>. Returns null if
-    /// either unit is unknown, or if one is a unit of memory and the other a unit of time.
+    /// Converts <paramref name="value"/> from <paramref name="unit"/> to <paramref name="baseUnit"/>, which may start
+    /// with a factor, as in <c>8kB</c>. Returns null if either unit is unknown, or if one is a unit of memory and the
+    /// other is a unit of time.
     /// </summary>
     public static double? Convert(double value, string unit, string baseUnit)
     {
@@ -61,6 +63,7 @@ internal static class Units
             return value * basePerUnit;
         }
 
+        // As in PostgreSQL, round to a whole number of the next smaller unit.
         var smallerPerUnit = table[from].Size / table[from + 1].Size;
         var smallerPerBase = table[to].Size * multiple / table[from + 1].Size;
         return Math.Round(value * smallerPerUnit, MidpointRounding.ToEven) / smallerPerBase;

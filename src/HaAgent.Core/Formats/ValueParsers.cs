@@ -48,11 +48,11 @@ public static class ValueParsers
     }
 
     /// <summary>
-    /// Parses a decimal number with an optional exponent and unit. Returns null if the value is invalid.
+    /// Parses a number with an optional fraction, exponent and unit. Returns null if the value is invalid.
     /// </summary>
     /// <remarks>
-    /// As in PostgreSQL, a fractional value is rounded to a multiple of the next smaller unit: <c>0.00051ms</c> is
-    /// <c>0.001</c>.
+    /// As in PostgreSQL, a fractional value with a unit is rounded to a multiple of the next smaller unit. For example,
+    /// <c>0.00051ms</c> is rounded to <c>1us</c>, which is 0.001 in the base unit <c>ms</c>.
     /// </remarks>
     public static double? ParseReal(JsonNode? node, string? baseUnit = null) => ParseReal(GetText(node), baseUnit);
 
@@ -87,7 +87,9 @@ public static class ValueParsers
     /// comma-separated hosts may share one port.
     /// </summary>
     /// <returns>
-    /// Null if there is no valid port. The host may be empty, which means all interfaces in a <c>listen</c> setting.
+    /// The host and the port. The host may be empty, which means all interfaces in a <c>listen</c> setting. The result
+    /// is null if the text is empty, if its port is invalid, or if it has no port and <paramref name="defaultPort"/> is
+    /// null.
     /// </returns>
     public static (string Host, int Port)? ParseHostAndPort(string? text, int? defaultPort)
     {

@@ -5,10 +5,12 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Housekeeping;
 
-/// <summary>Queues the operator's callbacks when the state of the local server changes.</summary>
+/// <summary>
+/// Queues the operator's callback scripts, such as <c>on_start</c>, when the state of the local server changes.
+/// </summary>
 internal sealed class CallbackDispatcher(IOperatorScripts scripts, ISettingsSource settings, NodeContext node)
 {
-    /// <summary>Queues the callback that is due, if any. Called with each new view.</summary>
+    /// <summary>Queues the callback that is due, if any. Called in each iteration of the HA loop.</summary>
     public void Update(NodeView view)
     {
         var (reported, callback) = CallbackPlanner.Plan(view);
@@ -16,8 +18,8 @@ internal sealed class CallbackDispatcher(IOperatorScripts scripts, ISettingsSour
         Enqueue(callback);
     }
 
-    /// <summary>Queues <c>on_reload</c> if it is due.</summary>
-    /// <param name="before">The configuration that was in effect before the reload.</param>
+    /// <summary>Queues <c>on_reload</c>, unless the reload was part of a start or a role change.</summary>
+    /// <param name="before">The PostgreSQL configuration that was in effect before the reload.</param>
     public void OnReloaded(AppliedConfiguration? before, AppliedConfiguration applied) =>
         Enqueue(CallbackPlanner.PlanReload(before, applied, node.State.Housekeeping.Callbacks));
 

@@ -11,8 +11,8 @@ namespace HaAgent.Core.Housekeeping;
 /// </summary>
 internal static class CallbackPlanner
 {
-    /// <summary>Determines the callback that a new view calls for.</summary>
-    /// <returns>The server state as reported to callbacks after this call, and the callback to run, if any.</returns>
+    /// <summary>Determines which callback, if any, is due in the given view.</summary>
+    /// <returns>The server state to remember as reported, and the callback to run, if any.</returns>
     public static (CallbackState? Announced, Callback? Callback) Plan(NodeView view)
     {
         var reported = view.State.Housekeeping.Callbacks is { } previous
@@ -26,9 +26,9 @@ internal static class CallbackPlanner
             return (reported, null);
         }
 
-        // If the lease guard fired before this agent started, the previous agent hung and could not report that its
-        // primary had stopped. Assume that callbacks still consider this host the primary, since they may have left a
-        // virtual IP address here.
+        // If the lease guard stopped the primary before this agent started, the previous agent had hung or crashed and
+        // could not report the stop. Assume that the callback scripts still consider this host the primary, because
+        // they may have left a virtual IP address here.
         reported ??= view.Guard.FiredBeforeStartup ? CallbackState.FromPreviousAgent : null;
         if (view.Sql() is { } sql && view.Postgres.Process is ServerProcess.Running { Pid: var pid })
         {
@@ -41,8 +41,8 @@ internal static class CallbackPlanner
                 );
             }
 
-            // Callbacks move virtual IP addresses to the primary, so do not report a primary that is about to be
-            // fenced.
+            // Callbacks move virtual IP addresses to the primary. A primary without write authority is about to be
+            // fenced, so do not report it.
             return view.HasValidAuthority()
                 ? PlanForRunningServer(reported, PostgresRole.Primary, pid)
                 : (reported, null);
@@ -67,7 +67,7 @@ internal static class CallbackPlanner
             : null;
 
     /// <summary>
-    /// Returns whether this node is the standby leader. During a DCS outage, the last reported role decides.
+    /// Returns whether this node is the standby leader. During a DCS outage, the last reported role is used.
     /// </summary>
     private static bool IsStandbyLeader(NodeView view, CallbackState? reported) =>
         view.IsDcsUnavailable() ? reported?.Role == PostgresRole.StandbyLeader : view.IsStandbyLeader();

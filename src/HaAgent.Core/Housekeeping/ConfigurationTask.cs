@@ -25,7 +25,8 @@ internal static class ConfigurationTask
 
         if (view.Sql() is not { } sql)
         {
-            // A standby that was started without an upstream server may need WAL before it accepts connections.
+            // A standby that was started without an upstream server may need WAL before it accepts connections. So
+            // configure the upstream server although the standby cannot be queried yet.
             return view.IsStartingStandby() && view.HasOtherLeader() && view.GetUpstream() is { } upstream
                 ? ApplyIfChanged(
                     view,
@@ -83,8 +84,8 @@ internal static class ConfigurationTask
 
     /// <summary>
     /// Chooses the server to stream from. A switchover candidate keeps its current upstream, because reconnecting would
-    /// delay the promotion. Any replica also keeps its upstream while there is no leader or the leader's member key is
-    /// missing.
+    /// delay the promotion. Other replicas keep their upstream only while there is no leader or the leader's member key
+    /// is missing. Returns null if the replica must not stream or no upstream is known.
     /// </summary>
     private static Upstream? ChooseUpstream(NodeView view)
     {

@@ -6,12 +6,12 @@ using HaAgent.Core.Node;
 namespace HaAgent.Core.Housekeeping;
 
 /// <summary>
-/// Maintains <c>/failsafe</c>, the list of members that the leader must contact during a DCS outage. A member that is
-/// not listed cannot become the next leader.
+/// Maintains <c>/failsafe</c>, the list of members that the leader must contact to stay primary during a DCS outage. A
+/// member that is not listed cannot become the next leader.
 /// </summary>
 /// <remarks>
-/// A new leader writes the key once even if the list is unchanged, because during an outage a leader can rely only on a
-/// list that it wrote itself.
+/// A new leader writes <c>/failsafe</c> once even if the list is unchanged, because during an outage a leader can rely
+/// only on a list that it wrote itself.
 /// </remarks>
 internal static class FailsafeRecordTask
 {
@@ -24,7 +24,7 @@ internal static class FailsafeRecordTask
 
         if (!view.Settings.Failsafe)
         {
-            // Empty the list when the mode is off, so that it no longer restricts elections.
+            // Empty the list when failsafe_mode is off, so that the list no longer restricts elections.
             var isInUse = cluster.Failsafe is { IsEmpty: false } || cluster.IsUnreadable(DcsRecord.Failsafe);
             return isInUse ? CreateTask(ImmutableSortedDictionary<string, string>.Empty, cluster) : null;
         }
@@ -37,7 +37,7 @@ internal static class FailsafeRecordTask
 
     /// <summary>
     /// Returns the members to list. Right after a DCS outage, member keys may still be missing, so no member is removed
-    /// from the list. Otherwise, if this leader failed, no member could take over.
+    /// from the list during that time. A removed member could not take over if this leader failed.
     /// </summary>
     private static ImmutableSortedDictionary<string, string> GetWantedMembers(
         NodeView view,

@@ -13,8 +13,10 @@ namespace HaAgent.Core.Housekeeping;
 internal static class HistoryBuilder
 {
     /// <summary>
-    /// Returns the lines of the file, with the timestamps and leader names that the DCS already has for them.
+    /// Returns the lines of the history file. The last line gets the file's modification time and this node's name.
+    /// Earlier lines keep the timestamps and leader names that the DCS already has for them.
     /// </summary>
+    /// <param name="stored">The current content of <c>/history</c>.</param>
     /// <param name="maxLines">The maximum number of lines, counted from the newest; 0 for no limit.</param>
     public static ImmutableArray<HistoryLine> Build(
         HistoryFile file,

@@ -8,13 +8,17 @@ using HaAgent.Core.Server;
 namespace HaAgent.Core.Housekeeping;
 
 /// <summary>
-/// Writes <c>/history</c> and <c>/haagent/timelines</c> from the local server's timeline history file.
+/// Writes <c>/history</c> and <c>/haagent/timelines</c>, which records the timeline IDs used so far. Both are built
+/// from the local server's timeline history file.
 /// </summary>
 internal sealed class HistoryPublisher(IDcs dcs, IPostgresServer postgres)
 {
-    /// <summary>Writes each of the two keys if it is out of date.</summary>
+    /// <summary>
+    /// Writes each of the two keys if it is out of date. Writes nothing if the history file is missing or empty, except
+    /// on timeline 1, which has no such file.
+    /// </summary>
     /// <returns>
-    /// The outcome for each key. A key that needed no write is reported as <see cref="WriteOutcome.Written"/>.
+    /// The outcome for each key. A key whose write was skipped is reported as <see cref="WriteOutcome.Written"/>.
     /// </returns>
     public async Task<(WriteOutcome History, WriteOutcome Numbers)> WriteAsync(
         NodeView view,

@@ -18,9 +18,9 @@ internal static class HistoryTask
             : null;
 
     /// <summary>
-    /// Returns the history write, if any, that must happen before the leader lock is released. An agent that stops
-    /// right after a promotion may not have written the history yet. Replicas whose WAL continues on the old timeline
-    /// past the switch point need the history before the election.
+    /// Returns the history write, if any, that must happen before a handover releases the leader lock. An agent that
+    /// stops right after a promotion may not have written the history yet. Replicas need the history before the
+    /// election, to detect that their WAL continues on the old timeline past the switch point.
     /// </summary>
     public static HousekeepingTask.WriteHistory? GetIfDueBeforeRelease(NodeView view) =>
         view.State.Operation is Switchover { Step: SwitchoverStep.Confirming, Timeline: var timeline }

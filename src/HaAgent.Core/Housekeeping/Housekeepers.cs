@@ -1,6 +1,9 @@
 namespace HaAgent.Core.Housekeeping;
 
-/// <summary>The housekeeping components. They run independently, so that a slow one cannot delay the others.</summary>
+/// <summary>
+/// The components that do the HA loop's routine background work. They run independently, so that a slow component
+/// cannot delay the others.
+/// </summary>
 internal sealed record Housekeepers(
     CallbackDispatcher Callbacks,
     HousekeepingRunner Runner,

@@ -6,7 +6,9 @@ using HaAgent.Core.Threading;
 
 namespace HaAgent.Core.Housekeeping;
 
-/// <summary>Determines which housekeeping tasks are due. Does no I/O.</summary>
+/// <summary>
+/// Determines which housekeeping tasks (routine work such as updating DCS keys and slots) are due. Does no I/O.
+/// </summary>
 internal static class HousekeepingPlanner
 {
     private static readonly ImmutableArray<(
@@ -83,9 +85,9 @@ internal static class HousekeepingPlanner
     }
 
     /// <summary>
-    /// Returns whether the member's DCS session must be renewed. It is renewed at every periodic tick of the loop, even
-    /// a tick that comes slightly early. Skipping a tick would leave a gap of twice <c>loop_wait</c>, which can be
-    /// almost the whole <c>ttl</c>.
+    /// Returns whether the DCS session (the lease of the member key) must be renewed. The session is renewed at every
+    /// tick, the loop's regular run once per <c>loop_wait</c>, even if the tick comes slightly early. Skipping a tick
+    /// would leave a gap of twice <c>loop_wait</c>, which can be almost the whole <c>ttl</c>.
     /// </summary>
     private static bool IsSessionDue(NodeView view) =>
         view.State.Housekeeping.SessionRenewedAt is not { } renewedAt

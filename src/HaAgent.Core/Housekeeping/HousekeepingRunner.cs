@@ -41,7 +41,8 @@ internal sealed class HousekeepingRunner(
     private bool _isRunning;
 
     /// <summary>
-    /// Starts a round unless one is already running. Tasks that are skipped remain due for the next round.
+    /// Starts a round unless one is already running. Tasks that are backing off are skipped, and remain due for a later
+    /// round.
     /// </summary>
     /// <returns>False if a round is already running.</returns>
     public bool TryStart(NodeView view, ImmutableArray<HousekeepingTask> tasks)
@@ -82,9 +83,9 @@ internal sealed class HousekeepingRunner(
     }
 
     /// <summary>
-    /// Returns the timeout of one task. The member's session is renewed in the same round as the other tasks, so a task
-    /// that hangs on the server or the disk delays the renewal. With this timeout, two tasks can time out before the
-    /// session expires.
+    /// Returns the timeout of one task. The member's DCS session is renewed in the same round as the other tasks, so a
+    /// task that hangs on the server or the disk delays the renewal. The timeout is short enough that two tasks can
+    /// time out before the session expires.
     /// </summary>
     internal static TimeSpan GetTaskTimeout(HaSettings settings) => (settings.Ttl - settings.LoopWait) / 2;
 
@@ -148,7 +149,7 @@ internal sealed class HousekeepingRunner(
                 postgres.RequestProbe();
                 break;
             case HousekeepingTask.Checkpoint:
-                // A checkpoint can take long, so it runs outside the round.
+                // A checkpoint can take minutes, so it runs outside the round.
                 loop.Node.Apply(new CheckpointStarted());
                 loop.Background.Run(CheckpointAsync(task));
                 break;

@@ -7,7 +7,8 @@ using HaAgent.Core.Server;
 namespace HaAgent.Core.Housekeeping;
 
 /// <summary>
-/// A housekeeping task that is due. Tasks are idempotent, and a failure never affects the node's role.
+/// A piece of routine background work that is due, such as updating a DCS key. Tasks are idempotent, and a failure
+/// never affects the node's role.
 /// </summary>
 internal abstract record HousekeepingTask(string Name)
 {

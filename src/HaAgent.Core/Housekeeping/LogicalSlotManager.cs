@@ -9,9 +9,9 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Core.Housekeeping;
 
 /// <summary>
-/// Maintains the permanent logical slots. On the primary, it creates the slots. On a replica, it advances the local
-/// copies of the slots, and determines which copies are missing and which would be usable after a promotion. It also
-/// starts the check for slots that may fill the disk.
+/// Maintains the permanent logical slots. On the primary, the manager creates the slots. On a replica, it advances the
+/// local copies of the slots, and determines which copies are missing and which would be usable after a promotion. On
+/// every node, it starts the check for slots that may fill the disk.
 /// </summary>
 /// <remarks>This work can take minutes, so it runs independently of the other housekeeping tasks.</remarks>
 internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlotReporter recreated, LoopServices loop)
@@ -28,8 +28,9 @@ internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlot
     private string _lastNameConflicts = "";
 
     /// <summary>
-    /// Starts a round of slot maintenance at each periodic tick, and after a server start or a role change. Does
-    /// nothing while the previous round is still running.
+    /// Starts a round of slot maintenance once per <c>loop_wait</c>, and after a server start or a role change. No
+    /// round starts while the previous round is running or slots cannot be changed. The disk space check and the
+    /// reminders about lost slots run in either case.
     /// </summary>
     public void Start(NodeView view)
     {
@@ -207,7 +208,9 @@ internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlot
     }
 
     /// <summary>Fetches the missing WAL of the unverified copies.</summary>
-    /// <returns>The copies that have all their WAL, and the names of those that are still being fetched.</returns>
+    /// <returns>
+    /// The copies that have all their WAL, and the names of the copies whose WAL is still being fetched.
+    /// </returns>
     private async Task<(List<SlotReading> Complete, List<string> Fetching)> FetchWalAsync(
         NodeView view,
         Upstream leader,
@@ -254,7 +257,7 @@ internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlot
         List<string> failedSlots
     )
     {
-        var physicalSlot = WantedSlots.FindSlotOnPrimary(view, view.Cluster!)!; // Not null if any slot is wanted.
+        var physicalSlot = WantedSlots.FindSlotOnPrimary(view, view.Cluster!)!; // Null only if no slot is wanted.
         var leaderSlots = await postgres.QueryLeaderSlotsAsync(leader, physicalSlot, wanted, CancellationToken.None);
         if (leaderSlots.Detail.Length > 0)
         {
@@ -279,11 +282,11 @@ internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlot
         }
     }
 
-    /// <summary>Returns changes that advance each not yet usable copy to the position that it already has.</summary>
+    /// <summary>Returns changes that advance each copy that is not yet usable to its current position again.</summary>
     /// <remarks>
-    /// The first advance to a position moves <c>catalog_xmin</c> only to its first candidate value. A second advance
-    /// moves <c>catalog_xmin</c> as far as on the primary. Without the second advance, the copy for an idle consumer
-    /// would never be verified.
+    /// The first advance to a position moves the copy's <c>catalog_xmin</c> only part of the way. A second advance to
+    /// the same position moves <c>catalog_xmin</c> as far as on the primary. Without the second advance, the copy for
+    /// an idle consumer would never be verified.
     /// </remarks>
     private IEnumerable<SlotChange> GetRefreshes(
         NodeView view,
@@ -297,14 +300,14 @@ internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlot
 
     /// <summary>
     /// Returns changes that drop the copies that still lacked WAL when this node was promoted. Such a slot can never be
-    /// read. Once dropped, it is recreated and reported as lost.
+    /// read. After the drop, the slot is recreated and reported as lost.
     /// </summary>
     private IEnumerable<SlotChange> GetDropsAfterPromotion(NodeView view, SqlReading.Answered sql)
     {
         _lackingWal.IntersectWith(sql.Slots.Select(slot => slot.Name));
         if (!sql.InRecovery && view.IsPaused())
         {
-            _lackingWal.Clear(); // the operator may restore the WAL by hand
+            _lackingWal.Clear(); // Keep the slots: during a pause, the operator may restore their WAL by hand.
         }
 
         return !sql.InRecovery && view.HasLeaderKey() ? _lackingWal.Select(name => new SlotChange.Drop(name)) : [];

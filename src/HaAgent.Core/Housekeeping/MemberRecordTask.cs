@@ -9,7 +9,8 @@ using HaAgent.Core.Status;
 namespace HaAgent.Core.Housekeeping;
 
 /// <summary>
-/// Publishes this node's member record: immediately if its state changes, and once per tick if only its LSNs change.
+/// Publishes this node's member record in the DCS. A change of state is published immediately. A change of only the
+/// LSNs or the base backup's progress waits for the next tick, the loop's regular run once per <c>loop_wait</c>.
 /// </summary>
 internal static partial class MemberRecordTask
 {
@@ -28,9 +29,9 @@ internal static partial class MemberRecordTask
             || IsOverwritten(own)
             || (view.HasLease() && view.State.Leadership.LeaseId != 0 && own.LeaseId != view.State.Leadership.LeaseId);
 
-        // The DCS client decides which lease the record is attached to. While the key moves to a new lease, the client
-        // and the event loop may briefly disagree about the lease ID. Rate-limit the rewrites, or they would repeat in
-        // a tight loop.
+        // The DCS client decides which lease the member key is attached to. While the key moves to a new lease, the
+        // client and the event loop may briefly disagree about the lease ID. Rate-limit the rewrites, or they would
+        // repeat in a tight loop.
         needsRewrite &= view.State.Housekeeping.MemberWrittenAt is not { } at || view.At >= at + RewriteInterval;
         if (json == view.State.Housekeeping.LastMemberJson && !needsRewrite)
         {
@@ -80,7 +81,7 @@ internal static partial class MemberRecordTask
         );
     }
 
-    /// <summary>Whether periodic work is due: at each tick, or if it has never run.</summary>
+    /// <summary>Returns whether periodic work is due, which is at each tick and before the work's first run.</summary>
     public static bool IsPeriodicWorkDue(NodeView view, Instant? last) => view.IsTick || last is null;
 
     /// <summary>

@@ -8,7 +8,10 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Housekeeping;
 
-/// <summary>The fields of this node's member record. A field that is null, empty or unknown is omitted.</summary>
+/// <summary>
+/// The fields of this node's member record in the DCS. An optional field that is null, empty, false or unknown is
+/// omitted from the record.
+/// </summary>
 public sealed record MemberRecordFields
 {
     /// <summary>The PostgreSQL URL, <c>postgres://host:port/database</c>, without credentials.</summary>
@@ -64,9 +67,9 @@ public sealed record MemberRecordFields
     public Timeline ClusterTimeline { get; init; }
 
     /// <summary>
-    /// On the leader, the number of other members that report a DCS rollback. A change of this number rewrites the
-    /// leader's record. That write proves to those members that the leader is alive, and that its record was not merely
-    /// restored from a DCS backup.
+    /// On the leader, the number of other members that report a DCS rollback (a restored or wiped DCS). When this
+    /// number changes, the leader rewrites its record. That write proves to those members that the leader is alive, and
+    /// that its record was not merely restored from a DCS backup.
     /// </summary>
     public int RollbackReports { get; init; }
 
@@ -157,7 +160,7 @@ public static class MemberRecordWriter
 
         if (fields.Problem is { } problem)
         {
-            section["problem"] = PrintableText.Escape(problem); // It may quote a command's output.
+            section["problem"] = PrintableText.Escape(problem); // The text may contain control characters.
         }
 
         if (!fields.InvalidSettings.IsEmpty)

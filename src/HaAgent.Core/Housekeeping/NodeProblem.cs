@@ -13,8 +13,8 @@ namespace HaAgent.Core.Housekeeping;
 /// shown by <c>haagentctl list</c>.
 /// </summary>
 /// <remarks>
-/// The record is readable without authentication, and the output of a command may contain a password. The text
-/// therefore never quotes such output and refers to the member's log instead.
+/// The member record is readable without authentication, and the output of an external command may contain a password.
+/// The text therefore never quotes such output and refers to the member's log instead.
 /// </remarks>
 internal static class NodeProblem
 {
@@ -159,7 +159,7 @@ internal static class NodeProblem
         }
 
         return view.HasLease() && WantedSlots.GetConflictingNames(view, cluster).FirstOrDefault() is { } conflict
-            ? $"the logical slot {conflict} is not created, because a member's slot has that name; rename it in slots"
+            ? $"the logical slot {conflict} is not created, because a member's slot has that name; rename the logical slot"
             : null;
     }
 }

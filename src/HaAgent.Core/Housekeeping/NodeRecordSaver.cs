@@ -7,10 +7,13 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Core.Housekeeping;
 
 /// <summary>
-/// Saves the <see cref="NodeRecord"/>, the local file that lets this node detect a rollback of the DCS or of its data
-/// directory, and logs such rollbacks. The saver runs independently of the other housekeeping tasks, so that a slow
-/// disk cannot delay the renewal of the member's session.
+/// Saves the <see cref="NodeRecord"/>, and logs the rollbacks that it reveals. The record is a local file that lets
+/// this node detect that the DCS or the data directory was restored to an older state.
 /// </summary>
+/// <remarks>
+/// The saver runs independently of the other housekeeping tasks, so that a slow disk cannot delay the renewal of the
+/// member's DCS session.
+/// </remarks>
 internal sealed partial class NodeRecordSaver(INodeRecordFile file, LoopServices loop)
 {
     private static readonly TimeSpan FinalSaveTimeout = TimeSpan.FromSeconds(1);
@@ -32,7 +35,10 @@ internal sealed partial class NodeRecordSaver(INodeRecordFile file, LoopServices
         }
     }
 
-    /// <summary>Saves the record if it has changed. Called with each new view.</summary>
+    /// <summary>
+    /// Starts a save if the record has changed. Changes that are not urgent are saved at most twice per
+    /// <c>loop_wait</c>. Called in each iteration of the HA loop.
+    /// </summary>
     public void Update(NodeView view)
     {
         LogChanges(view);
@@ -44,7 +50,7 @@ internal sealed partial class NodeRecordSaver(INodeRecordFile file, LoopServices
         }
     }
 
-    /// <summary>Saves the last changes before the agent exits.</summary>
+    /// <summary>Saves the last changes before the agent exits. Gives up after <see cref="FinalSaveTimeout"/>.</summary>
     public async Task FlushAsync()
     {
         var timeout = Task.Delay(FinalSaveTimeout, loop.Clock);
@@ -56,7 +62,8 @@ internal sealed partial class NodeRecordSaver(INodeRecordFile file, LoopServices
 
     /// <summary>
     /// Returns whether the record must be saved at once. While the server runs, WAL and DCS positions change constantly
-    /// and can wait for the next periodic save. After a failed save, every change waits.
+    /// and can wait for the next periodic save. After a failed save, no change is urgent, so that retries are
+    /// rate-limited.
     /// </summary>
     private bool IsUrgent(NodeView view, NodeRecord record) =>
         _lastError.Length == 0
@@ -124,7 +131,7 @@ internal sealed partial class NodeRecordSaver(INodeRecordFile file, LoopServices
         EventId = 2102,
         Level = LogLevel.Warning,
         Message = "The local WAL ends at {End} on timeline {Timeline}, but this node had reached {Reached} on timeline "
-            + "{ReachedTimeline}. It cannot lead until it has caught up, unless it is named in a manual failover"
+            + "{ReachedTimeline}. Until it has caught up, this node can lead only through a manual failover"
     )]
     private static partial void DataRolledBack(
         ILogger logger,
@@ -137,9 +144,9 @@ internal sealed partial class NodeRecordSaver(INodeRecordFile file, LoopServices
     [LoggerMessage(
         EventId = 2103,
         Level = LogLevel.Error,
-        Message = "The local history may be newer than the leader's, and may hold commits that the leader lacks. It is "
-            + "neither rewound nor removed. See docs/restore.md for how to keep it, or how to discard it with "
-            + "\"haagentctl reinit\""
+        Message = "The local history may be newer than the leader's, and may hold commits that the leader lacks. "
+            + "The data directory is neither rewound nor removed. "
+            + "See docs/restore.md for how to keep the local history, or how to discard it with \"haagentctl reinit\""
     )]
     private static partial void NewerHistory(ILogger logger);
 

@@ -8,7 +8,10 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Housekeeping;
 
-/// <summary>Records lost logical slots in the DCS, and logs them until an operator acknowledges the loss.</summary>
+/// <summary>
+/// Records in the DCS which logical slots were lost and had to be recreated, and logs each loss until an operator
+/// acknowledges it.
+/// </summary>
 internal sealed class RecreatedSlotReporter(IDcs dcs, ILogger logger)
 {
     private static readonly TimeSpan ReminderInterval = TimeSpan.FromMinutes(10);
@@ -18,8 +21,8 @@ internal sealed class RecreatedSlotReporter(IDcs dcs, ILogger logger)
 
     /// <summary>Returns the slots that are about to be recreated and are not yet recorded as lost.</summary>
     /// <remarks>
-    /// A slot is known to have existed before if <c>/status</c> lists a position for it; see
-    /// <see cref="SlotPositions.GetPublished"/>.
+    /// A slot that is about to be created counts as lost if <c>/status</c> lists a position for it, because the slot
+    /// must then have existed before. See <see cref="SlotPositions.GetPublished"/>.
     /// </remarks>
     public static IEnumerable<string> FindUnrecorded(ClusterState cluster, IEnumerable<SlotChange> changes) =>
         changes
@@ -52,8 +55,8 @@ internal sealed class RecreatedSlotReporter(IDcs dcs, ILogger logger)
     }
 
     /// <summary>
-    /// Logs the unacknowledged losses periodically. Every member logs them, because the leader may run Patroni, which
-    /// does not.
+    /// Logs the unacknowledged losses periodically. Every member logs them, because the leader may be a Patroni node,
+    /// which would not log them.
     /// </summary>
     public void Remind(NodeView view)
     {

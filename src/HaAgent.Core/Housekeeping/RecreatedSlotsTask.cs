@@ -4,8 +4,8 @@ using HaAgent.Core.Node;
 namespace HaAgent.Core.Housekeeping;
 
 /// <summary>
-/// On the leader, replaces an unreadable <c>haagent/recreated_slots</c> key with its last valid value. That key lists
-/// the logical slots that were lost and had to be recreated.
+/// On the leader, overwrites an unreadable <c>/haagent/recreated_slots</c> key with the key's last valid value. That
+/// key lists the logical slots that were lost and had to be recreated.
 /// </summary>
 internal static class RecreatedSlotsTask
 {

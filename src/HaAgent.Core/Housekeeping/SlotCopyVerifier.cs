@@ -3,17 +3,16 @@ using HaAgent.Core.Server;
 namespace HaAgent.Core.Housekeeping;
 
 /// <summary>
-/// Determines whether a subscriber could continue from this replica's copies of logical slots after a promotion.
+/// Determines whether a consumer could continue from this replica's copies of logical slots after a promotion.
 /// </summary>
 /// <remarks>
 /// Logical decoding needs the system catalog rows as of the slot's position. VACUUM on the primary removes old rows,
-/// and replicas replay the removal. The primary keeps the rows that its own slots need. It keeps the rows that this
-/// replica needs only after <c>hot_standby_feedback</c> has reported a <c>catalog_xmin</c>; until then they may be
-/// removed.
+/// and replicas replay the removal. The primary keeps the rows that its own slots need. The rows that this replica
+/// needs are protected only after <c>hot_standby_feedback</c> has reported a <c>catalog_xmin</c>.
 /// <para>
-/// A copy is therefore safe when the <c>catalog_xmin</c> that the primary holds for this replica meets two conditions.
-/// It must be no newer than the copy's <c>catalog_xmin</c>, and no older than the oldest <c>catalog_xmin</c> of the
-/// primary's own slots at the first comparison.
+/// A copy is therefore verified when the <c>catalog_xmin</c> that the primary holds for this replica meets two
+/// conditions. That value must be no newer than the copy's <c>catalog_xmin</c>. It must also be no older than the
+/// oldest <c>catalog_xmin</c> that the primary's own slots had when the copy was first compared with them.
 /// </para>
 /// </remarks>
 internal sealed class SlotCopyVerifier
@@ -35,7 +34,10 @@ internal sealed class SlotCopyVerifier
 
     public bool HasUnverified => _unverified.Count > 0;
 
-    /// <summary>The copies that a consumer could continue from, sorted by name.</summary>
+    /// <summary>
+    /// The copies that a consumer could continue from, sorted by name. These are the verified copies and the copies
+    /// that the primary's own slot still protects.
+    /// </summary>
     public IEnumerable<string> Usable =>
         _known.Where(name => !IsUnverified(name) || _protected.Contains(name)).Order(StringComparer.Ordinal);
 

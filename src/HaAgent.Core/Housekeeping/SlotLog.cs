@@ -9,7 +9,7 @@ internal static partial class SlotLog
     [LoggerMessage(
         EventId = 2090,
         Level = LogLevel.Warning,
-        Message = "The logical replication slots do not match the slots setting; will retry: {Detail}"
+        Message = "The logical replication slots do not match the slots setting, and the agent will retry: {Detail}"
     )]
     public static partial void SlotsOutOfSync(ILogger logger, string detail);
 
@@ -17,7 +17,7 @@ internal static partial class SlotLog
         EventId = 2091,
         Level = LogLevel.Warning,
         Message = "The logical replication slot {Slot} was lost and has been recreated. "
-            + "Its subscriber has missed changes and must resynchronize its tables"
+            + "Its consumer has missed changes and must resynchronize its tables"
     )]
     public static partial void Recreated(ILogger logger, string slot);
 
@@ -63,7 +63,7 @@ internal static partial class SlotLog
         EventId = 2092,
         Level = LogLevel.Error,
         Message = "Cannot create permanent logical slots whose names conflict with member slots: {Slots}. "
-            + "Rename them in the slots setting"
+            + "Rename the logical slots in the slots setting"
     )]
     public static partial void NameConflict(ILogger logger, string slots);
 }

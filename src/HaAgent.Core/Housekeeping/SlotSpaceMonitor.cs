@@ -8,8 +8,8 @@ namespace HaAgent.Core.Housekeeping;
 internal sealed class SlotSpaceMonitor(IPostgresServer postgres, LoopServices loop)
 {
     /// <summary>
-    /// The least retained WAL that is reported: the default size of one WAL segment. A slot that retains less is not
-    /// the cause of a full disk.
+    /// A slot is published as oversized only if it retains more WAL than this, the default size of one WAL segment. A
+    /// slot that retains less is not the cause of a full disk.
     /// </summary>
     private const ulong MinReportedBytes = 16 << 20;
 
@@ -78,22 +78,23 @@ internal sealed class SlotSpaceMonitor(IPostgresServer postgres, LoopServices lo
 }
 
 /// <summary>
-/// Decides when to warn about a slot: first when the slot retains more WAL than there is free space, and then each time
-/// the retained WAL doubles.
+/// Decides when to warn about a slot. The first warning is due when the slot retains more WAL than there is free space.
+/// Another is due each time the retained WAL doubles.
 /// </summary>
 internal sealed class SlotSpaceWarning
 {
     private string _slot = "";
     private ulong _retained;
 
-    /// <summary>Whether to log a warning now.</summary>
+    /// <summary>Returns whether to log a warning now. If so, records the warning as logged.</summary>
     /// <param name="retained">The bytes of WAL that the slot retains.</param>
-    /// <param name="free">The free bytes on that disk.</param>
+    /// <param name="free">The free bytes on the disk that holds the WAL.</param>
     public bool IsDue(string slot, ulong retained, ulong free)
     {
         if (slot != _slot || retained < _retained / 2)
         {
-            (_slot, _retained) = (slot, 0); // Start over: another slot, or the consumer caught up.
+            // Start over, because this is another slot or the consumer has caught up.
+            (_slot, _retained) = (slot, 0);
         }
 
         if (retained <= free || retained < _retained * 2)

@@ -27,7 +27,8 @@ internal static class SlotsTask
             return null;
         }
 
-        // A primary creates the slot for a new member right away. Other changes wait for the next tick.
+        // A primary creates the slot for a new member right away. Other changes wait for the next tick, which occurs
+        // once per loop_wait.
         var isPeriodicRun = MemberRecordTask.IsPeriodicWorkDue(view, view.State.Housekeeping.SlotsChangedAt);
         if (
             !isPeriodicRun
@@ -46,7 +47,7 @@ internal static class SlotsTask
             : null;
     }
 
-    /// <summary>Whether slots are enabled and no job, fence or switchover is using the server.</summary>
+    /// <summary>Returns whether <c>use_slots</c> is on and no job, fencing or switchover is in progress.</summary>
     public static bool CanChangeSlots(NodeView view) =>
         view.Settings.UseSlots
         && view.Job is null
@@ -56,7 +57,7 @@ internal static class SlotsTask
     /// <summary>
     /// On the leader, returns the member slots to retain, each with the time at which its member was last seen. A slot
     /// is retained for <c>member_slots_ttl</c> after that time. The list is published in <c>/status</c> for the next
-    /// leader.
+    /// leader. On any other node, the result is empty.
     /// </summary>
     public static ImmutableSortedDictionary<string, Instant> GetRetainedSlots(NodeView view)
     {
@@ -82,7 +83,7 @@ internal static class SlotsTask
         var present = members
             .Where(member => !member.Tags.NoStream)
             .Select(member => member.Name.ToSlotName())
-            // Permanent slots are kept anyway.
+            // Permanent slots never expire, so they need no entry.
             .Except(view.Settings.PermanentSlots.Where(slot => slot.IsPhysical).Select(slot => slot.Name));
         retained = retained.SetItems(present.Select(name => KeyValuePair.Create(name, view.At)));
         return retained.RemoveRange(
@@ -91,7 +92,7 @@ internal static class SlotsTask
     }
 
     /// <summary>
-    /// Returns the slot changes for the local server. A slot that must be recreated is dropped first.
+    /// Returns the slot changes for the local server. Drops come first, so that a dropped slot can be recreated.
     /// </summary>
     public static ImmutableArray<SlotChange> GetChanges(NodeView view, SqlReading.Answered sql, ClusterState cluster)
     {
@@ -179,8 +180,8 @@ internal static class SlotsTask
         && (slot.HasXmin ? view.HasOtherLeader() || !sql.InRecovery : !slot.Restart.IsKnown);
 
     /// <summary>
-    /// Returns whether a logical slot must be dropped because it is invalidated, differs from its configuration, or
-    /// blocks slot synchronization.
+    /// Returns whether a logical slot must be dropped because it is invalidated, does not match the <c>slots</c>
+    /// setting, or blocks PostgreSQL's own synchronization of failover slots.
     /// </summary>
     private static bool IsObsoleteLogical(
         NodeView view,

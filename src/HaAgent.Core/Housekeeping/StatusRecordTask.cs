@@ -8,7 +8,7 @@ using HaAgent.Core.Server;
 namespace HaAgent.Core.Housekeeping;
 
 /// <summary>
-/// Publishes the leader's WAL and slot positions in <c>/status</c>, once per tick if they have changed.
+/// Publishes the leader's WAL and slot positions in <c>/status</c>, once per <c>loop_wait</c> if they have changed.
 /// </summary>
 internal static class StatusRecordTask
 {
@@ -29,8 +29,8 @@ internal static class StatusRecordTask
             return null;
         }
 
-        // Never publish a lower position on the same timeline: that would erase the evidence that this primary has lost
-        // WAL.
+        // Never publish a lower position than /status already shows for this node on the same timeline. The higher
+        // position is the evidence that this primary has lost WAL.
         var cluster = view.Cluster!; // A leader key implies that the DCS was read.
         var timeline = sql.InRecovery ? Timeline.Unknown : sql.Timeline;
         var isSameTimeline = timeline.IsKnown && cluster.Status.Timeline == timeline;

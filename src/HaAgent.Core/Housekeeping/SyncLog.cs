@@ -27,7 +27,10 @@ internal static partial class SyncLog
     )]
     public static partial void NamesNotSet(ILogger logger, string detail);
 
-    /// <summary>Used in mode <c>on</c>, where every listed standby has every commit.</summary>
+    /// <summary>
+    /// Logged if <c>synchronous_mode</c> is <c>on</c> rather than <c>quorum</c>. Every listed standby then has every
+    /// commit.
+    /// </summary>
     [LoggerMessage(
         EventId = 2073,
         Level = LogLevel.Information,
@@ -59,7 +62,7 @@ internal static partial class SyncLog
         EventId = 2078,
         Level = LogLevel.Warning,
         Message = "The synchronous standby {Standby} is connected but has confirmed no WAL for 10 s. "
-            + "Commits that wait for it will continue when another standby replaces it"
+            + "Waiting commits will continue when another standby replaces this one"
     )]
     public static partial void StandbyStalled(ILogger logger, string standby);
 
@@ -74,7 +77,7 @@ internal static partial class SyncLog
         EventId = 2080,
         Level = LogLevel.Warning,
         Message = "/sync lists the standby {Standby}, which is no longer a member of the cluster. "
-            + "The leader will remove it from /sync when that is safe"
+            + "The leader will remove the standby from /sync when that is safe"
     )]
     public static partial void StandbyIsNotMember(ILogger logger, string standby);
 

@@ -124,7 +124,7 @@ internal sealed class SyncReplicationManager(IDcs dcs, IPostgresServer postgres,
         }
     }
 
-    /// <summary>Writes or deletes <c>/sync</c>.</summary>
+    /// <summary>Writes <c>/sync</c>, or deletes it if <paramref name="value"/> is null.</summary>
     /// <returns>Whether the DCS confirmed the write.</returns>
     /// <remarks>
     /// A request with an unknown outcome may still reach the DCS, so no further step can be planned. The same request
@@ -159,7 +159,10 @@ internal sealed class SyncReplicationManager(IDcs dcs, IPostgresServer postgres,
         }
     }
 
-    /// <summary>Logs a failed write. Repeated timeouts and denials are logged only once.</summary>
+    /// <summary>
+    /// Logs a failed write. A conflict is always logged. Any other failure is logged only if it differs from the
+    /// previous outcome.
+    /// </summary>
     private void LogOutcome(WriteOutcome outcome)
     {
         if (outcome == WriteOutcome.Conflict)

@@ -25,7 +25,8 @@ internal sealed class SyncWarnings(ILogger logger)
     private (string? Text, Instant Since) _pendingShortfall;
 
     /// <summary>
-    /// Describes a shortage of synchronous standbys that has lasted for at least <c>ttl</c>; otherwise null.
+    /// A description of the shortfall of synchronous standbys, once the shortfall has lasted for <c>ttl</c>; otherwise
+    /// null.
     /// </summary>
     public string? Shortfall => _shortfall;
 
@@ -42,7 +43,8 @@ internal sealed class SyncWarnings(ILogger logger)
 
         LogIfChanged(ref _distrusted, view.State.Replication.Distrusted.Problem, SyncLog.Distrusted);
         LogIfChanged(ref _stalled, SyncPolicy.FindStalledStandby(view), SyncLog.StandbyStalled);
-        if (view.Cluster is { } cluster && view.Sql() is { } sql) // without both, keep the previous state
+        // Without both readings, keep the previous warnings.
+        if (view.Cluster is { } cluster && view.Sql() is { } sql)
         {
             CheckShortfall(view, cluster, sql);
             if (view.IsMemberListComplete())
@@ -93,7 +95,7 @@ internal sealed class SyncWarnings(ILogger logger)
         );
     }
 
-    /// <summary>Describes a shortage of eligible standbys; null if there is none.</summary>
+    /// <summary>Describes a shortfall of eligible standbys; null if there is none.</summary>
     private static string? DescribeShortfall(NodeView view, ClusterState cluster)
     {
         var wanted = view.Settings.Sync.NodeCount;
@@ -119,7 +121,7 @@ internal sealed class SyncWarnings(ILogger logger)
     }
 
     /// <summary>
-    /// Logs a shortage of standbys once it has lasted for <c>ttl</c>. The delay avoids a warning when a member is
+    /// Logs a shortfall of standbys once it has lasted for <c>ttl</c>. The delay avoids a warning when a member is
     /// briefly missing during a restart or a switchover.
     /// </summary>
     private void CheckShortfall(NodeView view, ClusterState cluster, SqlReading.Answered sql)
@@ -147,7 +149,8 @@ internal sealed class SyncWarnings(ILogger logger)
                 SyncLog.Edited(logger, current);
             }
 
-            _expected.Clear(); // Only now: a write may still arrive after a DCS outage.
+            // Clear the set only when /sync changes, because a write sent before a DCS outage may arrive late.
+            _expected.Clear();
         }
 
         _lastSync = current;

@@ -16,12 +16,13 @@ public sealed record FailsafeRequestSent(Instant At) : NodeEvent;
 /// </param>
 public sealed record FailsafeResponsesReceived(Instant SentAt, TimeSpan? PromisedFor, Instant At) : NodeEvent;
 
-/// <summary>Slot positions were exchanged through the failsafe requests during a DCS outage.</summary>
-/// <param name="Positions">The LSN before which each slot's consumer needs no WAL, by slot name.</param>
+/// <summary>The leader and a member have exchanged slot positions in a failsafe request or its response.</summary>
+/// <param name="Positions">For each slot name, the LSN before which the slot's consumer needs no WAL.</param>
 public sealed record SlotPositionsReceived(ImmutableDictionary<string, Lsn> Positions) : NodeEvent;
 
 /// <summary>
-/// This node has given a failsafe promise (not to become leader for a time), or has found a saved promise at startup.
+/// This node has promised the leader not to become leader for a limited time (a failsafe promise), or has found such a
+/// promise on disk at startup.
 /// </summary>
 public sealed record PromiseGiven(FailsafePromise Promise) : NodeEvent;
 

@@ -10,7 +10,10 @@ namespace HaAgent.Core.Leadership;
 /// <param name="GivenAt">When the promise was given, which is after the request arrived.</param>
 public sealed record FailsafePromise(NodeName To, Instant GivenAt, Instant Until)
 {
-    /// <summary>Whether a DCS snapshot taken after the promise has shown a leader key.</summary>
+    /// <summary>
+    /// Whether a DCS snapshot taken after the promise has shown a leader key. Only then does a later release of the
+    /// leader lock end the promise early.
+    /// </summary>
     public bool HasSeenLeaderKey { get; init; }
 
     /// <summary>

@@ -12,14 +12,14 @@ namespace HaAgent.Core.Leadership;
 public sealed record FailsafeState
 {
     /// <summary>
-    /// The delay after a failed round of failsafe requests. The delay is short because a restarting agent is back
-    /// within seconds.
+    /// The delay after a failed round of failsafe requests. The delay is short, because a member that did not respond
+    /// may only be restarting its agent, which takes seconds.
     /// </summary>
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The content of <c>/failsafe</c> that this leader wrote under its current write authority: API URLs by member
-    /// name, including its own. Null if the content is uncertain.
+    /// The content of <c>/failsafe</c> that this leader wrote under its current write authority: the API URL of each
+    /// member, including the leader, by name. Null if the content is uncertain.
     /// </summary>
     public ImmutableSortedDictionary<string, string>? WrittenMembers { get; private init; }
 
@@ -48,7 +48,7 @@ public sealed record FailsafeState
 
     /// <summary>
     /// Whether failsafe mode was on at any time under the last leader. A leader without DCS access may not know that
-    /// the mode has been turned off.
+    /// the mode has been turned off, and so may still use it.
     /// </summary>
     private bool LeaderMayUseFailsafe { get; init; }
 

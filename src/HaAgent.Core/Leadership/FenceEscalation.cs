@@ -6,9 +6,10 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Core.Leadership;
 
 /// <summary>
-/// Fences the local server: ensures that it cannot acknowledge a write after a deadline (S1 and S2 in
+/// Fences the local server: ensures that it cannot acknowledge a write after a deadline (invariants S1 and S2 in
 /// docs/invariants.md).
 /// </summary>
+/// <param name="guard">The separate process that stops the server if this agent misses the deadline.</param>
 /// <param name="clock">A clock whose timers fire even if the thread pool is exhausted.</param>
 /// <remarks>
 /// The escalation has three steps: a fast shutdown, an immediate shutdown after half of the remaining time, and SIGKILL
@@ -20,7 +21,9 @@ internal sealed class FenceEscalation(IPostgresServer postgres, ILeaseGuard guar
     /// <summary>A fast shutdown is attempted only if more than this time remains.</summary>
     internal static readonly TimeSpan MinFastShutdownTime = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>The minimum time that an immediate shutdown gets before SIGKILL.</summary>
+    /// <summary>
+    /// The minimum time that an immediate shutdown gets before SIGKILL, if fencing began before the deadline.
+    /// </summary>
     internal static readonly TimeSpan ImmediateShutdownGrace = TimeSpan.FromMilliseconds(200);
 
     /// <summary>The time that an immediate shutdown gets if the deadline had passed before fencing began.</summary>
@@ -60,7 +63,8 @@ internal sealed class FenceEscalation(IPostgresServer postgres, ILeaseGuard guar
         {
             LeadershipLog.Fenced(logger, "immediate", (Instant.Now(clock) - startedAt).TotalSeconds);
 
-            // Disarm the lease guard now. On a busy host, its deadline may pass before the loop's next iteration.
+            // Disarm the lease guard now. On a busy host, the guard could otherwise fire before the HA loop's next
+            // iteration disarms it.
             guard.TryDisarm(requireNoServerProcesses: true);
             return;
         }
@@ -80,8 +84,8 @@ internal sealed class FenceEscalation(IPostgresServer postgres, ILeaseGuard guar
     /// Returns the result of <paramref name="wait"/>, or false if <paramref name="limit"/> passes first.
     /// </summary>
     /// <remarks>
-    /// This method uses its own timer. The server's wait methods enforce their deadlines through the thread pool, but
-    /// fencing must work even if the pool is exhausted.
+    /// This method uses its own timer. The wait methods of <see cref="IPostgresServer"/> enforce their deadlines
+    /// through the thread pool, but fencing must work even if the pool is exhausted.
     /// </remarks>
     private async Task<bool> WaitUntilAsync(Instant limit, Func<Instant, Task<bool>> wait)
     {

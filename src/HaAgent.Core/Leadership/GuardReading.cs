@@ -3,15 +3,16 @@ using HaAgent.Core.Model;
 namespace HaAgent.Core.Leadership;
 
 /// <summary>
-/// The state of the watchdog device and of the lease guard, the separate process that stops PostgreSQL if the agent
-/// misses its deadline.
+/// The state of the watchdog device and of the lease guard. The guard is a separate process that stops PostgreSQL if
+/// the agent misses its deadline.
 /// </summary>
 /// <param name="HasFired">
-/// Whether the guard has stopped the server or is stopping it. Any write authority is then void.
+/// Whether the guard has stopped the server or is stopping it. The server then has no permission to accept writes, even
+/// under a valid lease.
 /// </param>
 /// <param name="IsServerGone">Whether no server process is left. Checked only after the guard has fired.</param>
 /// <param name="MissingSince">
-/// Since when no guard process has been running; null if one runs or the guard is disabled.
+/// When the guard process went missing; null if the process is running or the guard is disabled.
 /// </param>
 public sealed record GuardReading(bool HasFired, bool IsServerGone, Instant? MissingSince)
 {

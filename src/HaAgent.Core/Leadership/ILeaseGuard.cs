@@ -25,15 +25,15 @@ public interface ILeaseGuard
     event Action? Changed;
 
     /// <summary>
-    /// Sets the deadline. Called before the server can become writable, and after each confirmed renewal.
+    /// Sets the deadline. Called before the server can become writable, and after each confirmed lease renewal.
     /// </summary>
     /// <param name="deadline">The time after which no client backend may exist.</param>
     /// <param name="leaseEnd">
     /// When the lease expires. The guard must stop the server between the deadline and this time.
     /// </param>
     /// <returns>
-    /// False if the guard has fired or a required watchdog device is unusable. A guard that has fired voids even a
-    /// lease that was just renewed.
+    /// False if the guard has fired or a required watchdog device is unusable. Once the guard has fired, the server
+    /// must not accept writes, even if the lease was just renewed.
     /// </returns>
     bool TryArm(Instant deadline, Instant leaseEnd, long leaseId);
 

@@ -1,14 +1,16 @@
 namespace HaAgent.Core.Leadership;
 
 /// <summary>
-/// Persists this node's failsafe promise (not to become leader for a time) across agent restarts and reboots.
+/// Persists this node's failsafe promise across agent restarts and reboots. With that promise, the node agrees not to
+/// become leader for a limited time, so that the leader can stay primary during a DCS outage.
 /// </summary>
 public interface IPromiseFile
 {
     /// <summary>
-    /// Reads the last promise. If the promise is unreadable or from an earlier boot, its duration restarts now.
+    /// Reads the last promise. If the file is unreadable or from an earlier boot, the elapsed time is unknown, so the
+    /// promise's duration counts from now.
     /// </summary>
-    /// <returns>Null if no promise is saved.</returns>
+    /// <returns>The promise, or null if none is saved.</returns>
     FailsafePromise? Read();
 
     /// <summary>Saves a promise durably, unless a saved promise ends later.</summary>
@@ -16,8 +18,8 @@ public interface IPromiseFile
     Task<bool> SaveAsync(FailsafePromise promise, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Deletes a promise that has ended, so that it does not keep the node out of elections after a reboot. A later
-    /// promise is kept.
+    /// Deletes a promise that has ended, so that it does not keep the node out of elections after a reboot. If a later
+    /// promise has been saved in the meantime, nothing is deleted.
     /// </summary>
     Task DeleteAsync(FailsafePromise promise, CancellationToken cancellationToken);
 }

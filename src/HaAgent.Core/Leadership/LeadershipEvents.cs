@@ -31,12 +31,13 @@ public sealed record LeaseRequestCompleted(DcsRequest Request, LeaseResult Resul
 public sealed record RecordWriteCompleted : NodeEvent;
 
 /// <summary>
-/// The leader lock is about to be released. Write authority ends now, whether or not the request succeeds.
+/// The leader lock is about to be released. This node's write authority (its permission to accept writes) ends now,
+/// whether or not the release succeeds.
 /// </summary>
 public sealed record LockReleaseStarted : NodeEvent;
 
 /// <summary>The request to release the leader lock has ended.</summary>
-/// <param name="IsConfirmed">Whether the DCS confirmed the release. Otherwise the key expires with its lease.</param>
+/// <param name="IsConfirmed">Whether the DCS confirmed the release. If not, the lock ends with its lease.</param>
 /// <param name="AbstainFor">
 /// How long this node abstains from elections; <see cref="TimeSpan.MaxValue"/> means forever.
 /// </param>
@@ -57,7 +58,7 @@ public sealed record TimelineReservationCompleted(Timeline Next, WriteOutcome Ou
     : NodeEvent;
 
 /// <summary>
-/// The DCS client has received new timing settings. Write authority is capped at the length of a lease with the new
-/// <c>ttl</c>.
+/// The DCS client has received new timing settings. If <c>ttl</c> has changed, write authority is capped at the length
+/// of a lease with the new <c>ttl</c>.
 /// </summary>
 public sealed record TimingConfigured(Timing Timing, Instant At) : NodeEvent;

@@ -13,7 +13,9 @@ public sealed record LeadershipState
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>If the loop is awake anyway, it renews a lease whose last renewal is at least this old.</summary>
+    /// <summary>
+    /// When the loop wakes for any reason, it renews the lease early if the last renewal is at least this old.
+    /// </summary>
     private static readonly TimeSpan EarlyRenewalAge = TimeSpan.FromSeconds(1);
 
     /// <summary>The write authority, ignoring pause mode.</summary>
@@ -44,17 +46,17 @@ public sealed record LeadershipState
     public Instant? ReclaimUntil { get; private init; }
 
     /// <summary>
-    /// The guard deadline of a lease whose renewal was just refused. The deadline is kept because the refusal may turn
-    /// out to come from a DCS rollback, in which case the lock can be reclaimed until then.
+    /// The lease guard's deadline for a lease whose renewal was just refused. The refusal may turn out to come from a
+    /// DCS rollback (a restored or wiped DCS). In that case, the lock can be reclaimed until this deadline.
     /// </summary>
     private Instant? RefusedDeadline { get; init; }
 
     internal LeadershipState WithOrigin(LockOrigin origin) => this with { Origin = origin };
 
     /// <summary>
-    /// Handles a DCS rollback while the server may be writable, by allowing this node to reclaim the lock until its
-    /// existing deadline. That deadline remains safe, because the other members wait for a full <c>ttl</c> after they
-    /// detect the rollback.
+    /// Handles a DCS rollback that is detected while the server may be writable. This node may reclaim the lock until
+    /// its existing lease guard deadline, if that deadline has not passed. The deadline remains safe, because the other
+    /// members wait for a full <c>ttl</c> after they detect the rollback.
     /// </summary>
     internal LeadershipState WithDcsRollback(Instant at)
     {
@@ -71,12 +73,12 @@ public sealed record LeadershipState
         };
 
     /// <summary>
-    /// Makes the next renewal due now, because the loop is awake anyway. The leader's other DCS writes then closely
-    /// follow a renewal.
+    /// Makes the next renewal due now if the last one is at least <see cref="EarlyRenewalAge"/> old. Called whenever
+    /// the loop wakes, so that the leader's other DCS writes closely follow a renewal.
     /// </summary>
     /// <remarks>
-    /// This is skipped after an unconfirmed renewal: each failed attempt wakes the loop, and the retry delay must still
-    /// apply.
+    /// There is no early renewal after an unconfirmed renewal. Each failed attempt wakes the loop, so an early renewal
+    /// would bypass the retry delay.
     /// </remarks>
     internal LeadershipState WithEarlyRenewal(Instant at) =>
         Authority is WriteAuthority.Lease lease && !IsRenewalUnconfirmed && at - lease.Times.SentAt >= EarlyRenewalAge
@@ -94,8 +96,8 @@ public sealed record LeadershipState
         };
 
     /// <summary>
-    /// Handles the end of a pause for a primary that has no lease. The node gets provisional authority for long enough
-    /// to make one attempt to obtain a lease.
+    /// Handles the end of a pause for a primary that has no lease. The node gets provisional authority that lasts long
+    /// enough for one attempt to obtain a lease.
     /// </summary>
     internal LeadershipState WithPauseEnded(Instant at, TimeSpan timeout) =>
         WithProvisionalAuthority(at + timeout) with
@@ -127,8 +129,8 @@ public sealed record LeadershipState
                 return idle with { RenewAt = retryAt, IsRenewalUnconfirmed = false };
 
             case LeaseOutcome.NotHeld when completed.Result.IsFree && Authority is WriteAuthority.FailsafePromises:
-                // The key expired during a DCS outage. The failsafe promises kept all other members from becoming
-                // leader, so this node may acquire the lock again.
+                // The leader key expired during a DCS outage. The failsafe promises kept all other members from
+                // becoming leader, so this node may acquire the lock again.
                 return idle with { RenewAt = retryAt, IsRenewalUnconfirmed = false };
 
             case LeaseOutcome.NotHeld:
@@ -148,8 +150,8 @@ public sealed record LeadershipState
 
     private LeadershipState WithConfirmedLease(LeaseResult result, Timing timing)
     {
-        // If ttl was lowered after this request was sent, assume the shorter ttl. The next request may move the key
-        // to a shorter lease, and its response may be lost.
+        // If ttl was lowered after this request was sent, assume the shorter ttl. The next request may move the leader
+        // key to a shorter lease, and the response to that request may be lost.
         var ttl = DcsTiming is { } current && current.Ttl < result.GuaranteedFor ? current.Ttl : result.GuaranteedFor;
         var times = LeaseTimes.From(result.SentAt, ttl);
         return this with
@@ -175,8 +177,8 @@ public sealed record LeadershipState
 
     internal LeadershipState WithReleaseEnded(LockReleased released)
     {
-        // After an unconfirmed release, the key may remain until its lease expires. Abstain at least that long, because
-        // the reason for the release may still apply.
+        // After an unconfirmed release, the leader key may remain until its lease expires. Abstain from elections for
+        // at least that long, because the reason for the release may still apply.
         var abstainFor =
             released.IsConfirmed || released.AbstainFor > released.Ttl ? released.AbstainFor : released.Ttl;
         return this with
@@ -190,8 +192,8 @@ public sealed record LeadershipState
     }
 
     /// <summary>
-    /// Whether the write authority rests on a confirmed lease or on failsafe promises, so that no other member can have
-    /// become leader while it was valid.
+    /// Whether the write authority comes from a confirmed lease or from failsafe promises. No other member can become
+    /// leader while such an authority is valid. The authority may have expired.
     /// </summary>
     internal bool HasConfirmedAuthority => Authority is WriteAuthority.Lease or WriteAuthority.FailsafePromises;
 

@@ -26,7 +26,8 @@ public abstract record LeaseGuardCommand
 
     /// <summary>Sends this command to the guard.</summary>
     /// <returns>
-    /// False if the guard has fired or rejected the command. If the guard has fired, this node has no write authority.
+    /// False if the guard has fired or has rejected the command. <see cref="Reset"/> always returns true. Once the
+    /// guard has fired, the server must not accept writes.
     /// </returns>
     public bool ApplyTo(ILeaseGuard guard)
     {

@@ -2,18 +2,21 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Leadership;
 
-/// <summary>The deadlines that follow from one confirmed lease renewal.</summary>
+/// <summary>The deadlines that follow from one confirmed renewal of the leader lock's lease.</summary>
 /// <param name="SentAt">The time just before the renewal was sent.</param>
 /// <param name="FenceAt">The latest time at which a fast shutdown must begin.</param>
-/// <param name="GuardAt">The time after which no client backend may exist. The lease guard fires then.</param>
+/// <param name="GuardAt">
+/// The time after which no client backend may exist. At this time, the lease guard (a separate process) stops the
+/// server.
+/// </param>
 /// <param name="LeaseEnd">
 /// The earliest time at which another member can acquire the lock: <see cref="SentAt"/> plus the guaranteed TTL,
 /// reduced by <see cref="ClockRateError"/>. The DCS starts counting later than <see cref="SentAt"/>, so this is a lower
 /// bound.
 /// </param>
 /// <remarks>
-/// With a TTL of 30 s, fencing starts at 23.5 s and the guard fires at 28.5 s. With a TTL of 5 s, the times are 3.7 s
-/// and 4.5 s. The proof is in docs/safety.md.
+/// With a TTL of 30 s, fencing starts 23.5 s after the renewal, and the guard fires after 28.5 s. With a TTL of 5 s,
+/// the times are 3.7 s and 4.5 s. docs/safety.md proves that these deadlines are safe.
 /// </remarks>
 public readonly record struct LeaseTimes(Instant SentAt, Instant FenceAt, Instant GuardAt, Instant LeaseEnd)
 {

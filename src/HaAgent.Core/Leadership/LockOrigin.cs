@@ -14,7 +14,9 @@ public enum LockOrigin
     /// </summary>
     Inherited,
 
-    /// <summary>This node compared itself with the other members and won.</summary>
+    /// <summary>
+    /// This node won an election, in which it compared its WAL position with those of the other members.
+    /// </summary>
     Election,
 
     /// <summary>

@@ -3,7 +3,10 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Leadership;
 
-/// <summary>The progress of a promotion under the current lease.</summary>
+/// <summary>
+/// The progress of a promotion under the current lease of the leader lock. Before the promotion, the node reserves the
+/// new timeline ID in the DCS, so that two promotions do not use the same ID.
+/// </summary>
 public sealed record PromotionState
 {
     public PromotionStep Step { get; private init; }
@@ -11,7 +14,9 @@ public sealed record PromotionState
     /// <summary>The timeline ID reserved in the DCS for the next promotion; unknown if none is reserved.</summary>
     public Timeline ReservedTimeline { get; private init; }
 
-    /// <summary>Since when the DCS has denied every attempt to reserve the ID; otherwise null.</summary>
+    /// <summary>
+    /// When the current series of denied attempts to reserve the ID began; null unless the last attempt was denied.
+    /// </summary>
     public Instant? DeniedSince { get; private init; }
 
     /// <summary>
@@ -35,7 +40,8 @@ public sealed record PromotionState
     /// <summary>Applies the result of an attempt to reserve the timeline ID.</summary>
     internal PromotionState WithReservationResult(TimelineReservationCompleted result)
     {
-        // A single denial may be a brief overload, so only uninterrupted denials count. A timeout is not a denial.
+        // A single denial may come from a brief DCS overload, so only an uninterrupted series of denials allows
+        // skipping the reservation. A timeout is not a denial.
         if (result.Outcome == WriteOutcome.Denied)
         {
             return this with

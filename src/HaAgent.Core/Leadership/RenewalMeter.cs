@@ -16,8 +16,11 @@ internal sealed class RenewalMeter(ILogger logger)
     /// <summary>The time from when each renewal was sent until it completed or timed out.</summary>
     public DelayHistogram Latencies { get; private set; } = DelayHistogram.Empty;
 
-    /// <summary>Records that a renewal was sent.</summary>
-    /// <param name="due">When the renewal was due; zero if it was requested immediately.</param>
+    /// <summary>
+    /// Records the delay of a renewal that was just sent. Ignores the renewal if there is no confirmed lease or no due
+    /// time.
+    /// </summary>
+    /// <param name="due">When the renewal was due; zero if it was not scheduled in advance.</param>
     public void RecordSent(Instant due, Instant now, WriteAuthority authority)
     {
         if (authority is not WriteAuthority.Lease || due == Instant.Zero)

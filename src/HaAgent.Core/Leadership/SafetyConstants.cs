@@ -28,15 +28,18 @@ public sealed record SafetyConstants
     /// <summary>The interval between two rounds of SIGKILL.</summary>
     public TimeSpan KillInterval { get; init; } = FenceEscalation.KillInterval;
 
-    /// <summary>A lease that expires at most this early counts as on time.</summary>
+    /// <summary>
+    /// A lease that expires earlier than expected by at most this much still counts as a regular expiry.
+    /// </summary>
     public TimeSpan ExpiryTolerance { get; init; } = LeaderLoss.ExpiryTolerance;
 
     /// <summary>The longest time from the decision to kill until every server process has been sent SIGKILL.</summary>
     public required TimeSpan MaxKillLatency { get; init; }
 
     /// <summary>
-    /// The lease guard's timeout for an immediate shutdown is its margin divided by this number. The margin is the time
-    /// from the guard's deadline to the end of the lease.
+    /// The lease guard (the separate process that stops PostgreSQL at a deadline) divides its margin by this number to
+    /// get its timeout for an immediate shutdown. The margin is the time from the guard's deadline to the end of the
+    /// lease.
     /// </summary>
     public required int GuardShutdownDivisor { get; init; }
 

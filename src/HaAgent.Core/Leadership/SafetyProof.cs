@@ -13,9 +13,12 @@ namespace HaAgent.Core.Leadership;
 /// </remarks>
 public static class SafetyProof
 {
-    /// <summary>Checks the given timing settings, including short timing that may take effect later.</summary>
+    /// <summary>
+    /// Checks the timing settings in effect, and any configured shorter timing settings that may take effect later.
+    /// </summary>
     /// <returns>
-    /// A message that names the settings, the constant and the first failed condition; null if all conditions hold.
+    /// A message that names the timing settings, the first failed condition and the constant that the condition checks;
+    /// null if all conditions hold.
     /// </returns>
     public static string? FindViolation(HaSettings settings, SafetyConstants constants)
     {
@@ -24,7 +27,8 @@ public static class SafetyProof
             ?? (settings.ShortTiming is { } shorter ? FindViolation(shorter, constants) : null);
     }
 
-    /// <inheritdoc cref="FindViolation(HaSettings, SafetyConstants)"/>
+    /// <summary>Checks one combination of <c>ttl</c>, <c>loop_wait</c> and <c>retry_timeout</c>.</summary>
+    /// <returns>A message that describes the first failed condition; null if all conditions hold.</returns>
     public static string? FindViolation(Timing timing, SafetyConstants constants)
     {
         ArgumentNullException.ThrowIfNull(timing);

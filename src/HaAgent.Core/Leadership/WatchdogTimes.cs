@@ -22,8 +22,9 @@ public static class WatchdogTimes
     private static readonly TimeSpan Reserve = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The shortest timeout that still keeps the full safety margin. Below this value, an agent that cannot renew its
-    /// lease uses up the margin instead, which gives it time to shut PostgreSQL down before the reset.
+    /// The shortest timeout for which the requested margin is kept. If keeping the margin would need a shorter timeout,
+    /// only <see cref="Reserve"/> is kept. An agent that cannot renew its lease then has time to shut PostgreSQL down
+    /// before the reset.
     /// </summary>
     private static readonly TimeSpan MinPreferredTimeout = TimeSpan.FromSeconds(2);
 
@@ -34,7 +35,7 @@ public static class WatchdogTimes
     /// uses this time to shut PostgreSQL down.
     /// </param>
     /// <returns>
-    /// Whole seconds. A value below 1 means that it is too late for a keepalive, and the previous timeout stands.
+    /// The timeout in seconds. Below 1, it is too late for a keepalive, and the previous timeout stays in effect.
     /// </returns>
     public static int GetTimeoutSeconds(TimeSpan remaining, TimeSpan margin)
     {
@@ -44,8 +45,8 @@ public static class WatchdogTimes
     }
 
     /// <summary>
-    /// Returns whether the timeout resets the host early enough. Used for devices that support only certain timeout
-    /// values.
+    /// Returns whether the timeout resets the host at least <see cref="Reserve"/> before the lease expires. Used for
+    /// devices that support only certain timeout values.
     /// </summary>
     public static bool IsSafeTimeout(int seconds, TimeSpan remaining) =>
         TimeSpan.FromSeconds(seconds) <= remaining - Reserve;

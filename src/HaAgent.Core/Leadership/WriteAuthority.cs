@@ -19,13 +19,13 @@ public abstract record WriteAuthority
     public bool HasExpired(Instant at) => at >= Until;
 
     /// <summary>
-    /// Caps an authority that depends on a lease at the deadlines of <paramref name="newLease"/>. Other kinds of
-    /// authority are returned unchanged.
+    /// Caps a <see cref="Lease"/> or a <see cref="Provisional"/> authority at the deadlines of
+    /// <paramref name="newLease"/>. Other kinds of authority are returned unchanged.
     /// </summary>
     /// <remarks>
     /// Called before a request that may move the leader key to a shorter lease. The response may be lost, so the node
-    /// must assume that the request succeeded. Any lease requested from now on lasts at least as long as
-    /// <paramref name="newLease"/>.
+    /// must assume that the request succeeded. The cap is safe, because any lease requested from now on ends no earlier
+    /// than <paramref name="newLease"/>.
     /// </remarks>
     public virtual WriteAuthority LimitTo(LeaseTimes newLease) => this;
 
@@ -83,7 +83,10 @@ public abstract record WriteAuthority
     /// </param>
     public sealed record Provisional(Instant Deadline) : WriteAuthority
     {
-        /// <summary>The time reserved for a fast shutdown before the lease guard fires.</summary>
+        /// <summary>
+        /// The time reserved for a fast shutdown before the deadline, at which the lease guard process stops the
+        /// server.
+        /// </summary>
         internal static readonly TimeSpan Margin = TimeSpan.FromMilliseconds(500);
 
         public override Instant Until => Deadline;

@@ -2,10 +2,12 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Leadership;
 
-/// <summary>The final deadline check before an action that could make the server writable.</summary>
+/// <summary>
+/// Checks the deadline for accepting writes one last time, before an action that could make the server writable.
+/// </summary>
 /// <remarks>
 /// Call <see cref="HasPassed"/> immediately before the action. If the agent freezes between the check and the action,
-/// the lease guard still stops the server in time.
+/// the lease guard (a separate process) still stops the server before the leader's lease expires.
 /// </remarks>
 public static class WriteDeadline
 {

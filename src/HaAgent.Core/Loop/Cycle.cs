@@ -13,7 +13,10 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Loop;
 
-/// <summary>Runs one cycle of the HA loop: observes, decides and acts until the decision is to wait.</summary>
+/// <summary>
+/// Runs one cycle of the HA loop. A cycle repeats iterations, each of which observes, decides and acts, until the
+/// decision is to wait.
+/// </summary>
 internal sealed class Cycle(
     HaLoopDependencies dependencies,
     EffectHandlers handlers,
@@ -43,11 +46,13 @@ internal sealed class Cycle(
     /// <summary>Whether the last cycle reached the iteration limit without deciding to wait.</summary>
     public bool HasHitIterationLimit { get; private set; }
 
-    /// <summary>Runs iterations until the decision is to wait.</summary>
+    /// <summary>
+    /// Runs iterations until the decision is to wait, the agent exits, or the iteration limit is reached.
+    /// </summary>
     /// <param name="isTick">
     /// Whether this cycle is a tick, the regular run that occurs once per <c>loop_wait</c>.
     /// </param>
-    /// <returns>When to run again even if nothing changes; null for the next tick.</returns>
+    /// <returns>When to run again even if nothing changes; null to wait for the next tick.</returns>
     public Instant? Run(bool isTick, Instant nextTick)
     {
         _heartbeatDue |= isTick;
@@ -79,7 +84,10 @@ internal sealed class Cycle(
         return Instant.Now(dependencies.Clock) + TimeSpan.FromSeconds(1);
     }
 
-    /// <summary>Builds a view of the current state. A changed dynamic configuration is applied first.</summary>
+    /// <summary>
+    /// Builds a view of the current state. A changed dynamic configuration is applied first, unless it is an old one
+    /// that came back with a restore of the DCS.
+    /// </summary>
     public NodeView BuildView()
     {
         var dcs = dependencies.Dcs.Latest;
@@ -141,7 +149,10 @@ internal sealed class Cycle(
             : settings;
     }
 
-    /// <summary>Publishes this node's final state. The member key then expires with its lease.</summary>
+    /// <summary>
+    /// Writes this node's final state to its member key, which then expires with its lease. Writes nothing if the DCS
+    /// is unavailable, if the data directory belongs to another cluster, or if another agent uses this node's name.
+    /// </summary>
     public async Task WriteFinalStatusAsync()
     {
         var view = BuildView();
@@ -163,7 +174,8 @@ internal sealed class Cycle(
 
     private void StartHousekeeping(NodeView view)
     {
-        // Housekeeping publishes WAL positions, so start it only after a pending lease renewal has completed.
+        // Housekeeping publishes WAL positions, so start it only when no lease renewal or other DCS request of the
+        // rules is pending.
         if (
             view.State.Leadership.PendingDcsRequest == DcsRequest.None
             && housekeepers.Runner.TryStart(
@@ -249,12 +261,16 @@ internal sealed class Cycle(
     }
 
     /// <summary>
-    /// Whether the decision differs from the last logged one. Routine decisions, such as renewals, are never logged.
+    /// Returns whether the decision differs from the last logged one. Routine decisions, such as renewals, never count
+    /// as new.
     /// </summary>
     private bool IsNewDecision(RuleDecision result) =>
         !IsRoutine(result) && _lastLogged != (result.RuleId, result.Decision.Reason.Id);
 
-    /// <summary>A leader that releases its lock because of a failure causes a failover, which is a warning.</summary>
+    /// <summary>
+    /// Returns the log level of a decision. Releasing the lock because of a failure causes a failover, so that decision
+    /// is logged as a warning.
+    /// </summary>
     private static LogLevel GetLevel(Decision decision) =>
         decision
             is Decision.ReleaseLock

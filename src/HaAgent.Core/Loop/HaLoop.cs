@@ -13,19 +13,21 @@ namespace HaAgent.Core.Loop;
 
 /// <summary>
 /// The HA loop of one node. It runs a cycle at every tick (once per <c>loop_wait</c>), after every wake-up, and at each
-/// deadline of the node's write authority.
+/// deadline of the node's write authority (its time-limited permission to accept writes).
 /// </summary>
 public sealed class HaLoop : IDisposable
 {
-    /// <summary>A probe starts this long before each tick, so that the tick has a fresh reading.</summary>
+    /// <summary>
+    /// A probe of the local server starts this long before each tick, so that the tick has a fresh reading.
+    /// </summary>
     private static readonly TimeSpan ProbeLeadTime = TimeSpan.FromMilliseconds(200);
 
     /// <summary>The shortest sleep, unless the loop is woken.</summary>
     private static readonly TimeSpan MinimumSleep = TimeSpan.FromMilliseconds(5);
 
     /// <summary>
-    /// The delay after a cycle that reached the iteration limit. Such a cycle wakes the loop again, and without a delay
-    /// would starve timers and responses.
+    /// The delay after a cycle that reached the iteration limit. Such a cycle wakes the loop again. Without a delay,
+    /// the loop would spin and leave no time for timers and for responses to its requests.
     /// </summary>
     private static readonly TimeSpan IterationLimitBackoff = TimeSpan.FromMilliseconds(100);
 
@@ -142,8 +144,8 @@ public sealed class HaLoop : IDisposable
         }
         catch (Exception exception)
         {
-            // All other work runs behind the fault barrier, which catches exceptions. So this exception comes from the
-            // lease or fencing code, and writes must stop.
+            // The fault barrier catches the exceptions of all work except lease handling and fencing. So this exception
+            // comes from the lease or fencing code, and the server must stop accepting writes.
             LoopLog.FatalError(_logger, exception);
             await FenceBeforeExitAsync();
             throw;
@@ -207,12 +209,12 @@ public sealed class HaLoop : IDisposable
     }
 
     /// <summary>
-    /// Takes over from the previous agent process. A server that is still running keeps the deadline that the previous
-    /// process set.
+    /// Takes over from the previous agent process. If the server is still running and may be writable, the lease guard
+    /// deadline that the previous process set still applies.
     /// </summary>
     private async Task AdoptAsync()
     {
-        // Limit the probe to half of the remaining lease, to leave time for the DCS request.
+        // Limit the probe to half of the time until the inherited deadline, to leave time for renewing the lease.
         var inheritedDeadline = _dependencies.Guard.InheritedDeadline;
         var remaining = inheritedDeadline - Now;
         await _dependencies.Postgres.ProbeAsync(
@@ -300,7 +302,8 @@ public sealed class HaLoop : IDisposable
     }
 
     /// <summary>
-    /// Returns the next deadline related to write authority: a renewal, a failsafe request or fencing.
+    /// Returns the next deadline related to write authority: a renewal, a failsafe request, fencing, or the timeout for
+    /// starting the lease guard. Returns <see cref="Instant.Never"/> if there is none.
     /// </summary>
     private Instant GetNextAuthorityDeadline()
     {
@@ -337,8 +340,8 @@ public sealed class HaLoop : IDisposable
     }
 
     /// <summary>
-    /// Returns the time of a scheduled restart that is not due yet. Each cycle recomputes the time, because the wall
-    /// clock may be adjusted.
+    /// Returns the time of a scheduled restart that is not due yet; otherwise <see cref="Instant.Never"/>. Each cycle
+    /// recomputes the time, because the wall clock may be adjusted.
     /// </summary>
     private Instant GetScheduledRestartTime() =>
         _cycle.LastView is { } lastView && _node.State.ScheduledRestart is { } plan && plan.At > lastView.Utc
@@ -381,13 +384,14 @@ public sealed class HaLoop : IDisposable
 
     private LeaseGuardCommand GetGuardCommandForPrimary()
     {
-        _lastGuardCommand = null; // the next cycle must send its command again
+        // The caller may change the guard's deadline, so the next cycle must send its own command again.
+        _lastGuardCommand = null;
         return GuardPolicy.GetCommandForPrimary(_cycle.BuildView());
     }
 
     /// <summary>
-    /// Extends the guard's deadline as soon as a renewal is confirmed. The next cycle may be late, and the guard must
-    /// not fire on a valid lease.
+    /// Extends the lease guard's deadline as soon as a renewal is confirmed. Waiting for the next cycle, which may be
+    /// late, could let the guard fire although the lease is valid.
     /// </summary>
     private void ExtendGuardDeadline(NodeEvent nodeEvent, NodeState after)
     {
@@ -398,7 +402,7 @@ public sealed class HaLoop : IDisposable
 
         var view = _cycle.BuildView();
 
-        // If the snapshot shows the lock as lost, the snapshot is newer than the renewal's response. Do not extend the
+        // If the DCS snapshot shows the lock as lost, it is newer than the renewal's response. Do not extend the
         // deadline then.
         if (
             !view.HasOtherLeader()

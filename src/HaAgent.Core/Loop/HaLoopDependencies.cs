@@ -27,7 +27,7 @@ public sealed record HaLoopDependencies
     public required RequestQueue Requests { get; init; }
 
     /// <summary>
-    /// A monotonic clock that keeps running during suspension: CLOCK_BOOTTIME, or virtual time in tests.
+    /// A monotonic clock that keeps running while the host is suspended: CLOCK_BOOTTIME, or virtual time in tests.
     /// </summary>
     public required TimeProvider Clock { get; init; }
 
@@ -37,7 +37,7 @@ public sealed record HaLoopDependencies
     /// <remarks>Timer callbacks must return quickly.</remarks>
     public required TimeProvider AlarmClock { get; init; }
 
-    /// <summary>The random number generator. The host seeds it and logs the seed.</summary>
+    /// <summary>The random number generator. The host process seeds it and logs the seed.</summary>
     public required Random Random { get; init; }
     public required ILoggerFactory Loggers { get; init; }
 }

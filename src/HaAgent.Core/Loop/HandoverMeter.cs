@@ -10,7 +10,7 @@ namespace HaAgent.Core.Loop;
 
 /// <summary>
 /// Measures how long each phase of a leader change takes on this node, which may be the old or the new leader. The
-/// phases are derived from each iteration's view and decision.
+/// meter infers the phases from the view and the decision of each iteration of the HA loop.
 /// </summary>
 internal sealed class HandoverMeter
 {

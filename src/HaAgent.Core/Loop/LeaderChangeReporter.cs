@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Loop;
 
-/// <summary>Logs how the leader lost its lock, and which member has succeeded it.</summary>
+/// <summary>Logs how the leader lost the leader lock, and which member became the next leader.</summary>
 internal sealed class LeaderChangeReporter(ILogger logger)
 {
     private NodeName _leader = NodeName.None;
@@ -31,7 +31,7 @@ internal sealed class LeaderChangeReporter(ILogger logger)
             case true:
                 LoopLog.LeaderLeaseExpired(logger, loss.Leader);
                 break;
-            case false when loss.Leader != self: // A leader logs its own release.
+            case false when loss.Leader != self: // This node has already logged its own release as a decision.
                 LoopLog.LeaderReleasedLock(logger, loss.Leader);
                 break;
             case null:

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Loop;
 
-/// <summary>Log messages about cycles and decisions.</summary>
+/// <summary>Log messages about the HA loop: its cycles and decisions, timing settings and leader changes.</summary>
 /// <remarks>
 /// Parameters that a message does not mention, such as a reason ID, appear as fields in the JSON log.
 /// </remarks>

@@ -5,7 +5,7 @@ using HaAgent.Core.Status;
 namespace HaAgent.Core.Loop;
 
 /// <summary>
-/// Collects metrics about decisions, cycles and leader changes. No decision depends on these metrics.
+/// Collects metrics about the HA loop's decisions, cycles and leader changes. No decision depends on these metrics.
 /// </summary>
 internal sealed class LoopMeter
 {

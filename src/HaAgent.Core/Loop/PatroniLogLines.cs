@@ -11,8 +11,8 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Core.Loop;
 
 /// <summary>
-/// Reproduces the lines that Patroni logs besides its per-cycle status. Monitoring tools match these lines, so the text
-/// and the occasions are the same as in Patroni.
+/// Reproduces the lines that Patroni logs besides its per-cycle status. Monitoring tools match these lines, so each
+/// line has Patroni's text and is logged in the same situations as in Patroni.
 /// </summary>
 internal sealed class PatroniLogLines(ILogger logger)
 {
@@ -51,7 +51,10 @@ internal sealed class PatroniLogLines(ILogger logger)
         }
     }
 
-    /// <summary>Logs that this node yields to another candidate, once per election and candidate.</summary>
+    /// <summary>
+    /// If the reason is that another candidate has more WAL or a higher priority, logs that this node yields. The line
+    /// is not repeated while the reason and the candidate stay the same.
+    /// </summary>
     private void LogYield(NodeView view, Reason reason)
     {
         var (peer, localLsn, peerLsn) = (reason.Facts.Node, reason.Facts.LocalLsn, reason.Facts.OtherLsn);

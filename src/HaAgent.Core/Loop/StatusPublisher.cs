@@ -14,7 +14,9 @@ using HaAgent.Core.Threading;
 
 namespace HaAgent.Core.Loop;
 
-/// <summary>Publishes the status that the REST API serves, built from a view and its decision.</summary>
+/// <summary>
+/// Builds this node's status from each iteration of the HA loop, and publishes the status for the REST API.
+/// </summary>
 internal sealed class StatusPublisher(
     StatusCache statusCache,
     NodeIdentity identity,
@@ -56,7 +58,8 @@ internal sealed class StatusPublisher(
                     AbandonedBranch.MustWithholdPosition(view) || Eligibility.MustWithholdPosition(view),
                 ClusterTimeline = view.State.Data.Record.ClusterTimeline,
 
-                // Use the last snapshot during a DCS outage, because the new leader may still be accepting writes.
+                // During a DCS outage, judge by the last snapshot. A leader that it shows may still be accepting writes
+                // that this server lacks.
                 IsUnsafeForReads = PublishedState.IsUnsafeForReads(view with { Dcs = _lastSnapshot ?? view.Dcs }),
                 AreCommitsDelayed = SyncPolicy.AreCommitsBlocked(view) == true,
                 Settings = view.Settings,
@@ -84,8 +87,8 @@ internal sealed class StatusPublisher(
     }
 
     /// <summary>
-    /// Builds a description, or returns null if that throws. Health checks depend on the status, so a failed
-    /// description must not prevent its publication.
+    /// Calls <paramref name="describe"/>, and returns null if the call throws. Health checks depend on the status, so a
+    /// failed description must not prevent the status from being published.
     /// </summary>
     private string? Describe(Func<string?> describe) =>
         faults.Evaluate("a status description", describe, fallback: null);
@@ -115,7 +118,8 @@ internal sealed class StatusPublisher(
     }
 
     /// <summary>
-    /// Returns how long a published status stays valid. This matches what <c>/liveness</c> allows a primary.
+    /// Returns how long a published status stays valid. The value matches how long the loop of a primary may stall
+    /// before <c>/liveness</c> fails.
     /// </summary>
     private static TimeSpan GetValidity(HaSettings settings) => settings.Ttl + settings.LoopWait;
 

@@ -10,15 +10,18 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Core.Loop;
 
 /// <summary>
-/// Applies changed timing settings to the write authority, the lease guard and the DCS client in a safe order. Also
-/// logs whether short timing (settings below Patroni's minimums) is in use.
+/// Applies changed timing settings (<c>ttl</c>, <c>loop_wait</c> and <c>retry_timeout</c>) first to this node's
+/// deadlines and then to the DCS client. Also logs whether short timing (settings below Patroni's minimums) is in use.
 /// </summary>
 internal sealed class TimingUpdater(HaLoopDependencies dependencies, NodeContext node, ILogger logger)
 {
     private (Timing? Short, NodeName? Blocker) _lastLogged;
 
-    /// <summary>Applies the timing settings if they have changed. Called before each decision.</summary>
-    /// <returns>The view, updated with the new deadlines.</returns>
+    /// <summary>
+    /// Applies the timing settings if they have changed. A shorter <c>ttl</c> is postponed while fencing or a job
+    /// depends on the longer lease. Called before each decision.
+    /// </summary>
+    /// <returns>The view with the new deadlines, or the given view if nothing was applied.</returns>
     public NodeView Update(NodeView view)
     {
         LogShortTiming(view);
@@ -37,7 +40,7 @@ internal sealed class TimingUpdater(HaLoopDependencies dependencies, NodeContext
         var updated = view with { State = view.State.Apply(timingEvent) };
         if (GuardPolicy.GetCommand(updated) is LeaseGuardCommand.Arm arm && !arm.ApplyTo(dependencies.Guard))
         {
-            return view; // the guard has fired; the next iteration handles that
+            return view; // The lease guard rejected the new deadline, which the next iteration handles.
         }
 
         node.Apply(timingEvent);
@@ -91,8 +94,8 @@ internal sealed class TimingUpdater(HaLoopDependencies dependencies, NodeContext
     }
 
     /// <summary>
-    /// Returns whether fencing or a job is using a deadline from the longer lease. The leader key must stay on that
-    /// lease until the fencing or the job ends.
+    /// Returns whether fencing or a job is using a deadline from the current, longer lease. If so, the leader key must
+    /// stay on that lease until the fencing or the job ends.
     /// </summary>
     private static bool MustKeepLongerLease(NodeView view) =>
         view.State.Server.IsBeingFenced || view.Job is { Spec: JobSpec.StartPrimary or JobSpec.Promote };

@@ -4,13 +4,15 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Loop;
 
-/// <summary>Logs a warning for each new unreadable value in the DCS, and logs again when the key is repaired.</summary>
+/// <summary>
+/// Logs a warning for each new unreadable value in the DCS, and logs a notice when the key is repaired or deleted.
+/// </summary>
 internal sealed partial class UnreadableRecordReporter(ILogger logger)
 {
     private ImmutableArray<UnreadableRecord> _reported = [];
 
     /// <summary>Logs the changes since the last call.</summary>
-    /// <param name="cluster">The snapshot; null while the DCS is unavailable.</param>
+    /// <param name="cluster">The DCS snapshot; null while the DCS is unavailable.</param>
     public void Report(ClusterState? cluster)
     {
         if (cluster is null || cluster.Unreadable == _reported)
@@ -34,7 +36,7 @@ internal sealed partial class UnreadableRecordReporter(ILogger logger)
     [LoggerMessage(
         EventId = 3300,
         Level = LogLevel.Warning,
-        Message = "DCS record {Key} is unreadable: {Problem}. Correct or delete it unless its owner rewrites it"
+        Message = "DCS record {Key} is unreadable: {Problem}. If no member rewrites the record, fix or delete it"
     )]
     private static partial void LogUnreadable(ILogger logger, string key, string problem);
 

@@ -19,8 +19,8 @@ public readonly record struct Lsn(ulong Value) : IComparable<Lsn>
 
     /// <summary>
     /// Whether this LSN, taken as a flush position, is certain to be the end of a WAL record. PostgreSQL flushes and
-    /// sends either whole records or whole pages, so only a page boundary can lie inside a record. The distinction
-    /// matters because replay after a crash stops before an incomplete record.
+    /// sends either whole records or whole pages, so a flush position can lie inside a record only at a page boundary.
+    /// Replay after a crash stops before an incomplete record, and so may never reach such a position.
     /// </summary>
     public bool IsRecordEnd => Value % PageSize != 0;
 

@@ -13,10 +13,12 @@ public readonly record struct NodeName(string Value)
     public static readonly NodeName None = new("");
 
     /// <summary>
-    /// The placeholder for the name in an unreadable DCS record. The placeholder is not empty and matches no member.
+    /// The placeholder for a member name that cannot be read from a DCS record. The placeholder is not empty and
+    /// matches no member.
     /// </summary>
     /// <remarks>
-    /// It contains a slash, which a member's name cannot, because that name is one segment of a DCS key.
+    /// The placeholder contains a slash. A member's name cannot contain one, because the name is one segment of a DCS
+    /// key.
     /// </remarks>
     public static readonly NodeName Unreadable = new("n/a (unreadable)");
 
@@ -26,9 +28,9 @@ public readonly record struct NodeName(string Value)
 
     /// <summary>Returns the name of the physical replication slot that this member uses.</summary>
     /// <remarks>
-    /// The name is converted to lowercase, and <c>-</c> and <c>.</c> become <c>_</c>. Any other character outside
-    /// <c>[a-z0-9_]</c> becomes <c>u</c> followed by its decimal code point, padded to four digits. The result is
-    /// truncated to 63 characters.
+    /// The member name is converted to lowercase, and <c>-</c> and <c>.</c> become <c>_</c>. Any other character
+    /// outside <c>[a-z0-9_]</c> becomes <c>u</c> followed by its decimal code point, padded to four digits. The result
+    /// is truncated to 63 characters.
     /// </remarks>
     public string ToSlotName()
     {

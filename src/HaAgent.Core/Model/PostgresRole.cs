@@ -1,6 +1,6 @@
 namespace HaAgent.Core.Model;
 
-/// <summary>The role that a member publishes. <see cref="WireFormat.RoleText"/> returns its text.</summary>
+/// <summary>The role that a member publishes. <see cref="WireFormat.RoleText"/> converts a role to text.</summary>
 public enum PostgresRole
 {
     /// <summary>The member has no usable data directory.</summary>

@@ -2,7 +2,10 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Model;
 
-/// <summary>Lowers a log message to DEBUG if it repeats the last one about the same subject. Not thread-safe.</summary>
+/// <summary>
+/// Lowers the level of a log message to DEBUG if the message repeats the last one about the same subject. Not
+/// thread-safe.
+/// </summary>
 /// <param name="interval">After this time, an unchanged message is logged at its normal level again.</param>
 internal sealed class RepeatFilter(TimeProvider clock, LogLevel normalLevel, TimeSpan interval)
 {

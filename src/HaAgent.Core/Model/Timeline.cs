@@ -1,6 +1,8 @@
 namespace HaAgent.Core.Model;
 
-/// <summary>A timeline ID. A new cluster starts at 1, and each promotion increases it. Zero means unknown.</summary>
+/// <summary>
+/// A timeline ID. A new cluster starts on timeline 1, and each promotion creates a higher ID. Zero means unknown.
+/// </summary>
 /// <remarks>See "Timelines" in the PostgreSQL manual.</remarks>
 public readonly record struct Timeline(uint Value) : IComparable<Timeline>
 {
@@ -12,7 +14,8 @@ public readonly record struct Timeline(uint Value) : IComparable<Timeline>
     public bool IsKnown => Value != 0;
 
     /// <summary>
-    /// Converts an untrusted number. Returns <see cref="Unknown"/> unless it is between 1 and <see cref="MaxId"/>.
+    /// Converts an untrusted number. Returns <see cref="Unknown"/> unless the number is between 1 and
+    /// <see cref="MaxId"/>.
     /// </summary>
     public static Timeline FromInput(long? number) => number is > 0 and <= MaxId ? new((uint)number) : Unknown;
 

@@ -45,7 +45,9 @@ public static class WireFormat
             _ => throw new UnreachableException(),
         };
 
-    /// <returns>Null for <see cref="ReplicationState.None"/>, which is not published.</returns>
+    /// <summary>
+    /// Returns the text of a replication state; null for <see cref="ReplicationState.None"/>, which is not published.
+    /// </summary>
     public static string? ReplicationStateText(ReplicationState state) =>
         state switch
         {
@@ -56,7 +58,7 @@ public static class WireFormat
         };
 
     /// <summary>Parses a published role. The <c>master</c> of older Patroni versions means <c>primary</c>.</summary>
-    /// <returns>Null if the text is missing or is not a known role.</returns>
+    /// <returns>The role, or null if the text is missing or is not a known role.</returns>
     public static PostgresRole? ParseRole(string? text)
     {
         if (text == "master")
@@ -67,11 +69,14 @@ public static class WireFormat
         return text is not null && RolesByText.TryGetValue(text, out var role) ? role : null;
     }
 
-    /// <returns>Null if the text is missing or is not a known state.</returns>
+    /// <summary>Parses a published server state. Returns null if the text is missing or is not a known state.</summary>
     public static PostgresState? ParseState(string? text) =>
         text is not null && StatesByText.TryGetValue(text, out var state) ? state : null;
 
-    /// <returns><see cref="ReplicationState.None"/> if the text is missing or is not a known state.</returns>
+    /// <summary>
+    /// Parses a published replication state. Returns <see cref="ReplicationState.None"/> if the text is missing or is
+    /// not a known state.
+    /// </summary>
     public static ReplicationState ParseReplicationState(string? text) =>
         text switch
         {

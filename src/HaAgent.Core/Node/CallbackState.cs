@@ -11,8 +11,8 @@ namespace HaAgent.Core.Node;
 public sealed record CallbackState(PostgresRole Role, int Pid, bool IsRestarting = false)
 {
     /// <summary>
-    /// The state of a server that a previous agent process reported as primary, and whose stop has not been reported
-    /// yet.
+    /// The state to assume if a previous agent process reported the server as primary but never reported its stop. The
+    /// PID of -1 matches no postmaster.
     /// </summary>
     internal static readonly CallbackState FromPreviousAgent = new(PostgresRole.Primary, Pid: -1);
 }

@@ -36,8 +36,8 @@ internal static class Disqualification
             return new Reason(ReasonId.WatchdogUnusable, new Facts { Text = problem });
         }
 
-        // Check this before the tag. A node that is missing from /failsafe also publishes nofailover, and the tag would
-        // hide the real reason.
+        // Check the /failsafe list before the nofailover tag. A node that is missing from the list also publishes that
+        // tag, which would hide the real reason.
         if (state.Failsafe.IsUnlisted)
         {
             return ReasonId.NotListedInFailsafe;

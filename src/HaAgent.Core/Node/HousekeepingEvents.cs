@@ -9,10 +9,10 @@ namespace HaAgent.Core.Node;
 /// <param name="Json">The value that was sent.</param>
 /// <param name="IsWritten">Whether the DCS confirmed the write.</param>
 /// <param name="DcsTiming">
-/// The DCS client's timing settings when the write was sent. If they have changed in the meantime, the key may be
+/// The DCS client's timing settings when the write was sent. If they have changed since then, the member key may be
 /// attached to a lease that is no longer renewed.
 /// </param>
-/// <param name="At">When the write ended.</param>
+/// <param name="At">When the write was planned.</param>
 public sealed record MemberRecordWritten(string Json, bool IsWritten, Timing? DcsTiming, Instant At) : NodeEvent;
 
 /// <summary>An attempt to renew the lease of the member key has ended, successfully or not.</summary>
@@ -24,15 +24,18 @@ public sealed record StatusWritten(Instant At) : NodeEvent;
 /// <summary>An attempt to create, advance or drop replication slots has ended, successfully or not.</summary>
 public sealed record SlotsChanged(Instant At) : NodeEvent;
 
-/// <summary>The set of slots that are kept for absent members has changed.</summary>
-/// <param name="Slots">When the member of each slot was last seen, by slot name.</param>
+/// <summary>
+/// The set of member slots that the leader keeps, even while their members are absent, has been recomputed.
+/// </summary>
+/// <param name="Slots">For each slot name, when the slot's member was last seen.</param>
 public sealed record SlotsRetained(ImmutableSortedDictionary<string, Instant> Slots) : NodeEvent;
 
-/// <summary>The leader has been queried about the logical slots that are missing locally.</summary>
-/// <param name="ToCopy">The slots whose copies would be usable.</param>
+/// <summary>The leader has been queried about its logical slots.</summary>
+/// <param name="ToCopy">The leader's slots that can be copied to this replica.</param>
 public sealed record SlotsCompared(ImmutableArray<string> ToCopy) : NodeEvent;
 
-/// <summary>The last attempt to create or copy these logical slots has failed.</summary>
+/// <summary>The set of logical slots that could not be created or copied has changed.</summary>
+/// <param name="Names">The affected slots; empty if the last attempt had no failure.</param>
 public sealed record SlotCreationFailed(ImmutableArray<string> Names) : NodeEvent;
 
 /// <summary>The local copies of the logical slots have been checked.</summary>
@@ -49,7 +52,7 @@ public sealed record SlotCopiesVerified(int Pid, ImmutableArray<string> Names) :
 public sealed record SlotsMeasured(string? OversizedSlot) : NodeEvent;
 
 /// <summary>The number of possible synchronous standbys has been compared with <c>synchronous_node_count</c>.</summary>
-/// <param name="Shortfall">A warning for the operator, or null if there are enough.</param>
+/// <param name="Shortfall">A warning for the operator, or null if there are enough standbys.</param>
 public sealed record StandbysCounted(string? Shortfall) : NodeEvent;
 
 /// <summary>
@@ -58,12 +61,12 @@ public sealed record StandbysCounted(string? Shortfall) : NodeEvent;
 public sealed record CheckpointStarted : NodeEvent;
 
 /// <summary>The checkpoint after a promotion has ended.</summary>
-/// <param name="IsDone">False if it failed and must be repeated.</param>
+/// <param name="IsDone">False if the checkpoint failed and must be repeated.</param>
 public sealed record CheckpointEnded(bool IsDone) : NodeEvent;
 
 /// <summary>Connections to the other members have been opened in preparation for an election.</summary>
 /// <param name="Request">The version of the <c>/failover</c> key that announced the leader change.</param>
 public sealed record ConnectionsOpened(DcsVersion Request) : NodeEvent;
 
-/// <summary>The state of the server has been reported to the callback scripts.</summary>
+/// <summary>The server state that was last reported to the callback scripts has been updated.</summary>
 public sealed record CallbackStateChanged(CallbackState? State) : NodeEvent;

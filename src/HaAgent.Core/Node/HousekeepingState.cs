@@ -5,8 +5,8 @@ using HaAgent.Core.Model;
 namespace HaAgent.Core.Node;
 
 /// <summary>
-/// Records when each housekeeping task last ran and with what result. The loop uses this to determine which tasks are
-/// due.
+/// Records when each housekeeping task (routine work such as updating DCS keys and slots) last ran, and with what
+/// result. The HA loop uses this state to determine which tasks are due.
 /// </summary>
 public sealed record HousekeepingState
 {
@@ -21,16 +21,21 @@ public sealed record HousekeepingState
     /// </summary>
     public CheckpointState Checkpoint { get; private init; }
 
-    /// <summary>The slots that are kept for absent members, with the time at which each member was last seen.</summary>
+    /// <summary>
+    /// The member slots that the leader keeps even while their members are absent, with the time at which each member
+    /// was last seen.
+    /// </summary>
     public ImmutableSortedDictionary<string, Instant> RetainedSlots { get; private init; } =
         ImmutableSortedDictionary<string, Instant>.Empty;
 
-    /// <summary>The leader's logical slots that are missing locally and whose copies would be usable.</summary>
+    /// <summary>
+    /// The leader's logical slots that could be copied to this replica when the leader was last queried.
+    /// </summary>
     public ImmutableArray<string> SlotsToCopy { get; private init; } = [];
 
     /// <summary>
-    /// The logical slots that the last failed attempt tried to create or copy. If the attempt covered several slots,
-    /// some of them may exist.
+    /// The logical slots that the last attempt failed to create or copy. A failed attempt lists all the slots that it
+    /// covered, so some of the listed slots may exist.
     /// </summary>
     public ImmutableArray<string> FailedSlots { get; private init; } = [];
 
@@ -49,6 +54,7 @@ public sealed record HousekeepingState
     /// <summary>The JSON that this node last wrote to its member key; null if the key must be written again.</summary>
     public string? LastMemberJson { get; private init; }
 
+    /// <summary>When this node last tried to write its member key.</summary>
     public Instant? MemberWrittenAt { get; private init; }
 
     /// <summary>When this node last tried to write <c>/status</c>.</summary>
@@ -85,7 +91,9 @@ public sealed record HousekeepingState
 
     internal HousekeepingState WithSlotsChanged(Instant at) => this with { SlotsChangedAt = at };
 
-    /// <summary>Records a write of the member key. A null value means that the content of the key is unknown.</summary>
+    /// <summary>
+    /// Records a write of the member key. A null <paramref name="json"/> means that the content of the key is unknown.
+    /// </summary>
     internal HousekeepingState WithMemberWritten(string? json, Instant at) =>
         this with
         {

@@ -23,7 +23,8 @@ internal sealed class NodeContext(NodeIdentity identity, WakeUp wake)
     public event Action<NodeEvent, NodeState>? EventApplied;
 
     /// <summary>
-    /// Applies an event from within the current iteration. The loop is already running and need not be woken.
+    /// Applies an event without waking the loop. Use this method if the loop is already running or will be woken
+    /// separately.
     /// </summary>
     public void Apply(NodeEvent nodeEvent)
     {

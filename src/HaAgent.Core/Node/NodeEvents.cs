@@ -5,15 +5,20 @@ using HaAgent.Core.Requests;
 namespace HaAgent.Core.Node;
 
 /// <summary>The agent has inspected the local server for the first time since the agent started.</summary>
-/// <param name="View">The readings. Their <see cref="NodeView.State"/> is ignored.</param>
-/// <param name="Deadline">The lease guard deadline inherited from the previous agent process, or null.</param>
+/// <param name="View">The first readings. The view's <see cref="NodeView.State"/> is ignored.</param>
+/// <param name="Deadline">
+/// The deadline for stopping the server that the previous agent process gave to the lease guard, or null.
+/// </param>
 public sealed record ServerAdopted(NodeView View, Instant? Deadline) : NodeEvent;
 
-/// <summary>The agent has loaded the node record that the previous agent process saved.</summary>
+/// <summary>
+/// The agent has loaded the node record, the local file in which the previous agent process saved its last known WAL
+/// and DCS positions.
+/// </summary>
 public sealed record RecordLoaded(Server.NodeRecord Record) : NodeEvent;
 
 /// <summary>The readings of an iteration have been taken, and the rules are about to be evaluated.</summary>
-/// <param name="View">The readings. Their <see cref="NodeView.State"/> is ignored.</param>
+/// <param name="View">The readings. The view's <see cref="NodeView.State"/> is ignored.</param>
 public sealed record Observed(NodeView View) : NodeEvent;
 
 /// <summary>The HA loop has woken up.</summary>
@@ -25,8 +30,10 @@ public sealed record LoopWoken(Instant At, bool IsShutdownRequested, bool IsName
 /// <summary>The agent has decided to exit, and will do so after stopping PostgreSQL.</summary>
 public sealed record ShutdownStarted : NodeEvent;
 
-/// <summary>An operation has started. It replaces any operation in progress.</summary>
+/// <summary>
+/// A multi-step operation, such as a switchover or a restart, has started. It replaces any operation in progress.
+/// </summary>
 public sealed record OperationStarted(Operation Operation) : NodeEvent;
 
-/// <summary>A restart has been scheduled. A null plan removes the schedule.</summary>
+/// <summary>A restart has been scheduled or, if the plan is null, the scheduled restart has been removed.</summary>
 public sealed record RestartScheduled(ScheduledRestart? Plan) : NodeEvent;

@@ -108,8 +108,8 @@ public sealed partial record NodeState
             Failsafe = Leadership.HasConfirmedAuthority ? Failsafe : Failsafe.WithNewAuthority(),
             Server = Server.WithLockHeld(),
 
-            // A newly acquired lock voids the reserved timeline ID, because another leader may have used the ID in the
-            // meantime.
+            // Unless this was a renewal, the lock is newly acquired. Reset the promotion state then, because another
+            // leader may have used the reserved timeline ID in the meantime.
             Promotion = completed.Request == DcsRequest.Renewing ? Promotion : PromotionState.None,
         };
     }

@@ -6,7 +6,7 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Node;
 
-/// <summary>Updates the state when a job ends.</summary>
+/// <summary>Updates the state when a job (a background action such as a start, a stop or pg_rewind) ends.</summary>
 public sealed partial record NodeState
 {
     private NodeState ApplyJobResult(JobEnded ended) =>
@@ -31,7 +31,8 @@ public sealed partial record NodeState
                 AttemptedRequestVersion = stop.Request,
             },
 
-            // Clear the list even after a failure. The next query of the leader's slots shows which are still missing.
+            // Clear the list of slots to copy even after a failure. The next query of the leader's slots shows which
+            // slots are still missing.
             JobSpec.CopySlots => this with
             {
                 Server =
@@ -41,7 +42,8 @@ public sealed partial record NodeState
                 Housekeeping = Housekeeping.WithSlotsToCopy([]),
             },
 
-            // This server will follow the remote primary, whose history may differ, so check for divergence.
+            // The cluster is becoming a standby cluster. This server will follow the remote primary, whose history may
+            // differ, so check for divergence.
             JobSpec.StopForDemotion => this with
             {
                 Server = Server.WithServerStopped(),
@@ -89,7 +91,8 @@ public sealed partial record NodeState
             },
             (JobSpec.PrePromote, _) => this with { Promotion = Promotion.WithStep(PromotionStep.Refused) },
 
-            // These two jobs may have pointed the server at another host, so its configuration must be applied again.
+            // ReceiveRemainingWal and CheckPromotion may have pointed the server at another host, so the server's
+            // configuration must be applied again.
             (JobSpec.ReceiveRemainingWal, var result) => this with
             {
                 FormerRemotePrimary = result is JobResult.Canceled ? FormerRemotePrimary : null,
@@ -182,7 +185,7 @@ public sealed partial record NodeState
                 Data = Data.WithRewindCompleted(),
             },
 
-            // The divergence check and pg_rewind disagree, so run the check again.
+            // The divergence check found that a rewind is needed, but pg_rewind disagrees, so run the check again.
             RewindOutcome.NotNeeded when Divergence.State == RewindState.Needed => RecordRepairFailure(at) with
             {
                 Divergence = Divergence.WithCheckDue(),

@@ -6,7 +6,9 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Node;
 
-/// <summary>Updates the state from each iteration's readings, before the rules are evaluated.</summary>
+/// <summary>
+/// Updates the state from each iteration's readings of the DCS and the local server, before the rules are evaluated.
+/// </summary>
 public sealed partial record NodeState
 {
     /// <summary>
@@ -60,8 +62,8 @@ public sealed partial record NodeState
             };
         }
 
-        // The previous agent process set a deadline only if the server was primary or about to become primary. If there
-        // is a deadline, a server that looks like a standby may therefore still complete its promotion.
+        // The previous agent process set a deadline only if the server was primary or about to become primary. So if
+        // there is a deadline, a server that looks like a standby may still be completing a promotion.
         var state = this with
         {
             Server = Server.WithRunningServerFound(
@@ -119,8 +121,8 @@ public sealed partial record NodeState
                 Promotion = Promotion.WithoutReservation(),
                 Housekeeping = Housekeeping.WithCheckpoint(CheckpointState.NotNeeded),
 
-                // Data that later appears in the empty directory has an unknown history unless a job created it, so
-                // schedule a divergence check.
+                // Schedule a divergence check if the directory is empty. Data that appears there later has an unknown
+                // history, unless one of the agent's jobs created it.
                 Divergence = view.Postgres.Directory is DataDirectory.Empty ? Divergence.WithCheckDue() : Divergence,
             };
         }
@@ -167,7 +169,7 @@ public sealed partial record NodeState
 
             case null when !view.IsRunning() && view.Directory() is { } directory && WasPrimary(directory):
                 // After a promotion, pg_control shows the previous timeline until the first checkpoint. So keep the
-                // recorded timeline if that is higher.
+                // timeline that the agent last saw if that one is higher.
                 return this with
                 {
                     Divergence = Divergence.WithPrimaryTimeline(
@@ -280,8 +282,8 @@ public sealed partial record NodeState
         };
 
     /// <summary>
-    /// Returns <paramref name="progress"/> with an updated set of distrusted standbys: the names whose acknowledgements
-    /// the primary must not count.
+    /// Returns <paramref name="progress"/> with an updated set of distrusted standbys. These are the standby names
+    /// whose commit acknowledgements the primary must not count.
     /// </summary>
     private StandbyProgress UpdateDistrustedStandbys(StandbyProgress progress, NodeView view, SqlReading.Answered sql)
     {
@@ -347,7 +349,7 @@ public sealed partial record NodeState
 
     /// <summary>
     /// Handles the start and the end of a pause. When a pause ends, a server that is not writable is checked for
-    /// divergence, and a primary without a valid lease gets one attempt to obtain a lease.
+    /// divergence. A primary whose lease is missing or about to expire gets one attempt to obtain a lease.
     /// </summary>
     private NodeState TrackPause(NodeView view)
     {
@@ -435,13 +437,13 @@ public sealed partial record NodeState
         && view.At >= since + view.Settings.LoopWait + view.Settings.RetryTimeout;
 
     /// <summary>
-    /// Revokes write authority if the lease guard has fired, or if the server is not writable and the authority is no
-    /// longer valid.
+    /// Revokes write authority (the permission to accept writes) if the lease guard has fired, or if the server is not
+    /// writable and the authority is no longer valid.
     /// </summary>
     private NodeState RevokeLostAuthority(NodeView view)
     {
-        // If the guard has fired, it has killed the server, whatever the DCS shows. The server's last WAL may not have
-        // been replicated, so a divergence check is due.
+        // If the guard has fired, it has stopped the server, so the authority ends even if the DCS still shows this
+        // node as the leader. The server's last WAL may not have been replicated, so a divergence check is due.
         var state = view.Guard.HasFired
             ? WithoutAuthority() with
             {

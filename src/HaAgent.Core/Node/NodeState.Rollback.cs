@@ -6,7 +6,8 @@ using HaAgent.Core.Server;
 namespace HaAgent.Core.Node;
 
 /// <summary>
-/// Detects from the readings whether the DCS or the data directory has been restored to an older state.
+/// Detects rollbacks from each iteration's readings. In a rollback, the DCS or the data directory has been restored to
+/// an older state.
 /// </summary>
 public sealed partial record NodeState
 {
@@ -83,8 +84,8 @@ public sealed partial record NodeState
             return Leadership is { Origin: LockOrigin.Incumbent, ReclaimUntil: null } && rollback.IsRepairedIn(cluster);
         }
 
-        // A restored key looks like a live one. Trust the leader's keys only after one of them has been rewritten, or
-        // after a restored lease would have expired.
+        // A key that was restored from a backup looks like a live key. So trust the leader key and the leader's member
+        // key only after one of them has been rewritten, or after a restored lease would have expired.
         var isLive =
             (key.Version, leader.KeyVersion) != rollback.LeaderVersions
             || view.At >= rollback.NoticedAt + (2 * view.Settings.Ttl);
@@ -133,9 +134,9 @@ public sealed partial record NodeState
     }
 
     /// <summary>
-    /// Creates the node record when this node has none for the cluster. The data of a running server and of the last
-    /// leader is trusted, as in Patroni. The data of a stopped standby is marked as unverified, because it may be a
-    /// backup that was restored on a new host.
+    /// Creates the node record (the saved evidence for detecting rollbacks) if this node has none for the cluster. As
+    /// in Patroni, the data is trusted if the server is running or <c>/sync</c> names this node as the leader.
+    /// Otherwise the data is marked as unverified, because it may be a backup that was restored on a new host.
     /// </summary>
     private NodeState CreateNodeRecord(NodeView view, DataDirectory.Initialized directory, ClusterState cluster)
     {
@@ -162,8 +163,8 @@ public sealed partial record NodeState
     /// </summary>
     private WalPosition GetFlushedFromStatus(NodeView view, DataDirectory.Initialized directory, ClusterStatus status)
     {
-        // The optime may lie inside a WAL record. It is therefore comparable only with the end of a stopped server's
-        // WAL files, which includes an incomplete record.
+        // The optime (the leader's published LSN) may lie inside a WAL record. The optime is therefore comparable only
+        // with the end of a stopped server's WAL files, because that end includes any incomplete record.
         var isStoppedLeader = view.HasLeaderKey() && !view.IsRunning() && !directory.HasStandbySignal;
         if (isStoppedLeader && directory.WalEnd is { Lsn.IsKnown: true } end && end.Lsn < status.Optime)
         {
@@ -235,7 +236,7 @@ public sealed partial record NodeState
             return Timeline.Max(record.ClusterTimeline, cluster.ClusterTimeline, cluster.Status.Timeline);
         }
 
-        // A standby cluster has no timeline of its own once it streams from its source.
+        // A standby cluster has no timeline of its own once this server streams without divergence.
         return IsStreamingWithoutDivergence(view) ? Timeline.Unknown : record.ClusterTimeline;
     }
 
@@ -244,9 +245,9 @@ public sealed partial record NodeState
     /// acknowledged under this node's name.
     /// </summary>
     /// <remarks>
-    /// A leader adds a standby to <c>/sync</c> only after the standby has caught up. Once this node's name has been
-    /// absent from <c>/sync</c>, any later entry therefore refers to the current directory. A leader without standbys
-    /// cannot be verified that way and is judged by its WAL position alone.
+    /// A leader adds a standby to <c>/sync</c> only after the standby has caught up. So once this node's name has been
+    /// absent from <c>/sync</c>, any later entry refers to the current directory. If <c>/sync</c> lists no standbys,
+    /// the leader's own entry is ignored, and only its WAL position is checked.
     /// </remarks>
     private static bool MustStayUnverified(NodeView view, DataEvidence data, SyncState sync)
     {

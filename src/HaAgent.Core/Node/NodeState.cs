@@ -38,7 +38,8 @@ public sealed partial record NodeState
     public LastWalChange? LastWalChange { get; private init; }
 
     /// <summary>
-    /// Set while the local server is a replica that should be streaming and is behind the leader; otherwise null.
+    /// Tracks how long replication has made no progress. Null unless the local server is a replica that should be
+    /// streaming and is behind the leader.
     /// </summary>
     public ReplicationStall? ReplicationStall { get; private init; }
 
@@ -59,8 +60,8 @@ public sealed partial record NodeState
     public DcsVersion AttemptedRequestVersion { get; private init; }
 
     /// <summary>
-    /// Whether this agent has removed a data directory that it failed to create. If that was a bootstrap, the
-    /// initialize key that this node created is obsolete.
+    /// Whether this agent has removed a data directory that it failed to create. If the failed creation was a
+    /// bootstrap, the <c>/initialize</c> key that this node wrote is obsolete and must be deleted.
     /// </summary>
     public bool HasAbandonedBootstrap { get; private init; }
 
@@ -76,7 +77,9 @@ public sealed partial record NodeState
     /// <summary>Whether the cluster was paused at the last reading.</summary>
     public bool WasPaused { get; private init; }
 
-    /// <summary>The remote primary, or null if this is not a standby cluster.</summary>
+    /// <summary>
+    /// The server outside this cluster that a standby cluster follows; null if this is not a standby cluster.
+    /// </summary>
     public Upstream? RemotePrimary { get; private init; }
 
     /// <summary>
@@ -88,7 +91,7 @@ public sealed partial record NodeState
     /// <summary>Whether SIGTERM or SIGINT has been received, or the agent has decided to exit.</summary>
     public bool IsShutdownRequested { get; private init; }
 
-    /// <summary>Since when a stop of the running server has been planned, or null if none is.</summary>
+    /// <summary>When the agent began to plan a stop of the running server; null if no stop is planned.</summary>
     public Instant? StopPlannedSince { get; private init; }
 
     /// <summary>Whether another running agent uses this node's name.</summary>

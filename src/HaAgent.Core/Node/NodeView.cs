@@ -8,7 +8,7 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Node;
 
-/// <summary>Everything that a node knows at one instant. It is the only input of the rules.</summary>
+/// <summary>Everything that a node knows at one instant. The HA loop's rules have no other input.</summary>
 /// <param name="Self">This node's member name.</param>
 /// <param name="At">The current instant on the monotonic clock.</param>
 /// <param name="Dcs">The latest reading of the DCS.</param>
@@ -44,7 +44,8 @@ public sealed record NodeView(
     public GuardReading Guard { get; init; } = GuardReading.Watching;
 
     /// <summary>
-    /// The current write authority. During a pause the authority has no deadline, because the operator is in control.
+    /// The current write authority, which is the permission to accept writes until a deadline. During a pause the
+    /// authority has no deadline, because the operator is in control.
     /// </summary>
     public WriteAuthority Authority =>
         Settings.Pause && State.Leadership.Authority is not WriteAuthority.Bootstrap
@@ -58,7 +59,10 @@ public sealed record NodeView(
 /// <summary>A request from the REST API as the rules see it.</summary>
 public sealed record RequestView(long Id, OperatorRequest Request, Instant ReceivedAt, bool IsAdmitted);
 
-/// <summary>The running job as the rules see it. At most one job runs at a time.</summary>
+/// <summary>
+/// The running job as the rules see it. A job is a background action such as a start or pg_rewind. At most one job runs
+/// at a time.
+/// </summary>
 /// <param name="PendingPermission">
 /// The permission that the job is waiting for before a destructive step, or null.
 /// </param>

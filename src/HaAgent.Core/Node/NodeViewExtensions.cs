@@ -10,7 +10,8 @@ namespace HaAgent.Core.Node;
 internal static class NodeViewExtensions
 {
     /// <summary>
-    /// How long the lease guard may take to start. On an overloaded machine this can be several seconds.
+    /// How long the lease guard (the separate process that stops PostgreSQL if the agent hangs) may take to start. On
+    /// an overloaded machine, the start can take several seconds.
     /// </summary>
     public static readonly TimeSpan GuardStartTimeout = TimeSpan.FromSeconds(20);
 
@@ -41,7 +42,10 @@ internal static class NodeViewExtensions
 
     public static NodeName LeaderName(this NodeView view) => view.Cluster?.LeaderName ?? NodeName.None;
 
-    /// <summary>Returns whether this node has a confirmed lease that has not expired on the local clock.</summary>
+    /// <summary>
+    /// Returns whether this node has a confirmed lease on the leader lock that has not expired on the local clock.
+    /// Returns false if the lease guard has fired.
+    /// </summary>
     public static bool HasLease(this NodeView view) =>
         view.State.Leadership.Authority is WriteAuthority.Lease lease
         && !lease.HasExpired(view.At)
@@ -51,7 +55,8 @@ internal static class NodeViewExtensions
     public static bool HoldsLock(this NodeView view) => view.HasLeaderKey() && view.HasLease();
 
     /// <summary>
-    /// Returns whether this node has write authority from its lease or from failsafe acknowledgements.
+    /// Returns whether this node may accept writes because of an unexpired lease or unexpired failsafe promises.
+    /// Returns false if the lease guard has fired.
     /// </summary>
     public static bool HasValidAuthority(this NodeView view) =>
         view.State.Leadership is { HasConfirmedAuthority: true } leadership
@@ -132,8 +137,8 @@ internal static class NodeViewExtensions
     /// from that directory.
     /// </summary>
     /// <remarks>
-    /// The current reading is only a fallback, because mounting another file system can stop the server and replace the
-    /// directory at the same time.
+    /// The directory's current identity is used only if the earlier one is unknown. Mounting another file system can
+    /// stop the server and replace the directory at the same time, so the current directory may be the wrong one.
     /// </remarks>
     public static FileIdentity GetExpectedDirectory(this NodeView view) =>
         view.State.Server.LastPostmaster.Directory.IsKnown
@@ -156,7 +161,10 @@ internal static class NodeViewExtensions
         && view.Directory() is { } directory
         && cluster.Initialize != directory.SystemIdentifier;
 
-    /// <summary>Returns whether the data directory is intact, belongs to this cluster, and has not diverged.</summary>
+    /// <summary>
+    /// Returns whether the data directory is intact, belongs to this cluster, has not been replaced, and has not
+    /// diverged.
+    /// </summary>
     public static bool MayBeStarted(this NodeView view) =>
         view.Directory() is { IsDamaged: false, IsUnfinished: false }
         && !view.State.Server.IsDirectoryReplaced
@@ -176,7 +184,7 @@ internal static class NodeViewExtensions
     /// <summary>
     /// Checks that the lease guard and any required watchdog would stop the server if this agent froze.
     /// </summary>
-    /// <returns>The reason why they would not, or null.</returns>
+    /// <returns>The reason why the server would not be stopped; null if the check passes.</returns>
     public static Reason? CheckGuard(this NodeView view)
     {
         if (view.HasGuardFailedToStart())
@@ -235,8 +243,8 @@ internal static class NodeViewExtensions
     }
 
     /// <summary>
-    /// Returns whether this node is the standby leader, which follows the remote primary and is followed by the other
-    /// members.
+    /// Returns whether this node is the standby leader: the member that follows the remote primary, and that the other
+    /// members follow.
     /// </summary>
     public static bool IsStandbyLeader(this NodeView view) =>
         view.Settings.Standby is not null && (view.HasLeaderKey() || (view.IsDcsUnavailable() && view.HasLease()));
@@ -342,7 +350,9 @@ internal static class NodeViewExtensions
         && view.State is { Server.Role: not LocalRole.Primary, Server.MayBePromoting: false }
         && view.Directory() is { HasStandbySignal: true };
 
-    /// <summary>Returns whether less than one <c>loop_wait</c> has passed since a failure.</summary>
+    /// <summary>
+    /// Returns whether less than one <c>loop_wait</c> has passed since a failure; false if there was no failure.
+    /// </summary>
     public static bool IsBackingOff(this NodeView view, Instant? failedAt) =>
         failedAt is { } at && view.At < at + view.Settings.LoopWait;
 
