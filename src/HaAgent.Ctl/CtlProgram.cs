@@ -75,7 +75,7 @@ internal static class CtlProgram
 
         if (args.Has(CommonOptions.Group))
         {
-            throw new CtlException("Citus clusters are not supported in this version: omit --group.");
+            throw new CtlException("Citus clusters are not supported in this version. Omit --group.");
         }
 
         var options = new GlobalOptions(

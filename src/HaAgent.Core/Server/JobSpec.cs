@@ -24,8 +24,9 @@ public abstract record JobSpec
     public abstract string Label { get; }
 
     /// <summary>
-    /// Whether the job may be canceled. Only jobs that can safely be repeated qualify. A promotion, a start as primary
-    /// and a rewind must run to completion, because interrupting them leaves the server in a worse state.
+    /// Whether the job may be canceled. Only jobs that can safely be repeated qualify. In particular, promoting,
+    /// starting as primary and rewinding must run to completion, because an interruption leaves the server in a worse
+    /// state.
     /// </summary>
     public bool IsCancelable =>
         this
@@ -80,7 +81,9 @@ public abstract record JobSpec
     }
 
     /// <summary>Starts the server as primary, unless <see cref="Deadline"/> has passed.</summary>
-    /// <param name="Directory">The data directory on which the decision was based.</param>
+    /// <param name="Directory">
+    /// The data directory that must still be in place, because the decision to start was based on its contents.
+    /// </param>
     /// <param name="SyncStandbyNames">
     /// The initial <c>synchronous_standby_names</c>; null keeps the current value.
     /// </param>
@@ -112,7 +115,8 @@ public abstract record JobSpec
 
     /// <summary>Runs the operator's <c>pre_promote</c> script.</summary>
     /// <param name="Request">
-    /// The version of <c>/failover</c> when the job started. A later request may name another member.
+    /// The version of the <c>/failover</c> key when the job started. A different version means a newer request, which
+    /// may name another member.
     /// </param>
     public sealed record PrePromote(ImmutableArray<string> Command, TimeSpan Timeout, DcsVersion Request) : JobSpec
     {
@@ -120,7 +124,8 @@ public abstract record JobSpec
     }
 
     /// <summary>
-    /// Receives the remaining WAL from the source of a former standby cluster, for as long as WAL keeps arriving.
+    /// Receives the remaining WAL from the source cluster after <c>standby_cluster</c> was removed. The job runs for as
+    /// long as WAL keeps arriving.
     /// </summary>
     public sealed record ReceiveRemainingWal(Upstream Remote) : JobSpec
     {
@@ -131,7 +136,7 @@ public abstract record JobSpec
     /// Checks whether promoting this standby cluster would lose commits. Works like <see cref="ReceiveRemainingWal"/>,
     /// but runs at an operator's request, before <c>standby_cluster</c> is removed.
     /// </summary>
-    /// <param name="RequestId">The request that receives the result.</param>
+    /// <param name="RequestId">The ID of the operator's pending request, which receives the result.</param>
     public sealed record CheckPromotion(Upstream Source, long RequestId) : JobSpec
     {
         public override string Label => $"checking for missing commits of {Source.Name}";
@@ -148,10 +153,11 @@ public abstract record JobSpec
     }
 
     /// <summary>
-    /// Runs a checkpoint and a fast shutdown of the primary. The job ends as soon as no more WAL can be written.
+    /// Runs a checkpoint and a fast shutdown of the primary, so that another member can take over. The job ends as soon
+    /// as no more WAL can be written.
     /// </summary>
     /// <param name="Request">The version of the <c>/failover</c> key that requested the handover.</param>
-    /// <param name="Timeout">The time after which the shutdown becomes immediate; null for no limit.</param>
+    /// <param name="Timeout">How long to wait before switching to an immediate shutdown; null for no limit.</param>
     public sealed record StopForHandover(
         NodeName Candidate,
         bool ForShutdown,
@@ -169,9 +175,11 @@ public abstract record JobSpec
             };
     }
 
-    /// <summary>Shuts the server down cleanly for a restart.</summary>
+    /// <summary>Shuts the server down for a restart.</summary>
     /// <param name="Checkpoint">Whether to run a checkpoint first, which shortens the shutdown.</param>
-    /// <param name="Timeout">The time after which the shutdown becomes immediate; null for no limit.</param>
+    /// <param name="Timeout">
+    /// How long to wait before switching from a clean to an immediate shutdown; null for no limit.
+    /// </param>
     public sealed record StopForRestart(bool Checkpoint, TimeSpan? Timeout = null) : JobSpec
     {
         public override string Label => Restart;
@@ -208,8 +216,8 @@ public abstract record JobSpec
     }
 
     /// <summary>
-    /// Stops a replica and copies the leader's logical slots into its data directory. The rules then restart the
-    /// replica.
+    /// Stops a replica and copies the leader's logical slots into the replica's data directory. The HA loop then starts
+    /// the replica again.
     /// </summary>
     public sealed record CopySlots(Upstream Leader, ImmutableArray<PermanentSlot> Slots) : JobSpec
     {
@@ -222,7 +230,7 @@ public abstract record JobSpec
     /// finished creating.
     /// </param>
     /// <param name="SystemIdentifier">
-    /// The system identifier that the primary must have; if empty, that of the local data directory.
+    /// The system identifier that the primary must have. If empty, the primary must match the local data directory.
     /// </param>
     public sealed record Discard(DiscardReason Reason, Upstream? Leader, string SystemIdentifier = "") : JobSpec
     {
@@ -260,6 +268,7 @@ public abstract record JobResult
 
     public sealed record Canceled : JobResult;
 
+    /// <summary>The start attempt has ended. <see cref="Outcome"/> shows whether it succeeded.</summary>
     public sealed record Started(StartOutcome Outcome, string Detail) : JobResult;
 
     /// <summary>The server has written its shutdown checkpoint and can write no more WAL.</summary>
@@ -268,5 +277,6 @@ public abstract record JobResult
 
     public sealed record DivergenceChecked(DivergenceFacts Facts) : JobResult;
 
+    /// <summary>The rewind attempt has ended. <see cref="Outcome"/> shows whether it succeeded.</summary>
     public sealed record Rewound(RewindOutcome Outcome, string Detail) : JobResult;
 }

@@ -4,8 +4,8 @@ using HaAgent.Core.Model;
 namespace HaAgent.Core.Server;
 
 /// <summary>
-/// The state that a node saves in a file of its own. With this record, the node can detect that its data directory or
-/// the DCS was restored to an older state.
+/// The state that a node saves in a local file. By comparing this record with the current state, the node can detect
+/// that its data directory or the DCS was restored to an older state.
 /// </summary>
 /// <remarks>See docs/adr/0027-write-gate.md.</remarks>
 public sealed record NodeRecord
@@ -22,8 +22,8 @@ public sealed record NodeRecord
     public WalPosition Reached { get; init; }
 
     /// <summary>
-    /// Whether the data directory may lack commits that were acknowledged under this node's name, because it was
-    /// replaced, restored or rewound after this node was added to <c>/sync</c>.
+    /// Whether the data directory may lack commits that this node acknowledged as a synchronous standby. That is
+    /// possible if the directory was replaced, restored or rewound after this node was added to the <c>/sync</c> key.
     /// </summary>
     public bool IsUnverified { get; init; }
 
@@ -36,10 +36,15 @@ public sealed record NodeRecord
     /// <summary>The timeline of the last leader that this node knows of.</summary>
     public Timeline ClusterTimeline { get; init; }
 
-    /// <summary>The last high-water mark of the DCS that was seen before any DCS rollback.</summary>
+    /// <summary>
+    /// The DCS's high-water mark, as last seen. The mark of a DCS that was rolled back is not saved here.
+    /// </summary>
     public DcsMark Dcs { get; init; }
 
-    /// <summary>The last <c>/sync</c> seen before any DCS rollback. Its version is not saved.</summary>
+    /// <summary>
+    /// The content of the <c>/sync</c> key as last seen, without the key's version. A value from a DCS that was rolled
+    /// back is not saved here.
+    /// </summary>
     public SyncState Sync { get; init; } = SyncState.Off;
 }
 

@@ -8,7 +8,7 @@ namespace HaAgent.Core.Server;
 /// The result of one probe of the local PostgreSQL server. Each part has its own value for "unknown".
 /// </summary>
 /// <param name="ServerVersion">
-/// The version of the running server, or else of the binaries, for example 150018; 0 if unknown.
+/// The server's version, such as 150018. If no server is running, the version of the binaries; 0 if unknown.
 /// </param>
 public sealed record PostgresReading(DataDirectory Directory, ServerProcess Process, SqlReading Sql, int ServerVersion)
 {
@@ -52,7 +52,7 @@ public abstract record DataDirectory
     /// <param name="Checkpoint">The position of the latest checkpoint record.</param>
     /// <param name="HasStandbySignal">Whether the server will start in recovery.</param>
     /// <param name="HasBackupLabel">Whether the directory is a base backup that was never started.</param>
-    /// <param name="IsUnfinished">Whether the agent's marker file shows that the creation was not completed.</param>
+    /// <param name="IsUnfinished">Whether the agent's marker file shows that the directory is incomplete.</param>
     /// <param name="Identity">The device and inode of the directory; the default if unknown.</param>
     public sealed record Initialized(
         string SystemIdentifier,
@@ -106,7 +106,7 @@ public abstract record ServerProcess
     private ServerProcess() { }
 
     /// <summary>No postmaster is running.</summary>
-    /// <param name="Since">When the agent noticed the exit, or first probed; null before the first probe.</param>
+    /// <param name="Since">When a probe first found no postmaster; null before the first probe.</param>
     public sealed record None(Instant? Since = null) : ServerProcess;
 
     /// <summary>The postmaster is running.</summary>
@@ -123,7 +123,7 @@ public abstract record SqlReading
     private SqlReading() { }
 
     /// <summary>
-    /// The query has not run, timed out or failed. The server counts as neither healthy nor dead (S6 in
+    /// The query has not run yet, has timed out or has failed. The server counts as neither healthy nor dead (S6 in
     /// docs/invariants.md).
     /// </summary>
     public sealed record Unknown(string Detail) : SqlReading;
@@ -139,8 +139,8 @@ public abstract record SqlReading
         public required bool InRecovery { get; init; }
 
         /// <summary>
-        /// On a primary, the timeline of the current WAL file. On a standby, the timeline of the WAL receiver, or else
-        /// of the last checkpoint.
+        /// On a primary, the timeline of the current WAL file. On a standby, the timeline of the WAL receiver or, if
+        /// there is no receiver, the timeline of the last checkpoint.
         /// </summary>
         public Timeline Timeline { get; init; }
 
@@ -189,9 +189,10 @@ public abstract record SqlReading
         public string SynchronousStandbyNames { get; init; } = "";
 
         /// <summary>
-        /// Whether the checkpointer is idle or sleeping between pages, which shows that it has reloaded the
-        /// configuration. This matters because no commit waits for a standby until the checkpointer has set a shared
-        /// flag. Known only if <see cref="SynchronousStandbyNames"/> is not empty.
+        /// Whether the checkpointer is idle or sleeping between pages, which shows that it has processed the last
+        /// configuration reload. No commit waits for a standby until the checkpointer has seen the new
+        /// <c>synchronous_standby_names</c> and set a flag in shared memory. Known only if
+        /// <see cref="SynchronousStandbyNames"/> is not empty.
         /// </summary>
         /// <remarks>See <c>SyncRepUpdateSyncStandbysDefined</c> in PostgreSQL's <c>syncrep.c</c>.</remarks>
         public bool IsCheckpointerIdle { get; init; }
@@ -209,7 +210,7 @@ public abstract record SqlReading
 /// <summary>The column <c>pg_stat_replication.state</c>.</summary>
 public enum WalSenderState
 {
-    /// <summary>The column is NULL or has a value that is unknown to this version.</summary>
+    /// <summary>The column is NULL or has a value that is unknown to the agent.</summary>
     Unknown,
     Startup,
     Catchup,
@@ -219,12 +220,12 @@ public enum WalSenderState
 }
 
 /// <summary>
-/// The column <c>pg_stat_replication.sync_state</c>. The order matters: when synchronous standbys are selected, a later
-/// value is preferred.
+/// The column <c>pg_stat_replication.sync_state</c>. The values are in ascending order of preference for the selection
+/// of synchronous standbys, so do not reorder them.
 /// </summary>
 public enum WalSenderSyncState
 {
-    /// <summary>The column is NULL or has a value that is unknown to this version.</summary>
+    /// <summary>The column is NULL or has a value that is unknown to the agent.</summary>
     Unknown,
     Async,
     Potential,
@@ -280,8 +281,8 @@ public sealed record SlotReading(
     public bool IsFailover { get; init; }
 
     /// <summary>
-    /// Whether the slot remains from the server's time as primary and prevents PostgreSQL from synchronizing the new
-    /// primary's slot of the same name.
+    /// Whether the slot is left over from when this server was primary, and prevents PostgreSQL from synchronizing the
+    /// new primary's slot of the same name.
     /// </summary>
     public bool BlocksSynchronization { get; init; }
 

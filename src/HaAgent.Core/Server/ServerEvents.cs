@@ -16,26 +16,30 @@ public sealed record JobEnded(
     TimeSpan Duration = default
 ) : NodeEvent;
 
-/// <summary>Fencing of the local server has started.</summary>
-/// <param name="IsStartTimeout">Whether the cause is a start timeout. The start then counts as failed.</param>
+/// <summary>
+/// Fencing of the local server has started: the agent is making sure that the server cannot accept writes.
+/// </summary>
+/// <param name="IsStartTimeout">Whether the cause is a start timeout. If so, the start counts as failed.</param>
 public sealed record FenceStarted(bool IsStartTimeout, Instant At) : NodeEvent;
 
 /// <summary>Fencing has finished, and the server can no longer accept writes.</summary>
 /// <param name="DuringDcsOutage">Whether the DCS was unavailable.</param>
 /// <param name="MayKeepLease">
-/// Whether the server was fenced only because the lease was about to expire. If the lease was renewed in the meantime,
-/// this node keeps it.
+/// Whether the server was fenced only because the lease was about to expire. If so, and if the lease was renewed
+/// during the fencing, this node keeps the lease.
 /// </param>
 public sealed record FenceEnded(bool DuringDcsOutage, bool MayKeepLease, Instant At) : NodeEvent;
 
 /// <summary>
-/// An attempt to apply a configuration is starting. Even if the attempt fails, the files may then contain the new
-/// values.
+/// An attempt to apply the PostgreSQL configuration is starting. Even if the attempt fails, PostgreSQL's configuration
+/// files may contain the new values from now on.
 /// </summary>
 public sealed record ConfigurationStarted : NodeEvent;
 
-/// <summary>An attempt to apply a configuration has ended.</summary>
-/// <param name="ReloadCount">The number of reload requests that the attempt covers, if it reloaded the server.</param>
+/// <summary>An attempt to apply the PostgreSQL configuration has ended, whether or not it succeeded.</summary>
+/// <param name="ReloadCount">
+/// The number of reload requests from operators that the attempt covers. Used only if the attempt reloaded the server.
+/// </param>
 public sealed record ConfigurationApplied(
     AppliedConfiguration Configuration,
     ApplyResult Result,

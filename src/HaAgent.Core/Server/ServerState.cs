@@ -15,13 +15,14 @@ public sealed record ServerState
     public bool IsPromotionIssued { get; private init; }
 
     /// <summary>
-    /// Whether the previous agent process may have issued a promotion. The server counts as possibly writable until it
-    /// is seen to be primary or exits.
+    /// Whether the previous agent process may have issued a promotion. If so, the server counts as possibly writable.
+    /// The flag is cleared when the server exits or a probe shows that it is primary.
     /// </summary>
     public bool MayBePromoting { get; private init; }
 
     /// <summary>
-    /// The postmaster that was last seen running, and the data directory that it was first seen with.
+    /// The postmaster that was last seen running, and the identity that the data directory had when that postmaster was
+    /// first seen. If the directory is replaced while the server is down, this holds PID 0 and the new identity.
     /// </summary>
     public (int Pid, FileIdentity Directory) LastPostmaster { get; private init; }
 
@@ -35,14 +36,14 @@ public sealed record ServerState
     public bool IsBeingFenced { get; private init; }
 
     /// <summary>
-    /// Whether the server was fenced during a DCS outage. The server may then be restarted read-only, without an
+    /// Whether the server was fenced during a DCS outage. Such a server is allowed to restart read-only, without an
     /// upstream server.
     /// </summary>
     public bool WasFencedDuringDcsOutage { get; private init; }
 
     /// <summary>
-    /// Whether a missing postmaster is expected and so is not a crash: this agent stopped the server, or found it
-    /// stopped at startup.
+    /// Whether a missing postmaster is expected and so is not a crash: this agent stopped the server, or the server was
+    /// already stopped when the agent started.
     /// </summary>
     public bool IsStopExpected { get; private init; }
 
@@ -64,12 +65,14 @@ public sealed record ServerState
     public ReplicaCreationBackoff CreationBackoff { get; private init; }
 
     /// <summary>
-    /// Whether the server has responded to a probe since this agent started. Only then can a missing postmaster be
+    /// Whether the server has responded to a probe since this agent started. Until it has, a missing postmaster is not
     /// reported as a crash.
     /// </summary>
     public bool HasResponded { get; private init; }
 
-    /// <summary>Since when the server has been running but rejecting connections; otherwise null.</summary>
+    /// <summary>
+    /// Since when the running server has been rejecting connections; null if it is not in that state.
+    /// </summary>
     public Instant? StartingSince { get; private init; }
 
     /// <summary>The changed parameters that require a restart of PostgreSQL.</summary>
@@ -84,8 +87,8 @@ public sealed record ServerState
     public Instant? UpstreamChangedAt { get; private init; }
 
     /// <summary>
-    /// How many of the operator's reload requests the running server has applied. A start applies all earlier requests.
-    /// Null if the agent found the server already running and has not reloaded it yet.
+    /// How many of the operator's reload requests the running server has applied. Starting the server applies all
+    /// earlier requests. Null if the agent found the server already running and has not reloaded it yet.
     /// </summary>
     public long? AppliedReloadCount { get; private init; }
 
@@ -95,7 +98,7 @@ public sealed record ServerState
     /// <summary>Records that the agent found a running server at startup.</summary>
     /// <param name="mayBePromoting">
     /// Whether a promotion may be in progress: the server is not known to be primary, but the previous agent process
-    /// had armed the lease guard for a primary.
+    /// had armed the lease guard (the watchdog that fences a primary whose lease expires).
     /// </param>
     internal ServerState WithRunningServerFound(bool mayBePromoting) => this with { MayBePromoting = mayBePromoting };
 

@@ -1,7 +1,8 @@
 namespace HaAgent.Core.Server;
 
 /// <summary>
-/// Whether a replica has the WAL that its copy of a logical slot needs, which starts at the slot's <c>restart_lsn</c>.
+/// Whether a replica has the WAL that its copy of a logical slot needs. The needed WAL starts at the slot's
+/// <c>restart_lsn</c>.
 /// </summary>
 public enum SlotWalState
 {

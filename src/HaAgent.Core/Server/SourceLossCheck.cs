@@ -6,8 +6,9 @@ namespace HaAgent.Core.Server;
 /// Decides whether promoting a standby cluster could lose commits of its source, the cluster that it replicates from.
 /// </summary>
 /// <remarks>
-/// Equal positions prove nothing: a standby of the source may follow a primary that is idle for a moment. Only a
-/// shutdown checkpoint at the end of the local WAL shows that the source's primary has stopped.
+/// It is not enough that the local server has caught up with a standby of the source, because the source's primary may
+/// only be idle for a moment. Only a shutdown checkpoint at the end of the local WAL shows that this primary has
+/// stopped.
 /// </remarks>
 internal static class SourceLossCheck
 {
@@ -52,12 +53,13 @@ internal static class SourceLossCheck
         survey.Hosts.FirstOrDefault(host => host.State == state);
 
     /// <summary>
-    /// Finds a host that cannot be queried and may have been started as primary after the source shut down.
+    /// Returns a host that cannot be queried and so may be running as primary, even if the local WAL ends with a
+    /// shutdown checkpoint. Returns null if there is no such host.
     /// </summary>
     private static SourceHost? FindPossiblePrimary(SourceSurvey survey)
     {
-        // A standby of the source would follow such a primary and report its WAL. So if a standby responds, an
-        // unreachable host does not block the promotion.
+        // If a standby of the source responds, ignore unreachable hosts: that standby would follow a running primary
+        // and report the primary's WAL. A host that rejected the query is never ignored.
         var hasRespondingStandby = FindHost(survey, SourceHostState.Standby) is not null;
         return FindHost(survey, SourceHostState.Rejected)
             ?? (hasRespondingStandby ? null : FindHost(survey, SourceHostState.Unreachable));

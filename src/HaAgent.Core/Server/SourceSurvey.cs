@@ -17,8 +17,8 @@ namespace HaAgent.Core.Server;
 public sealed record SourceSurvey(ImmutableArray<SourceHost> Hosts, Lsn Received, bool EndsWithShutdown);
 
 /// <summary>The result of querying one host of the source cluster.</summary>
-/// <param name="Address">The address of this host alone.</param>
-/// <param name="Position">The end of the host's WAL; unknown unless it is a primary or a standby.</param>
+/// <param name="Address">The address of this single host, not the whole host list.</param>
+/// <param name="Position">The end of the host's WAL; unknown if the host could not be queried.</param>
 /// <param name="Error">Why the host reported no position; otherwise empty.</param>
 public sealed record SourceHost(Upstream Address, SourceHostState State, Lsn Position = default, string Error = "");
 

@@ -43,7 +43,9 @@ public sealed record BootstrapMethod
 
     /// <summary>Reads the configured method.</summary>
     /// <param name="bootstrap">The <c>bootstrap</c> section.</param>
-    /// <returns>Null if initdb is to be used. That is also the case if the configured method has no command.</returns>
+    /// <returns>
+    /// The custom method, or null if initdb is to be used. A method without a command also yields null.
+    /// </returns>
     /// <exception cref="ConfigurationException">The command cannot be split into arguments.</exception>
     public static BootstrapMethod? Read(JsonObject? bootstrap)
     {

@@ -13,7 +13,7 @@ public enum CallbackKind
 }
 
 /// <summary>One invocation of a callback.</summary>
-/// <param name="Role">The role of the server; after a stop, its last role.</param>
+/// <param name="Role">The role of the server; for <c>on_stop</c>, the role that the server had last.</param>
 public sealed record Callback(CallbackKind Kind, PostgresRole Role)
 {
     /// <summary>
@@ -24,7 +24,9 @@ public sealed record Callback(CallbackKind Kind, PostgresRole Role)
         Role == PostgresRole.Primary
         && Kind is CallbackKind.OnStart or CallbackKind.OnRestart or CallbackKind.OnRoleChange;
 
-    /// <summary>Returns the name of the callback in the settings and in the script's arguments.</summary>
+    /// <summary>
+    /// Returns the callback's name, which is both its key in the settings and an argument of the script.
+    /// </summary>
     public static string GetName(CallbackKind kind) =>
         kind switch
         {

@@ -3,7 +3,8 @@ using HaAgent.Core.Formats;
 namespace HaAgent.Core.Settings;
 
 /// <summary>
-/// A configuration error. The message names the setting, its value and the remedy, and is shown without a stack trace.
+/// A configuration error, which is shown without a stack trace. The message usually names the setting, its value and
+/// the remedy.
 /// </summary>
 public sealed class ConfigurationException : Exception
 {

@@ -9,7 +9,7 @@ namespace HaAgent.Core.Settings;
 /// <remarks>
 /// A local value replaces the dynamic value as a whole. The exception is <c>parameters</c>, which is merged key by key;
 /// local values of the <see cref="ControlledParameters"/> are ignored. <c>use_slots</c> can be set only in the dynamic
-/// configuration. Addresses, paths and credentials can be set only locally.
+/// configuration. The addresses, <c>data_dir</c>, <c>config_dir</c> and the credentials can be set only locally.
 /// </remarks>
 public static class EffectivePostgresql
 {
@@ -51,7 +51,7 @@ public static class EffectivePostgresql
         "cluster_name",
     }.ToFrozenSet(StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>Merges the dynamic and the local section.</summary>
+    /// <summary>Merges the dynamic and the local <c>postgresql</c> sections.</summary>
     /// <param name="dynamic">The whole dynamic configuration.</param>
     /// <param name="local">The local <c>postgresql</c> section.</param>
     /// <returns>

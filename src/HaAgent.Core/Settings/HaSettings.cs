@@ -22,8 +22,8 @@ public sealed record HaSettings
     public TimeSpan RetryTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// The timing settings as configured, if any of them is below Patroni's minimum; otherwise null. These shorter
-    /// values replace <see cref="Timing"/> only while every member supports them.
+    /// The short timing settings, if any configured value is below Patroni's minimum; otherwise null. These values
+    /// replace <see cref="Timing"/> only while every member supports values below Patroni's minimums.
     /// </summary>
     public Timing? ShortTiming { get; init; }
     public ByteCount MaximumLagOnFailover { get; init; } = ByteCount.FromMebibytes(1);
@@ -53,8 +53,8 @@ public sealed record HaSettings
     public bool Failsafe { get; init; }
 
     /// <summary>
-    /// How long a replica delays an election while it still receives WAL from a leader whose lock has expired. Zero
-    /// disables the delay. Always zero in a standby cluster.
+    /// How long a replica abstains from an election while the replica still receives WAL from a leader whose lock has
+    /// expired. Zero disables the delay. Always zero in a standby cluster.
     /// </summary>
     public TimeSpan PrimaryRaceBackoff { get; init; }
 
@@ -73,7 +73,7 @@ public sealed record HaSettings
     /// <summary>The slots that the cluster must always have.</summary>
     public ImmutableArray<PermanentSlot> PermanentSlots { get; init; } = [];
 
-    /// <summary>The patterns of slots that are never dropped.</summary>
+    /// <summary>Patterns that match the slots that the agent must never drop.</summary>
     public ImmutableArray<IgnoredSlot> IgnoredSlots { get; init; } = [];
     public bool UsePgRewind { get; init; }
     public bool RemoveDataDirectoryOnRewindFailure { get; init; }
@@ -99,7 +99,10 @@ public sealed record HaSettings
     /// </remarks>
     public ImmutableArray<UnsupportedSetting> Unsupported { get; init; } = [];
 
-    /// <summary>The invalid settings in the DCS. Their last valid values are in effect instead.</summary>
+    /// <summary>
+    /// The invalid settings in the dynamic configuration. Most are replaced by their last valid value or their default;
+    /// a timing value that is too low is raised to its minimum.
+    /// </summary>
     public ImmutableArray<InvalidSetting> InvalidSettings { get; init; } = [];
 
     /// <summary>This member's tags, from the local configuration.</summary>
@@ -120,7 +123,7 @@ public sealed record HaSettings
     public long ReloadCount { get; init; }
 
     /// <summary>
-    /// Whether the configuration has a <c>bootstrap</c> section, which allows this node to create a cluster.
+    /// Whether the local configuration has a <c>bootstrap</c> section, which allows this node to create a cluster.
     /// </summary>
     public bool CanBootstrap { get; init; }
 

@@ -48,7 +48,7 @@ public static class HaSettingsReader
                 postgresql["remove_data_directory_on_diverged_timelines"]
             ),
 
-            // Invalid methods are ignored here. HaAgent.Postgres reports them.
+            // Invalid replica creation methods are ignored here, because HaAgent.Postgres reports them.
             CanCreateReplicaWithoutLeader = ReplicaMethod
                 .Read(postgresql, _ => { }, StandbyCluster.FindSection(document))
                 .Any(method => method.NeedsNoSource),
@@ -117,7 +117,8 @@ public static class HaSettingsReader
     private static bool ReadFlag(JsonNode? node) => ValueParsers.ParseBool(node) ?? false;
 
     /// <summary>
-    /// Returns the value of a setting. If its name is absent, returns the value under its legacy alias.
+    /// Returns the value under <paramref name="name"/>, or the value under the legacy <paramref name="alias"/> if the
+    /// document lacks that name.
     /// </summary>
     private static JsonNode? GetWithAlias(JsonObject document, string name, string alias) =>
         document.ContainsKey(name) ? document[name] : document[alias];

@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 
 namespace HaAgent.Core.Settings;
 
-/// <summary>The parts of the local configuration that decisions depend on.</summary>
+/// <summary>The parts of the local configuration that the HA loop's decisions depend on.</summary>
 /// <param name="Postgresql">The <c>postgresql</c> section.</param>
 /// <param name="Tags">The <c>tags</c> section.</param>
 /// <param name="HasBootstrap">Whether there is a <c>bootstrap</c> section.</param>

@@ -4,11 +4,13 @@ using HaAgent.Core.Formats;
 namespace HaAgent.Core.Settings;
 
 /// <summary>
-/// A pattern that matches replication slots that the agent must never drop. A null property matches any value.
+/// A pattern for replication slots that the agent must never drop. A null property matches any value.
 /// </summary>
 public sealed record IgnoredSlot(string? Name, string? Type = null, string? Database = null, string? Plugin = null)
 {
-    /// <summary>Matches every slot. Used if a slot setting is unreadable.</summary>
+    /// <summary>
+    /// Matches every slot. Used if a slot setting is malformed, so that no slot is dropped by mistake.
+    /// </summary>
     internal static readonly IgnoredSlot Any = new(Name: null);
 
     /// <summary>Reads the patterns in <c>ignore_slots</c>.</summary>

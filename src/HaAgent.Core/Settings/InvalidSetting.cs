@@ -20,11 +20,17 @@ public sealed record InvalidSetting(ImmutableArray<string> Path, string? Value, 
     /// <summary>The dotted path in printable form.</summary>
     public string Key => string.Join('.', Path.Select(ToPrintable));
 
-    /// <summary>One line without secrets: <c>wal_level = 'foo': must be replica or logical.</c></summary>
+    /// <summary>
+    /// The error message, on one line and without secrets. For example: <c>wal_level = 'foo': must be replica or
+    /// logical.</c>
+    /// </summary>
     public string Message => ToException().Message;
 
     /// <summary>Converts the problem to an exception.</summary>
-    /// <param name="prefix">The path of the document, with a trailing dot.</param>
+    /// <param name="prefix">
+    /// The path of the section that contains the dynamic configuration, with a trailing dot; empty if there is no such
+    /// section.
+    /// </param>
     public ConfigurationException ToException(string prefix = "") => new(prefix + Key, Value, Requirement + ".");
 
     /// <summary>Returns whether a merge patch sets or removes this setting or any key nested in it.</summary>

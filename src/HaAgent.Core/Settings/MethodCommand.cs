@@ -49,7 +49,9 @@ public sealed record MethodCommand(ImmutableArray<string> Command, ImmutableArra
         }
     }
 
-    /// <summary>Formats a value in Python notation, which scripts written for Patroni expect.</summary>
+    /// <summary>
+    /// Formats a value. Null and booleans use Python notation, which scripts written for Patroni expect.
+    /// </summary>
     private static string FormatValue(JsonNode? node) =>
         node?.GetValueKind() switch
         {

@@ -9,7 +9,9 @@ namespace HaAgent.Core.Settings;
 /// </summary>
 public sealed record OperatorCommands
 {
-    /// <summary>The placeholder that messages show instead of a command, which may contain secrets.</summary>
+    /// <summary>
+    /// The placeholder that messages show instead of a command, because a command may contain secrets.
+    /// </summary>
     private const string Hidden = "(a command)";
 
     public static readonly OperatorCommands None = new();
@@ -107,7 +109,10 @@ public sealed record OperatorCommands
         }
     }
 
-    /// <summary>Reads one command; null if it is malformed and comes from the dynamic configuration.</summary>
+    /// <summary>
+    /// Reads one command. A malformed command from the dynamic configuration adds a notice and yields null; a malformed
+    /// local command throws.
+    /// </summary>
     private static ImmutableArray<string>? TryReadCommand(
         JsonObject? section,
         string name,

@@ -12,7 +12,9 @@ namespace HaAgent.Core.Settings;
 /// <param name="Plugin">The output plugin of a logical slot; null for a physical slot.</param>
 public sealed partial record PermanentSlot(string Name, string? Database = null, string? Plugin = null)
 {
-    /// <summary>The names that the setting may have, in order of precedence. The first two are legacy names.</summary>
+    /// <summary>
+    /// The names that the <c>slots</c> setting may have, in order of precedence. The first two are legacy names.
+    /// </summary>
     private static readonly string[] SettingNames = ["permanent_replication_slots", "permanent_slots", "slots"];
 
     public bool IsPhysical => Plugin is null;
@@ -20,7 +22,8 @@ public sealed partial record PermanentSlot(string Name, string? Database = null,
     /// <summary>Reads the permanent slots that apply to this cluster.</summary>
     /// <param name="document">The dynamic configuration.</param>
     /// <param name="ignored">
-    /// Receives the listed slots that the agent will not create. If such a slot already exists, it must not be dropped.
+    /// Receives a pattern for the configured slots that the agent will not create. If such a slot already exists, it
+    /// must not be dropped.
     /// </param>
     /// <param name="notices">Receives messages about invalid entries.</param>
     public static ImmutableArray<PermanentSlot> Read(
@@ -75,7 +78,10 @@ public sealed partial record PermanentSlot(string Name, string? Database = null,
         return slots.ToImmutable();
     }
 
-    /// <summary>Whether the configuration has a logical slot that must be copied to the replicas.</summary>
+    /// <summary>
+    /// Returns whether the configuration has a logical slot that must be copied to the replicas. Always false for a
+    /// standby cluster.
+    /// </summary>
     /// <param name="document">The dynamic configuration.</param>
     public static bool HasLogicalSlots(JsonObject document) =>
         StandbyCluster.FindSection(document) is null && Read(document, [], []).Any(slot => !slot.IsPhysical);

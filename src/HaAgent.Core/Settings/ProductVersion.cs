@@ -6,7 +6,8 @@ namespace HaAgent.Core.Settings;
 public static class ProductVersion
 {
     /// <summary>
-    /// The Patroni version whose DCS records and REST API are emulated. Patroni members parse this value.
+    /// The Patroni version whose DCS records and REST API the agent emulates. Members that run Patroni parse this
+    /// value.
     /// </summary>
     public const string Patroni = "4.1.4";
 

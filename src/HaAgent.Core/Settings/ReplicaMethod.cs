@@ -24,7 +24,10 @@ public sealed record ReplicaMethod
     /// <summary>Whether the method works without a running source server (<c>no_leader</c>).</summary>
     public bool NeedsNoSource { get; private init; }
 
-    /// <summary>Whether the command gets only the options of its section (<c>no_params</c>).</summary>
+    /// <summary>
+    /// Whether to omit the <c>--scope</c>, <c>--role</c>, <c>--datadir</c> and <c>--connstring</c> arguments
+    /// (<c>no_params</c>).
+    /// </summary>
     public bool HasNoParams { get; private init; }
 
     /// <summary>Returns the arguments of the custom command; empty for pg_basebackup.</summary>
@@ -52,7 +55,10 @@ public sealed record ReplicaMethod
         ];
     }
 
-    /// <summary>Reads the methods in the order in which they are tried. The result is never empty.</summary>
+    /// <summary>
+    /// Reads the methods in the order in which they are tried. If there is no valid method, returns only
+    /// <see cref="BaseBackup"/>.
+    /// </summary>
     /// <param name="postgresql">The <c>postgresql</c> section.</param>
     /// <param name="onError">Called for each malformed method, which is then skipped.</param>
     /// <param name="standbyCluster">

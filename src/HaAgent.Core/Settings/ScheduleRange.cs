@@ -2,7 +2,8 @@ namespace HaAgent.Core.Settings;
 
 /// <summary>The range of times at which a switchover or a restart can be scheduled.</summary>
 /// <remarks>
-/// The bounds are constants, so that all members and tools agree on whether a stored request is valid.
+/// The bounds do not depend on the current time, so that all members and tools agree on whether a stored request is
+/// valid.
 /// </remarks>
 public static class ScheduleRange
 {

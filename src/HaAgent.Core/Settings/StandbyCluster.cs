@@ -19,7 +19,7 @@ public sealed record StandbyCluster(string Address, string? Slot)
 
     /// <summary>Finds the <c>standby_cluster</c> section.</summary>
     /// <param name="document">The dynamic configuration.</param>
-    /// <returns>Null if the section is missing or names no WAL source.</returns>
+    /// <returns>The section, or null if it is missing or names no WAL source.</returns>
     public static JsonObject? FindSection(JsonObject document)
     {
         ArgumentNullException.ThrowIfNull(document);
@@ -36,12 +36,13 @@ public sealed record StandbyCluster(string Address, string? Slot)
 
     /// <summary>Reads the settings of a standby cluster.</summary>
     /// <param name="document">The dynamic configuration.</param>
-    /// <returns>Null if the cluster has its own primary.</returns>
+    /// <returns>The settings, or null if the cluster is not a standby cluster.</returns>
     public static StandbyCluster? Read(JsonObject document) =>
         FindSection(document) is { } section ? new StandbyCluster(ReadAddress(section), ReadSlot(section)) : null;
 
     /// <summary>
-    /// Reads the slot name. Patroni normalizes it like a member name, so <c>DC-2</c> becomes <c>dc_2</c>.
+    /// Reads the slot name. As in Patroni, the name is converted in the same way as a member name is converted to a
+    /// slot name, so <c>DC-2</c> becomes <c>dc_2</c>.
     /// </summary>
     private static string? ReadSlot(JsonObject section) =>
         section["primary_slot_name"] is var name && PythonTruth.IsTruthy(name) && ValueParsers.GetText(name) is { } text
@@ -49,7 +50,8 @@ public sealed record StandbyCluster(string Address, string? Slot)
             : null;
 
     /// <summary>
-    /// Reads the address. A single port applies to all hosts, and the default host is <c>localhost</c>.
+    /// Reads the source's address; empty if neither host nor port is set. A single port applies to all hosts. If only a
+    /// port is set, the host is <c>localhost</c>.
     /// </summary>
     private static string ReadAddress(JsonObject section)
     {

@@ -15,7 +15,9 @@ public enum SyncMode
     /// <summary>Every listed standby must confirm each commit.</summary>
     On,
 
-    /// <summary>Any <c>synchronous_node_count</c> of the listed standbys must confirm each commit.</summary>
+    /// <summary>
+    /// Each commit must be confirmed by a quorum: any <c>synchronous_node_count</c> standbys from the list.
+    /// </summary>
     Quorum,
 }
 
@@ -31,7 +33,9 @@ public sealed record SyncSettings(SyncMode Mode, bool IsStrict, int NodeCount, B
 
     public bool IsOn => Mode != SyncMode.Off;
 
-    /// <summary>Reads the settings from the dynamic configuration.</summary>
+    /// <summary>
+    /// Reads the settings from the dynamic configuration. The mode is always off in a standby cluster.
+    /// </summary>
     public static SyncSettings Read(JsonObject document)
     {
         ArgumentNullException.ThrowIfNull(document);

@@ -12,7 +12,8 @@ public sealed record Tags
     public bool NoFailover { get; init; }
 
     /// <summary>
-    /// The priority among candidates with the same LSN. The default is 1; 0 or less implies <see cref="NoFailover"/>.
+    /// The priority among election candidates with the same LSN; the higher value wins. The default is 1. A value of 0
+    /// or less implies <see cref="NoFailover"/>.
     /// </summary>
     public int FailoverPriority { get; init; } = 1;
     public bool CloneFrom { get; init; }
@@ -24,7 +25,9 @@ public sealed record Tags
     public NodeName ReplicateFrom { get; init; } = NodeName.None;
     public bool NoStream { get; init; }
 
-    /// <summary>The tags as published: a JSON object, <c>{}</c> when there are none.</summary>
+    /// <summary>
+    /// The tags as published in the member key: a JSON object, which is <c>{}</c> if there are no tags.
+    /// </summary>
     public string Json { get; init; } = "{}";
 
     /// <summary>Returns a copy with <c>nofailover</c> set.</summary>

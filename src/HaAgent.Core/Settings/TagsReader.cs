@@ -100,8 +100,8 @@ public static class TagsReader
     }
 
     /// <summary>
-    /// Combines a boolean tag with its priority tag. The boolean takes precedence; without it, a priority of 0 or less
-    /// excludes the member.
+    /// Combines a boolean tag such as <c>nofailover</c> with its priority tag. The boolean takes precedence. If the
+    /// boolean is not set, a priority of 0 or less has the same effect as true.
     /// </summary>
     private static (bool Excluded, int Priority) ReadExclusion(JsonObject tags, string flagName, string priorityName)
     {

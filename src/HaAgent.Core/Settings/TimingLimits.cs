@@ -11,7 +11,7 @@ namespace HaAgent.Core.Settings;
 /// 2*retry_timeout</c> ≤ <c>ttl</c>.
 /// </summary>
 /// <remarks>
-/// Each node adjusts the values in memory, in the same order as Patroni, and leaves the stored document unchanged.
+/// Each node adjusts the values in memory, in the same order as Patroni, and leaves the document in the DCS unchanged.
 /// HaAgent's minimums are lower than Patroni's. Values below Patroni's minimums take effect only if all members support
 /// such values.
 /// </remarks>
@@ -23,12 +23,13 @@ public static class TimingLimits
     /// </summary>
     internal const int MaxSeconds = 86_400;
 
-    /// <summary>Patroni raises lower values to these minimums.</summary>
+    /// <summary>Patroni's minimums. Patroni raises any lower value to its minimum.</summary>
     public static readonly Timing PatroniMinimums = FromSeconds(20, 1, 3);
 
     /// <summary>
-    /// The lowest values for which the proof in docs/safety.md holds. By default, etcd grants no lease shorter than 1.5
-    /// seconds, and each request to a DCS endpoint needs a timeout of at least one second.
+    /// HaAgent's minimums: the lowest values for which the proof in docs/safety.md holds. They account for two limits:
+    /// by default etcd grants no lease shorter than 1.5 seconds, and each request to a DCS endpoint needs a timeout of
+    /// at least one second.
     /// </summary>
     public static readonly Timing Minimums = FromSeconds(5, 1, 1);
 
@@ -68,7 +69,7 @@ public static class TimingLimits
     internal static string DescribeProblem(JsonObject document)
     {
         var name = Names.First(name => document.TryGetPropertyValue(name, out var node) && ParseSeconds(node) is null);
-        return $"{name} = '{TextualForm.Format(document[name])}': give a whole number of seconds. "
+        return $"{name} = '{TextualForm.Format(document[name])}': must be a whole number of seconds. "
             + "This dynamic configuration is ignored, and the previous one stays in effect.";
     }
 

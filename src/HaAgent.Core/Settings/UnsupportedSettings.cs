@@ -16,7 +16,7 @@ public static class UnsupportedSettings
         ArgumentNullException.ThrowIfNull(commands);
         var found = ImmutableArray.CreateBuilder<UnsupportedSetting>();
 
-        // The script can veto a promotion, so skipping it would be unsafe.
+        // The pre_promote script can veto a promotion, so promoting without running the script would be unsafe.
         if (commands.IsPrePromoteInvalid)
         {
             found.Add(

@@ -11,19 +11,19 @@ public sealed record LoopStatistics
 {
     public static readonly LoopStatistics None = new();
 
-    /// <summary>The duration of each cycle, from waking up to the decision to wait.</summary>
+    /// <summary>The duration of each cycle of the loop, from when it wakes up until it decides to wait again.</summary>
     public DelayHistogram Cycles { get; init; } = DelayHistogram.Empty;
 
     /// <summary>The number of decisions for each reason.</summary>
     public ImmutableSortedDictionary<ReasonId, long> Decisions { get; init; } =
         ImmutableSortedDictionary<ReasonId, long>.Empty;
 
-    /// <summary>The number of unexpected exceptions that were logged without ending the agent.</summary>
+    /// <summary>The number of unexpected exceptions that were logged without stopping the agent.</summary>
     public long InternalErrors { get; init; }
 
     /// <summary>
     /// The durations of the phases that this node performed in its last successful leader change, in order. Empty if
-    /// there was no leader change.
+    /// this node has not taken part in a leader change.
     /// </summary>
     public ImmutableArray<HandoverPhaseTiming> LastHandover { get; init; } = [];
 }
@@ -33,7 +33,6 @@ public readonly record struct HandoverPhaseTiming(HandoverPhase Phase, TimeSpan 
 
 /// <summary>
 /// A phase of a leader change. The old leader performs the first three phases, and the new leader performs the rest.
-/// Each phase begins when the previous one ends, unless noted otherwise.
 /// </summary>
 /// <remarks>The names of these values are published in lowercase as metric labels.</remarks>
 public enum HandoverPhase
@@ -41,18 +40,18 @@ public enum HandoverPhase
     /// <summary>From the decision to switch over until PostgreSQL has shut down cleanly.</summary>
     Stop,
 
-    /// <summary>Until a candidate has confirmed the final LSN.</summary>
+    /// <summary>From the shutdown until a candidate has confirmed the old leader's final LSN.</summary>
     Confirm,
 
-    /// <summary>Until the leader lock is released.</summary>
+    /// <summary>From the confirmation until the leader lock is released.</summary>
     Release,
 
-    /// <summary>From noticing that the lock is free until this node requests it.</summary>
+    /// <summary>From when the new leader notices that the lock is free until it requests the lock.</summary>
     Elect,
 
-    /// <summary>Until this node holds the lock.</summary>
+    /// <summary>From the request until the new leader holds the lock.</summary>
     Acquire,
 
-    /// <summary>Until PostgreSQL accepts writes.</summary>
+    /// <summary>From acquiring the lock until PostgreSQL accepts writes.</summary>
     Promote,
 }

@@ -26,12 +26,12 @@ public sealed record NodeStatus
     public required Instant ValidUntil { get; init; }
 
     /// <summary>
-    /// Until when this node is the leader. The value is in the past if this node is not the leader, and
-    /// <see cref="Instant.Never"/> for the leader during a pause.
+    /// The time until which this node counts as the leader. The value is in the past if this node is not the leader,
+    /// and is <see cref="Instant.Never"/> for the leader of a paused cluster.
     /// </summary>
     public required Instant LeaderUntil { get; init; }
 
-    /// <summary>When the next cycle is due. <c>/liveness</c> uses this.</summary>
+    /// <summary>When the HA loop is next due to run. <c>/liveness</c> uses this time to detect a hung loop.</summary>
     public required Instant NextRun { get; init; }
 
     public required PostgresState State { get; init; }
@@ -40,14 +40,14 @@ public sealed record NodeStatus
     public required HaSettings Settings { get; init; }
 
     /// <summary>
-    /// Whether failsafe mode is in use: this node is a primary that the other members have acknowledged during a DCS
-    /// outage, or it has acknowledged such a primary.
+    /// Whether failsafe mode is in use. Either this node is a primary that the other members have acknowledged during a
+    /// DCS outage, or this node has acknowledged such a primary.
     /// </summary>
     public bool IsFailsafeActive { get; init; }
 
     /// <summary>
-    /// Whether REST responses omit the WAL position, so that other candidates do not yield to a node that will not
-    /// lead.
+    /// Whether REST responses omit the WAL position. A node that will not become leader omits its position, so that
+    /// other candidates do not yield to it in an election.
     /// </summary>
     public bool WithholdsPosition { get; init; }
 
@@ -78,7 +78,10 @@ public sealed record NodeStatus
     /// <summary>When <see cref="LastCluster"/> becomes older than <c>ttl</c>.</summary>
     public Instant LastClusterUntil { get; init; }
 
-    /// <summary>The last replication state that the running server reported, kept while it does not respond.</summary>
+    /// <summary>
+    /// The last replication state that the running server reported. The value is kept while the server does not
+    /// respond.
+    /// </summary>
     public ReplicationState LastReplicationState { get; init; }
 
     /// <summary>When the DCS was last read successfully, or null if never.</summary>
@@ -89,7 +92,7 @@ public sealed record NodeStatus
     /// <summary>The scheduled restart, or null.</summary>
     public ScheduledRestart? ScheduledRestart { get; init; }
 
-    /// <summary>The last decision, with its reason.</summary>
+    /// <summary>The HA loop's last decision, with its reason.</summary>
     public required Decision Decision { get; init; }
 
     /// <summary>
@@ -109,12 +112,15 @@ public sealed record NodeStatus
     /// <summary>The label of the running job, or null.</summary>
     public string? Job { get; init; }
 
-    /// <summary>How long after their due time the lease renewals were sent, since the agent started.</summary>
+    /// <summary>
+    /// How late each lease renewal was sent, relative to its due time. Covers all renewals since the agent started.
+    /// </summary>
     public DelayHistogram RenewalDelays { get; init; } = DelayHistogram.Empty;
 
     /// <summary>The time from sending each lease renewal until the loop had its result.</summary>
     public DelayHistogram RenewalLatencies { get; init; } = DelayHistogram.Empty;
 
+    /// <summary>The state of the lease guard, the watchdog that fences the primary if the lease expires.</summary>
     public GuardReading Guard { get; init; } = GuardReading.Watching;
 
     public LoopStatistics Statistics { get; init; } = LoopStatistics.None;

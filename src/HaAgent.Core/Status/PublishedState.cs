@@ -92,15 +92,17 @@ public static class PublishedState
     }
 
     /// <summary>
-    /// Returns whether this former primary may have rows that the running primary lacks. Such a server is reported as
-    /// <c>starting</c> until it streams from that primary or has passed the divergence check.
+    /// Returns whether the local server is a former primary that may have rows that the current primary lacks. Such a
+    /// server is reported as <c>starting</c> until it streams from the current primary or has passed the divergence
+    /// check.
     /// </summary>
     internal static bool MayHaveUnreplicatedRows(NodeView view) =>
         IsUncheckedFormerPrimary(view) && view.IsLeaderRunningPrimary();
 
     /// <summary>
-    /// Returns whether this former primary must not serve reads. The restriction begins as soon as another member holds
-    /// the lock, because a new primary accepts writes before it publishes its role.
+    /// Returns whether the local server is a former primary that must not serve reads, because it may have rows that
+    /// the new leader lacks. The restriction begins as soon as another member holds the leader lock, because a new
+    /// primary accepts writes before it publishes its role.
     /// </summary>
     /// <remarks>
     /// Until the new leader publishes its role, this server's state stays <c>running</c>, because the new leader may

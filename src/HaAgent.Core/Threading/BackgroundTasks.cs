@@ -1,6 +1,6 @@
 namespace HaAgent.Core.Threading;
 
-/// <summary>Tracks tasks that the loop has started and does not await.</summary>
+/// <summary>Tracks tasks that the HA loop has started and does not await.</summary>
 internal sealed class BackgroundTasks(WakeUp wake, FaultBarrier faults)
 {
     private readonly List<Task> _running = [];
@@ -11,7 +11,7 @@ internal sealed class BackgroundTasks(WakeUp wake, FaultBarrier faults)
     public void RunWithFaultBarrier(string activity, Func<Task> work) => Run(faults.RunAsync(activity, work));
 
     /// <summary>
-    /// Tracks a task. If the task throws, the loop fences PostgreSQL in its next cycle and the agent exits.
+    /// Tracks a running task. If the task throws, the HA loop fences PostgreSQL in its next cycle and the agent exits.
     /// </summary>
     public void Run(Task task)
     {

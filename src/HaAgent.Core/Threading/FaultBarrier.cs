@@ -4,12 +4,12 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Core.Threading;
 
 /// <summary>
-/// Catches unexpected exceptions in work that neither the lease nor fencing depends on, so that a bug in such work does
-/// not stop a healthy primary. Use this class only on the loop thread.
+/// Catches unexpected exceptions in non-critical work, so that a bug there does not stop a healthy primary. Work is
+/// non-critical if neither the leader lease nor fencing depends on it. Use this class only on the loop thread.
 /// </summary>
 /// <remarks>
 /// Each named activity has its own backoff, which doubles from 1 s to 30 s. An exception during the backoff is counted
-/// but not logged. Callers that retry I/O wait for the backoff first. See docs/adr/0036-fault-barrier.md.
+/// but not logged. Callers that retry I/O wait for the backoff to end first. See docs/adr/0036-fault-barrier.md.
 /// </remarks>
 internal sealed partial class FaultBarrier(TimeProvider clock, ILogger logger)
 {
@@ -80,7 +80,10 @@ internal sealed partial class FaultBarrier(TimeProvider clock, ILogger logger)
         }
     }
 
-    /// <summary>Records an exception that the caller has caught.</summary>
+    /// <summary>
+    /// Counts an exception that the caller has caught. Unless the activity is already backing off, also logs the
+    /// exception and starts a backoff.
+    /// </summary>
     public void Report(string activity, Exception exception)
     {
         Count++;

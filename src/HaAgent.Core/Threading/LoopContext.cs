@@ -11,7 +11,9 @@ public class LoopContext : SynchronizationContext, IDisposable
     private readonly Queue<(SendOrPostCallback Callback, object? State)> _queue = new();
     private volatile bool _isDisposed;
 
-    /// <summary>Queues a callback. After disposal, callbacks from abandoned tasks are dropped.</summary>
+    /// <summary>
+    /// Queues a callback. After disposal the callback is dropped, because it belongs to an abandoned task.
+    /// </summary>
     public override void Post(SendOrPostCallback d, object? state)
     {
         if (_isDisposed)
@@ -34,7 +36,8 @@ public class LoopContext : SynchronizationContext, IDisposable
     public override SynchronizationContext CreateCopy() => this;
 
     /// <summary>
-    /// Runs <paramref name="main"/> and its continuations on the calling thread until its task completes.
+    /// Runs <paramref name="main"/> and its continuations on the calling thread until the task that
+    /// <paramref name="main"/> returns is complete.
     /// </summary>
     /// <remarks>An exception from <paramref name="main"/> is rethrown.</remarks>
     public void Run(Func<Task> main)
@@ -79,7 +82,7 @@ public class LoopContext : SynchronizationContext, IDisposable
     }
 
     /// <summary>Runs the oldest queued callback.</summary>
-    /// <returns>False if the queue was empty.</returns>
+    /// <returns>True if a callback ran; false if the queue was empty.</returns>
     public bool RunOne()
     {
         (SendOrPostCallback Callback, object? State) work;

@@ -3,11 +3,13 @@ using HaAgent.Core.Model;
 namespace HaAgent.Core.Threading;
 
 /// <summary>
-/// An auto-reset signal that wakes the loop. Any thread may set the signal, and repeated calls count as one.
+/// An auto-reset signal that wakes the HA loop. Any thread may set the signal. Setting it several times before the loop
+/// wakes has the same effect as setting it once.
 /// </summary>
 /// <remarks>
-/// The thread that sets the signal, or the timer thread, posts the continuation directly to the event loop. This class
-/// avoids <c>Task.WhenAny</c> and <c>Task.Delay</c>, because they depend on the thread pool, which may be exhausted.
+/// The thread that sets the signal, or the timer thread, posts the sleeper's continuation directly to the event loop.
+/// This class avoids <c>Task.WhenAny</c> and <c>Task.Delay</c>, because they depend on the thread pool, which may be
+/// exhausted.
 /// </remarks>
 internal sealed class WakeUp
 {
@@ -27,7 +29,7 @@ internal sealed class WakeUp
         toComplete.TrySetResult();
     }
 
-    /// <summary>Sleeps until the signal is set or <paramref name="until"/> passes.</summary>
+    /// <summary>Sleeps until the signal is set or <paramref name="until"/> passes, but for at most one hour.</summary>
     /// <param name="clock">A clock whose timers fire even if the thread pool is exhausted.</param>
     /// <returns>True if the signal was set.</returns>
     public async Task<bool> SleepAsync(TimeProvider clock, Instant until)
@@ -59,7 +61,7 @@ internal sealed class WakeUp
         }
     }
 
-    // Timers have a maximum due time. Waking early from a longer sleep is harmless.
+    // Timers have a maximum due time, so each sleep is capped. Waking the loop early is harmless.
     private static readonly TimeSpan MaxSleep = TimeSpan.FromHours(1);
 
     // The continuation must not run inside Set, because the caller of Set may not have finished its update.

@@ -50,7 +50,8 @@ internal sealed class ArgumentParser
     }
 
     /// <summary>
-    /// Parses the tokens after the command name. Values are not validated if <c>--help</c> is present.
+    /// Parses the tokens after the command name. If <c>--help</c> is present, the result contains only that option, and
+    /// values are not validated.
     /// </summary>
     /// <exception cref="UsageException">The tokens do not match the command's syntax.</exception>
     public static ParsedArguments ParseCommand(CommandSpec command, IEnumerable<string> tokens)

@@ -62,7 +62,9 @@ internal sealed record CommandSpec(string Name, string Help, ArgumentSpec[] Argu
 }
 
 /// <summary>An example in the help of a command.</summary>
-/// <param name="CommandText">The command line. The program name is omitted if the line starts with the command.</param>
+/// <param name="CommandText">
+/// The command line. If the text starts with the subcommand's name, the help prepends the program name.
+/// </param>
 internal sealed record CommandExample(string CommandText, string Description);
 
 /// <summary>The groups into which the help sorts the commands.</summary>

@@ -35,7 +35,7 @@ internal sealed class AcknowledgeSlotCommand : CtlCommand
         if (!recreated.Contains(slot))
         {
             throw new CtlException(
-                $"Slot {slot} is not reported as recreated in cluster {name}: see the list command."
+                $"Slot {slot} is not reported as recreated in cluster {name}. Check with the list command."
             );
         }
 
@@ -44,7 +44,7 @@ internal sealed class AcknowledgeSlotCommand : CtlCommand
         if (outcome != WriteOutcome.Written)
         {
             throw new CtlException(
-                "The DCS did not confirm the acknowledgement: see the list command, then try again."
+                "The DCS did not confirm the acknowledgement. Check with the list command, then try again."
             );
         }
 

@@ -30,7 +30,9 @@ internal sealed class ActionReport(CtlContext context)
     }
 
     /// <summary>Prints the result of a request with a custom message.</summary>
-    /// <param name="message">The message for the member's response, or null for the standard failure message.</param>
+    /// <param name="message">
+    /// The text to print if the member responded, or null to print the standard failure message.
+    /// </param>
     public void Print(Member member, string action, MemberApiResult response, string? message)
     {
         context.Terminal.WriteLine(
@@ -60,7 +62,7 @@ internal sealed class ActionReport(CtlContext context)
         {
             var names = string.Join(", ", _unreachable.Distinct());
             throw new CtlException(
-                $"Could not reach {names}: check that the agents are running, and check the ctl settings."
+                $"Could not reach {names}. Check that the agents are running, and check the ctl settings."
             );
         }
     }

@@ -104,7 +104,7 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
                 $"status code={code}, ({text})"
             ),
             MemberApiResult.Unreachable(var reason) => reason,
-            MemberApiResult.TimedOut timedOut => $"{timedOut.Reason}: see show-config",
+            MemberApiResult.TimedOut timedOut => $"{timedOut.Reason}. Run show-config to check the result.",
             _ => throw new UnreachableException(),
         };
         if (error is not null)
@@ -114,8 +114,9 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
     }
 
     /// <summary>
-    /// Whether the member refused only because its REST API is unprotected, in which case it rejects settings that can
-    /// run commands. Other refusals, such as by an allowlist, are deliberate and must not be bypassed through the DCS.
+    /// Returns whether the member refused only because its REST API requires no authentication. Such an API rejects
+    /// settings that can run commands, so the caller writes to the DCS instead. Other refusals, such as by an
+    /// allowlist, are deliberate and must not be bypassed through the DCS.
     /// </summary>
     private static bool IsFromUnprotectedApi(MemberApiResult.Responded response) =>
         response.StatusCode == 403
@@ -137,9 +138,9 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
         return await dcs.WriteConfigAsync(JsonText.Compact(after), stored.Version, cancellationToken) switch
         {
             WriteOutcome.Written => null,
-            WriteOutcome.Conflict => "the configuration was changed concurrently: try again",
-            WriteOutcome.Denied => "the DCS is out of space, or its user may not write the config key",
-            _ => "the DCS did not confirm the change: see show-config",
+            WriteOutcome.Conflict => "the configuration was changed concurrently. Try again.",
+            WriteOutcome.Denied => "the DCS is out of space, or the DCS user may not write the config key",
+            _ => "the DCS did not confirm the change. Run show-config to check the result.",
         };
     }
 

@@ -10,7 +10,7 @@ internal abstract class CtlCommand
 
     /// <summary>Runs the command.</summary>
     /// <exception cref="HaAgent.Ctl.Errors.CtlException">The command failed.</exception>
-    /// <exception cref="HaAgent.Ctl.Errors.AbortedException">The input ended at a prompt.</exception>
+    /// <exception cref="HaAgent.Ctl.Errors.AbortedException">Stdin ended while a prompt was waiting.</exception>
     /// <exception cref="OperationCanceledException">The operator pressed Ctrl-C.</exception>
     public abstract Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken);
 }

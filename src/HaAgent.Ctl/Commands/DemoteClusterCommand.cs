@@ -78,7 +78,7 @@ internal sealed class DemoteClusterCommand : CtlCommand
             standby["port"] =
                 ushort.TryParse(port, CultureInfo.InvariantCulture, out var number) && number > 0
                     ? (int)number
-                    : throw new CtlException($"--port is {port}: give a number from 1 to 65535");
+                    : throw new CtlException($"--port is {port}, but must be a number from 1 to 65535");
         }
 
         if (args.GetText(RestoreCommand) is { } command)

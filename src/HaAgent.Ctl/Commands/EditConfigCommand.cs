@@ -157,7 +157,7 @@ internal sealed class EditConfigCommand : CtlCommand
 
     private static JsonObject ParseMapping(string text, string source) =>
         Yaml11.Parse(text, source) as JsonObject
-        ?? throw new CtlException($"{source} is not a YAML map: write settings as 'name: value'.");
+        ?? throw new CtlException($"{source} is not a YAML map. Write settings as 'name: value'.");
 
     private static async Task<bool> ConfirmWriteAsync(
         CtlContext context,
@@ -190,10 +190,10 @@ internal sealed class EditConfigCommand : CtlCommand
             case WriteOutcome.Conflict:
                 throw new CtlException("Config modification aborted due to concurrent changes");
             case WriteOutcome.Unknown:
-                throw new CtlException("The DCS did not confirm the change: check show-config, then try again.");
+                throw new CtlException("The DCS did not confirm the change. Check with show-config, then try again.");
             case WriteOutcome.Denied:
                 throw new CtlException(
-                    "The DCS rejected the change: it is out of space, or the DCS user may not write this key."
+                    "The DCS rejected the change: the DCS is out of space, or the DCS user may not write the config key."
                 );
         }
     }

@@ -93,7 +93,8 @@ internal sealed class FlushCommand : CtlCommand
     {
         if (cluster.IsUnreadable(DcsRecord.Failover))
         {
-            // Clear the key directly, because a Patroni member would respond that no switchover is scheduled.
+            // Clear the unreadable failover key directly in the DCS, because a member that runs Patroni would respond
+            // that no switchover is scheduled.
             await ClearFailoverKeyAsync(dcs, cluster.Failover.Version, cancellationToken);
             context.Terminal.WriteLine("Success: unreadable switchover request deleted");
             return;
@@ -136,7 +137,7 @@ internal sealed class FlushCommand : CtlCommand
         if (await dcs.ClearFailoverAsync(version, cancellationToken) != WriteOutcome.Written)
         {
             throw new CtlException(
-                "The DCS did not confirm that the switchover was canceled: see the list command, then try again."
+                "The DCS did not confirm that the switchover was canceled. Check with the list command, then try again."
             );
         }
     }

@@ -42,7 +42,7 @@ internal sealed class HistoryCommand : CtlCommand
         var cluster = await dcs.ReadAsync(cancellationToken);
         if (cluster.IsUnreadable(DcsRecord.History))
         {
-            context.Log.Warning("The history in the DCS is unreadable; the leader rewrites it");
+            context.Log.Warning("The history in the DCS is unreadable. The leader will rewrite it");
         }
 
         var lines = cluster.History ?? [];

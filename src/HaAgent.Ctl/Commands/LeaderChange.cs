@@ -111,8 +111,8 @@ internal sealed class LeaderChange : IAsyncDisposable
     }
 
     /// <summary>
-    /// Verifies that no permanent logical slot would be lost. The client must check, because a leader that runs Patroni
-    /// does not.
+    /// Verifies that no permanent logical slot would be lost, unless <see cref="AllowSlotLoss"/> is set or the dynamic
+    /// configuration is unusable. The check runs here because a leader that runs Patroni does not perform it.
     /// </summary>
     /// <param name="candidate">Null if the operator named no candidate.</param>
     /// <exception cref="CtlException">A permanent logical slot would be lost.</exception>
@@ -173,7 +173,7 @@ internal sealed class LeaderChange : IAsyncDisposable
                 // The member may still be executing the request. Do not fall back to the DCS, because a second request
                 // could undo the result of the first.
                 throw new CtlException(
-                    $"{CapitalizedAction} result unknown, {member.Name} gave {timedOut.Reason}: see the list command."
+                    $"{CapitalizedAction} result unknown, {member.Name} gave {timedOut.Reason}. Check with the list command."
                 );
             case MemberApiResult.Unreachable(var reason):
                 Context.Log.Warning($"Member {member.Name} is not accessible: {reason}");
@@ -187,8 +187,8 @@ internal sealed class LeaderChange : IAsyncDisposable
     private string CapitalizedAction => char.ToUpperInvariant(_action[0]) + _action[1..];
 
     /// <summary>
-    /// The timeout of the request. A member waits up to twice <c>loop_wait</c> (at least 20 s) for the result before it
-    /// responds, and the client waits 30 s longer.
+    /// The timeout of the REST request. A member waits up to twice <c>loop_wait</c> (at least 20 s) for the leader
+    /// change before responding, and this timeout is 30 s longer.
     /// </summary>
     private TimeSpan RequestTimeout => TimeSpan.FromSeconds((2 * Math.Max(10, Config.LoopWaitSeconds)) + 30);
 
@@ -213,7 +213,10 @@ internal sealed class LeaderChange : IAsyncDisposable
         return body;
     }
 
-    /// <summary>Posts the request, and retries at <c>/failover</c> if an old Patroni lacks the endpoint.</summary>
+    /// <summary>
+    /// Posts the request. If the member runs an old Patroni that lacks <c>/switchover</c>, posts the request to
+    /// <c>/failover</c> instead.
+    /// </summary>
     private async Task<MemberApiResult> PostAsync(Member member, JsonObject body, CancellationToken cancellationToken)
     {
         var response = await Context.Api.SendAsync(
@@ -269,7 +272,7 @@ internal sealed class LeaderChange : IAsyncDisposable
         if (await _dcs.WriteFailoverAsync(request, cancellationToken) != WriteOutcome.Written)
         {
             throw new CtlException(
-                $"The DCS did not confirm the {_action} request: see the list command, then try again."
+                $"The DCS did not confirm the {_action} request. Check with the list command, then try again."
             );
         }
 

@@ -56,7 +56,10 @@ internal static class MaintenanceMode
         }
     }
 
-    /// <summary>Sends the change to the first member that responds. Any member can write the setting.</summary>
+    /// <summary>
+    /// Sends the change to each member in turn, and returns the first response. Any member can write the <c>pause</c>
+    /// setting.
+    /// </summary>
     private static async Task<MemberApiResult.Responded> SendAsync(
         CtlContext context,
         ClusterState cluster,

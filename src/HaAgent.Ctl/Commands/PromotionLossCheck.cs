@@ -51,7 +51,7 @@ internal static class PromotionLossCheck
                     + "let its WAL arrive here, and try again.",
             MemberApiResult.Responded { StatusCode: 501 } =>
                 $"the standby leader {leader.Name} cannot check for missing commits. "
-                    + "It runs Patroni or an older agent.\n"
+                    + "It runs Patroni or an older HaAgent.\n"
                     + "Switch over to a member that runs HaAgent, "
                     + "or compare the WAL positions of both clusters yourself.",
             MemberApiResult.Responded(var code, var text) => DescribeFailure(

@@ -177,7 +177,7 @@ internal sealed class QueryCommand : CtlCommand
 
     /// <summary>
     /// Returns the result that <c>pg_is_in_recovery()</c> must have for the role, or null if either result is
-    /// acceptable. The role is verified on the server because the member key may be out of date.
+    /// acceptable. The role is verified on the server because the member's key in the DCS may be out of date.
     /// </summary>
     private static bool? GetExpectedRecoveryState(string? role) =>
         role switch

@@ -67,7 +67,7 @@ internal sealed class RemoveCommand : CtlCommand
         if (await dcs.DeleteAsync(cancellationToken) != WriteOutcome.Written)
         {
             throw new CtlException(
-                $"The DCS did not confirm that {name} was removed: see the list command, then try again."
+                $"The DCS did not confirm that {name} was removed. Check with the list command, then try again."
             );
         }
     }

@@ -126,8 +126,8 @@ internal sealed class RestartCommand : CtlCommand
     }
 
     /// <summary>
-    /// Applies <c>--pending</c> and <c>--any</c>. For a scheduled restart, each member evaluates <c>--pending</c>
-    /// itself when the restart is due.
+    /// Returns the members that remain after applying <c>--pending</c> and <c>--any</c>. For a scheduled restart,
+    /// <c>--pending</c> is not applied here, because each member evaluates that condition when the restart is due.
     /// </summary>
     private static Member[] FilterMembers(CtlContext context, ParsedArguments args, Member[] members, bool isImmediate)
     {

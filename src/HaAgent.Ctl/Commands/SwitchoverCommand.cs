@@ -91,7 +91,7 @@ internal sealed class SwitchoverCommand : CtlCommand
         change.AllowSlotLoss = args.Has(AllowSlotLoss);
         if (scheduledAt is null)
         {
-            change.CheckSlots(candidate); // the leader checks a scheduled switchover when it is due
+            change.CheckSlots(candidate); // for a scheduled switchover, the leader checks the slots later
         }
 
         if (!force)

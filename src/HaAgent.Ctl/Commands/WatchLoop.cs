@@ -5,7 +5,9 @@ using HaAgent.Ctl.Execution;
 
 namespace HaAgent.Ctl.Commands;
 
-/// <summary>Prints clusters once, or repeatedly until the operator interrupts the command.</summary>
+/// <summary>
+/// Prints the member tables of clusters, either once or repeatedly until the operator interrupts the command.
+/// </summary>
 internal static class WatchLoop
 {
     private const double RefreshSeconds = 2;
@@ -91,7 +93,7 @@ internal static class WatchLoop
             tables.Add(render(await dcs.ReadAsync(cancellationToken), name));
         }
 
-        // Clear the screen only after all reads have finished, so that the screen is not blank while the DCS responds.
+        // Clear the screen only after all reads have finished, so that the screen is not blank during a slow DCS read.
         if (clearScreen)
         {
             context.Terminal.Clear();

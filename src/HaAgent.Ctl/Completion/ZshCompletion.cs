@@ -4,7 +4,8 @@ using HaAgent.Ctl.CommandLine;
 namespace HaAgent.Ctl.Completion;
 
 /// <summary>
-/// Generates the completion script for zsh. It can be installed in <c>$fpath</c> or sourced after <c>compinit</c>.
+/// Generates the completion script for zsh. The script can be installed in <c>$fpath</c> or sourced after
+/// <c>compinit</c>.
 /// </summary>
 internal static class ZshCompletion
 {

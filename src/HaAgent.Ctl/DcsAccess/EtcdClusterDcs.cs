@@ -26,8 +26,8 @@ internal sealed class EtcdClusterDcs(EtcdOptions options, TimeProvider clock) : 
 
         var endpoints = string.Join(", ", options.Endpoints.Select(endpoint => endpoint.Authority));
         throw new CtlException(
-            $"Cannot read the cluster from etcd at {endpoints}: "
-                + $"check that etcd is running, and check the DCS settings (last error: {_client.LastFailure})."
+            $"Cannot read the cluster from etcd at {endpoints}. "
+                + $"Check that etcd is running, and check the DCS settings (last error: {_client.LastFailure})."
         );
     }
 

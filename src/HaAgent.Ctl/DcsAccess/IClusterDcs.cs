@@ -5,7 +5,9 @@ namespace HaAgent.Ctl.DcsAccess;
 /// <summary>The DCS operations that <c>haagentctl</c> performs on one cluster.</summary>
 internal interface IClusterDcs : IAsyncDisposable
 {
-    /// <summary>Reads a linearizable snapshot of the cluster. It is empty if the cluster does not exist.</summary>
+    /// <summary>
+    /// Reads a linearizable snapshot of the cluster. The snapshot is empty if the cluster does not exist.
+    /// </summary>
     /// <exception cref="HaAgent.Ctl.Errors.CtlException">The DCS is unavailable.</exception>
     Task<ClusterState> ReadAsync(CancellationToken cancellationToken);
 

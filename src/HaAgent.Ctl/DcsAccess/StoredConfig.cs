@@ -16,7 +16,7 @@ internal static class StoredConfig
     public static string ToYaml(JsonObject config) => Yaml11Writer.WriteBlock(config);
 
     /// <summary>Whether two configurations have the same values and types, ignoring the order of keys.</summary>
-    /// <remarks><c>1</c> equals <c>1.0</c>, but neither <c>true</c> nor <c>"1"</c>.</remarks>
+    /// <remarks><c>1</c> equals <c>1.0</c>, but does not equal <c>true</c> or <c>"1"</c>.</remarks>
     public static bool AreEqual(JsonObject a, JsonObject b)
     {
         // Serialize and parse again, so that numbers are compared by value regardless of their .NET type.

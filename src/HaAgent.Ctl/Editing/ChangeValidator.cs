@@ -9,7 +9,9 @@ using HaAgent.Ctl.Rest;
 
 namespace HaAgent.Ctl.Editing;
 
-/// <summary>Validates a change of the dynamic configuration before <c>edit-config</c> writes it to the DCS.</summary>
+/// <summary>
+/// Validates a change of the dynamic configuration before <c>haagentctl</c> writes the change to the DCS.
+/// </summary>
 internal static class ChangeValidator
 {
     private static readonly TimeSpan MemberTimeout = TimeSpan.FromSeconds(5);
@@ -70,8 +72,9 @@ internal static class ChangeValidator
     }
 
     /// <summary>
-    /// Asks a member to validate the settings against the parameter catalog of its server. The client cannot do that
-    /// itself, because PostgreSQL may not be installed on this host.
+    /// Asks a member to validate the settings against its server's parameter catalog (<c>pg_settings</c>). The client
+    /// cannot do that itself, because PostgreSQL may not be installed on this host. If no member can validate the
+    /// settings, they are accepted.
     /// </summary>
     private static async Task ValidateOnMemberAsync(
         CtlContext context,

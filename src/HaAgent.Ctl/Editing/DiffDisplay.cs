@@ -5,7 +5,7 @@ using HaAgent.Ctl.Interaction;
 
 namespace HaAgent.Ctl.Editing;
 
-/// <summary>Prints a diff. On a terminal the diff is colored and shown in a pager.</summary>
+/// <summary>Prints a diff. On a terminal, the diff is shown in a pager, and is colored if colors are enabled.</summary>
 internal static class DiffDisplay
 {
     public static async Task ShowAsync(CtlContext context, string diff, CancellationToken cancellationToken)
@@ -54,7 +54,7 @@ internal static class DiffDisplay
         string[] options = Path.GetFileName(pager) == "less" ? ["-FRX"] : [];
         var start = new ProcessStartInfo(pager, options) { UseShellExecute = false, RedirectStandardInput = true };
         using var process = Process.Start(start)
-            ?? throw new CtlException($"Cannot start the pager {pager}, set PAGER to the path of a program.");
+            ?? throw new CtlException($"Cannot start the pager {pager}. Set PAGER to the path of a program.");
         try
         {
             await process.StandardInput.WriteAsync(text.AsMemory(), cancellationToken);

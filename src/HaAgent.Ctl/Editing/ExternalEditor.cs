@@ -12,7 +12,9 @@ internal static class ExternalEditor
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
     /// <summary>Opens the editor and returns the edited text.</summary>
-    /// <exception cref="CtlException">No editor was found, or it failed.</exception>
+    /// <exception cref="CtlException">
+    /// No editor was found, the editor failed, or the temporary file is unusable.
+    /// </exception>
     public static async Task<string> EditAsync(
         CtlContext context,
         string cluster,
@@ -36,7 +38,7 @@ internal static class ExternalEditor
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
             throw new CtlException(
-                $"Cannot use the temporary file {file} for the editor, check TMPDIR: {exception.Message}"
+                $"Cannot use the temporary file {file} for the editor ({exception.Message}). Check TMPDIR."
             );
         }
         finally
@@ -91,12 +93,12 @@ internal static class ExternalEditor
         try
         {
             return Process.Start(new ProcessStartInfo(editor, [file]) { UseShellExecute = false })
-                ?? throw new CtlException($"Cannot start the editor {editor}, set EDITOR to the path of a program.");
+                ?? throw new CtlException($"Cannot start the editor {editor}. Set EDITOR to the path of a program.");
         }
         catch (Win32Exception exception)
         {
             throw new CtlException(
-                $"Cannot start the editor {editor}, set EDITOR to the path of a program: {exception.Message}"
+                $"Cannot start the editor {editor}. Set EDITOR to the path of a program. Cause: {exception.Message}"
             );
         }
     }

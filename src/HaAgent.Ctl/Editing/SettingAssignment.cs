@@ -44,7 +44,8 @@ internal static class SettingAssignment
     }
 
     /// <summary>
-    /// Joins the path below <c>postgresql.parameters</c> into one key, because parameter names may contain dots.
+    /// Joins the path segments after <c>postgresql.parameters</c> into one key, because parameter names may contain
+    /// dots.
     /// </summary>
     private static string[] FlattenParameters(string[] path) =>
         path.Length > ParametersPath.Length && path.Take(ParametersPath.Length).SequenceEqual(ParametersPath)
@@ -52,8 +53,8 @@ internal static class SettingAssignment
             : path;
 
     /// <summary>
-    /// Sets a value, or deletes the key if the value is null. A parent that is not a mapping is replaced by one, and a
-    /// parent that becomes empty is deleted.
+    /// Sets a value, or deletes the key if the value is null. A parent that is not a mapping is replaced by a mapping,
+    /// and a parent that becomes empty is deleted.
     /// </summary>
     private static void Set(JsonObject config, ReadOnlySpan<string> path, JsonNode? value)
     {

@@ -5,5 +5,8 @@ namespace HaAgent.Ctl.Errors;
 /// </summary>
 internal sealed class CtlException(string message) : Exception(message);
 
-/// <summary>The input ended at a prompt. The program prints <c>Aborted!</c> to stderr and exits with code 1.</summary>
+/// <summary>
+/// Stdin ended while a prompt was waiting for input. The program prints <c>Aborted!</c> to stderr and exits with code
+/// 1.
+/// </summary>
 internal sealed class AbortedException : Exception;

@@ -44,7 +44,10 @@ internal sealed class CtlContext : IDisposable
     public InterruptHandler Interrupts { get; }
     public IQueryRunner Sql { get; }
 
-    /// <summary>The configuration. It is loaded on first use, because some commands need none.</summary>
+    /// <summary>
+    /// The local configuration of <c>haagentctl</c>. It is loaded on first use, because some commands need no
+    /// configuration.
+    /// </summary>
     public CtlSettings Settings => _settings ??= _sources.LoadSettings(_options, Log);
 
     public MemberApi Api =>
@@ -56,7 +59,7 @@ internal sealed class CtlContext : IDisposable
     public IClusterDcs OpenDcs(string cluster) =>
         Settings.HasCitus
             ? throw new CtlException(
-                "Citus clusters are not supported in this version: remove the citus section from the configuration."
+                "Citus clusters are not supported in this version. Remove the citus section from the configuration."
             )
             : _sources.OpenDcs(Settings, cluster);
 
@@ -65,7 +68,7 @@ internal sealed class CtlContext : IDisposable
         given
         ?? Settings.Scope
         ?? throw new CtlException(
-            "No cluster name was given and the configuration has no scope: name the cluster, or set scope."
+            "No cluster name was given and the configuration has no scope. Name the cluster, or set scope."
         );
 
     /// <summary>Formats the current local time. The fractional seconds are truncated, not rounded.</summary>

@@ -9,7 +9,10 @@ internal static class AnsiColor
     public static bool IsEnabled(Terminal terminal, Func<string, string?> getVariable) =>
         terminal.OutputIsTerminal && string.IsNullOrEmpty(getVariable("NO_COLOR")) && getVariable("TERM") != "dumb";
 
-    /// <summary>Colors a member's state: none if it is healthy, red if it is down, and yellow otherwise.</summary>
+    /// <summary>
+    /// Colors a member's state. A healthy state stays uncolored, a stopped or failed state is red, and any other state
+    /// is yellow.
+    /// </summary>
     public static string HighlightState(string state) =>
         state switch
         {

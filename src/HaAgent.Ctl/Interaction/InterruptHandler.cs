@@ -1,7 +1,10 @@
 namespace HaAgent.Ctl.Interaction;
 
 /// <summary>Turns Ctrl-C into cancellation of the command, except while an editor or a pager is running.</summary>
-/// <remarks>The terminal sends SIGINT to the child process too, and editors and pagers handle it themselves.</remarks>
+/// <remarks>
+/// The terminal sends SIGINT to the child process too. Editors and pagers handle that signal themselves, so it must not
+/// cancel the command.
+/// </remarks>
 internal sealed class InterruptHandler : IDisposable
 {
     private readonly CancellationTokenSource _cancellation = new();

@@ -28,8 +28,8 @@ internal sealed class ClusterConfig
     public bool HasInvalidPause => IsInvalid("pause");
 
     /// <summary>
-    /// Whether maintenance mode is on. If the <c>pause</c> setting is invalid, the pause flags in the member keys are
-    /// used, because only the members know the last valid value.
+    /// Whether maintenance mode is on. If the <c>pause</c> setting is invalid, the pause flags that the members publish
+    /// in the DCS are used, because only the members know the last valid value.
     /// </summary>
     public bool IsPaused =>
         HasInvalidPause
@@ -67,8 +67,8 @@ internal sealed class ClusterConfig
     public static ClusterConfig From(ClusterState cluster) => new(cluster);
 
     /// <summary>
-    /// Returns one message for each invalid setting, including those that members have found with the parameter catalog
-    /// of their server.
+    /// Returns one message for each invalid setting. This includes the settings that members have reported as invalid
+    /// after checking them against their server's <c>pg_settings</c>.
     /// </summary>
     public IEnumerable<string> DescribeInvalidSettings() =>
         _validated

@@ -30,7 +30,7 @@ internal sealed record ListedMember
 
     /// <summary>
     /// Maps each parameter that awaits a restart to its <c>old_value</c> and <c>new_value</c>. Empty if the member
-    /// published none.
+    /// published no such parameter.
     /// </summary>
     public JsonObject PendingRestartReason { get; init; } = [];
     public JsonObject ScheduledRestart { get; init; } = [];
@@ -50,7 +50,7 @@ internal sealed record ListedMember
     /// <summary>The <c>replicatefrom</c> tag. If it is not set, the member replicates from the leader.</summary>
     public NodeName ReplicateFrom { get; init; }
 
-    /// <summary>Builds the table entry from a member key.</summary>
+    /// <summary>Builds the table entry from the data that the member has published in the DCS.</summary>
     public static ListedMember From(Member member, ClusterState cluster, ClusterConfig config)
     {
         var published = LenientJson.ParseObject(member.Raw);

@@ -169,7 +169,7 @@ internal sealed class MemberTable
     }
 
     /// <summary>
-    /// Returns the lag behind the leader's last published LSN in MiB, rounded half to even. The cell is empty for the
+    /// Returns the lag in MiB (rounded half to even) behind the leader's last published LSN. The cell is empty for the
     /// leader and for an unknown LSN.
     /// </summary>
     private JsonNode FormatLag(ListedMember member, Lsn lsn)

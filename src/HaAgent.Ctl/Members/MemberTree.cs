@@ -6,7 +6,8 @@ namespace HaAgent.Ctl.Members;
 internal static class MemberTree
 {
     /// <summary>
-    /// Returns the members in tree order, with their names indented. Members in a replication loop are omitted.
+    /// Returns the members in tree order, with their names indented. Members whose <c>replicatefrom</c> tags form a
+    /// cycle are omitted, and so are the members that replicate from them.
     /// </summary>
     public static IEnumerable<ListedMember> Arrange(IReadOnlyList<ListedMember> members)
     {

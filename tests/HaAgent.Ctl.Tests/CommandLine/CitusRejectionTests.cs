@@ -9,7 +9,7 @@ public class CitusRejectionTests
     {
         var result = await new InProcessCtl(SampleClusters.ThreeMembers()).RunAsync("list", "batman", "--group", "0");
         Assert.Equal(
-            (1, "Error: Citus clusters are not supported in this version: omit --group.\n"),
+            (1, "Error: Citus clusters are not supported in this version. Omit --group.\n"),
             (result.ExitCode, result.Error)
         );
     }
@@ -22,7 +22,7 @@ public class CitusRejectionTests
             Configuration = """{"citus":{"group":0,"database":"c"}}""",
         }.RunAsync("list", "batman");
         Assert.StartsWith(
-            "Error: Citus clusters are not supported in this version: remove the citus section",
+            "Error: Citus clusters are not supported in this version. Remove the citus section",
             result.Error,
             Ordinal
         );

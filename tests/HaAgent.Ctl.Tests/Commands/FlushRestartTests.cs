@@ -79,7 +79,7 @@ public class FlushRestartTests
         );
         var result = await new InProcessCtl(cluster).RunAsync("flush", "batman", "restart", "--force");
         Assert.Equal(
-            (1, "Error: Could not reach n1: check that the agents are running, and check the ctl settings.\n"),
+            (1, "Error: Could not reach n1. Check that the agents are running, and check the ctl settings.\n"),
             (result.ExitCode, result.Error)
         );
     }

@@ -78,7 +78,7 @@ public class FlushSwitchoverTests
         var result = await new InProcessCtl(cluster).RunAsync("flush", "batman", "switchover");
         Assert.Equal(1, result.ExitCode);
         Assert.EndsWith(
-            "Error: The DCS did not confirm that the switchover was canceled: see the list command, then try again.\n",
+            "Error: The DCS did not confirm that the switchover was canceled. Check with the list command, then try again.\n",
             result.Error,
             Ordinal
         );

@@ -137,7 +137,7 @@ public class PauseAndResumeCommandTests
         Assert.Equal(
             (
                 1,
-                "Error: No cluster name was given and the configuration has no scope: name the cluster, or set scope.\n"
+                "Error: No cluster name was given and the configuration has no scope. Name the cluster, or set scope.\n"
             ),
             (result.ExitCode, result.Error)
         );

@@ -35,7 +35,7 @@ public class ReloadCommandTests
         Assert.Contains("Failed: reload for member n0, ", result.Out, Ordinal);
         Assert.Contains("Reload request received for member n1 ", result.Out, Ordinal);
         Assert.Equal(
-            (1, "Error: Could not reach n0: check that the agents are running, and check the ctl settings.\n"),
+            (1, "Error: Could not reach n0. Check that the agents are running, and check the ctl settings.\n"),
             (result.ExitCode, result.Error)
         );
     }

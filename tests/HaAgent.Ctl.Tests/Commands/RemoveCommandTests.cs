@@ -66,7 +66,10 @@ public class RemoveCommandTests
             "batman"
         );
         Assert.Equal(
-            (1, "Error: The DCS did not confirm that batman was removed: see the list command, then try again.\n"),
+            (
+                1,
+                "Error: The DCS did not confirm that batman was removed. Check with the list command, then try again.\n"
+            ),
             (result.ExitCode, result.Error)
         );
     }

@@ -322,7 +322,7 @@ public class RestartCommandTests
         Assert.Contains("Failed: restart for member n0, ", result.Out, Ordinal);
         Assert.EndsWith("Success: restart on member n1\n", result.Out, Ordinal);
         Assert.Equal(
-            (1, "Error: Could not reach n0: check that the agents are running, and check the ctl settings.\n"),
+            (1, "Error: Could not reach n0. Check that the agents are running, and check the ctl settings.\n"),
             (result.ExitCode, result.Error)
         );
     }

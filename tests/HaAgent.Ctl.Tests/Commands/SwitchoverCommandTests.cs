@@ -297,7 +297,7 @@ public class SwitchoverCommandTests
         Assert.Equal(1, result.ExitCode);
         Assert.Contains("WARNING - Member n0 is not accessible: ", result.Error, Ordinal);
         Assert.EndsWith(
-            "Error: The DCS did not confirm the switchover request: see the list command, then try again.\n",
+            "Error: The DCS did not confirm the switchover request. Check with the list command, then try again.\n",
             result.Error,
             Ordinal
         );

@@ -119,7 +119,7 @@ public sealed class EtcdClusterDcsTests : IAsyncLifetime
         var result = await RunAsync("list", "batman");
         Assert.Equal((1, ""), (result.ExitCode, result.Out));
         Assert.StartsWith(
-            $"Error: Cannot read the cluster from etcd at {_etcd.Hosts}: check that etcd is running",
+            $"Error: Cannot read the cluster from etcd at {_etcd.Hosts}. Check that etcd is running",
             result.Error,
             Ordinal
         );

@@ -55,7 +55,7 @@ public class ExternalEditorTests
             Environment = new() { ["EDITOR"] = "vim -R" },
         }.RunAsync("edit-config", "batman");
         Assert.StartsWith(
-            "Error: Cannot start the editor vim -R, set EDITOR to the path of a program: ",
+            "Error: Cannot start the editor vim -R. Set EDITOR to the path of a program. Cause: ",
             result.Error,
             Ordinal
         );

@@ -42,7 +42,7 @@ public class ScheduledOperationsTests(SharedClusterFixture fixture) : SharedClus
         AssertContains($"No scheduled restart for member {Leader.Name}", output);
         AssertContains($"Success: flush scheduled restart for member {OtherReplica.Name}", output);
         AssertContains($"Failed: flush scheduled restart for member {Replica.Name}, ", output);
-        AssertContains($"Error: Could not reach {Replica.Name}: ", output);
+        AssertContains($"Error: Could not reach {Replica.Name}. ", output);
 
         Replica.Start();
         await Eventually.HoldsAsync("the new member key has no scheduled restart", LongTimeout, async () =>

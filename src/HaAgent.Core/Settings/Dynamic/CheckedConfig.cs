@@ -6,12 +6,12 @@ using HaAgent.Core.Formats;
 namespace HaAgent.Core.Settings.Dynamic;
 
 /// <summary>
-/// The result of validating a dynamic configuration. A tool that writes the configuration must refuse to do so if
-/// <see cref="Invalid"/> is not empty. An agent that reads the configuration uses the repaired <see cref="Document"/>.
+/// The result of validating a dynamic configuration. A tool must not write a value that is listed in
+/// <see cref="Invalid"/>. An agent that reads the configuration uses the repaired <see cref="Document"/>.
 /// </summary>
 /// <param name="Document">
-/// A copy of the configuration in which each invalid setting has its last valid value. A setting that never had a valid
-/// value is omitted.
+/// A copy of the configuration in which each invalid setting has its last valid value, or is omitted if it never had
+/// one. The exception is a <c>ttl</c>, <c>loop_wait</c> or <c>retry_timeout</c> that is too low, which is kept.
 /// </param>
 /// <param name="Invalid">The invalid settings, in document order.</param>
 public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSetting> Invalid)
@@ -36,8 +36,8 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
     }
 
     /// <summary>
-    /// Returns the settings with the effects of the invalid values added: the list of those values, the slots that must
-    /// be kept, and any ban on becoming leader.
+    /// Returns a copy of <paramref name="settings"/> that accounts for the invalid values. The copy lists those values,
+    /// protects the slots that they may refer to, and may forbid this member to become leader.
     /// </summary>
     /// <param name="settings">The settings that were read from <see cref="Document"/>.</param>
     /// <param name="hasLastGood">
@@ -93,8 +93,8 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
         private const int MaxDepth = 24;
 
         /// <summary>
-        /// The maximum number of keys in a mapping. Validation runs in the HA loop and takes time quadratic in the
-        /// number of keys.
+        /// The maximum number of keys in a mapping. The limit is needed because validation runs in the HA loop and
+        /// takes time quadratic in the number of keys.
         /// </summary>
         private const int MaxKeys = 1000;
 
@@ -151,7 +151,8 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
             {
                 Invalid.Add(invalid);
 
-                // Keep a timing value that is too low. Patroni raises it to the minimum, and all members must agree.
+                // Report a timing value that is too low, but keep it. Patroni raises such a value to the minimum
+                // instead of using the previous one, and all members must use the same value.
                 if (!(constraint.IsTiming && invalid.IsBelowMinimum))
                 {
                     return false;
@@ -208,8 +209,9 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
                 return null;
             }
 
-            // Hide the value of an unknown parameter, which may be a misspelled command with secrets. The catalog never
-            // rejects a known string parameter, so the value of a known parameter is safe to show here.
+            // Hide the value of an unknown parameter: it may be a misspelled archive_command, for example, and contain
+            // secrets. The catalog never rejects a known string parameter, so the value of a known parameter is safe to
+            // show here.
             return new InvalidSetting(path, Describe(value, showsValue: catalog.Contains(path[^1])), requirement);
         }
 

@@ -26,7 +26,7 @@ public sealed record CommandSetting(ImmutableArray<string> Path, JsonNode Value)
     /// <summary>Returns the dotted path, on one line and safe to log. The value is never included.</summary>
     public override string ToString() => FormatPath(Path);
 
-    /// <summary>Formats the paths of up to 20 settings as a comma-separated list.</summary>
+    /// <summary>Formats the settings' paths as a comma-separated list, which is truncated after 20 paths.</summary>
     public static string FormatPaths(IEnumerable<CommandSetting> settings)
     {
         var names = settings.Select(setting => setting.ToString()).Distinct().Take(MaxNames + 1).ToList();

@@ -5,7 +5,9 @@ using HaAgent.Core.Formats;
 
 namespace HaAgent.Core.Settings.Dynamic;
 
-/// <summary>Finds the settings of a dynamic configuration that run commands or load code.</summary>
+/// <summary>
+/// Finds the command settings of a dynamic configuration: the settings that can run commands or load code.
+/// </summary>
 /// <remarks>
 /// In <c>postgresql</c> and <c>standby_cluster</c>, every key is treated as a command setting unless it is known to be
 /// harmless, because any key can be the section of a replica creation method. docs/adr/0034-rest-access-control.md
@@ -45,7 +47,10 @@ public static partial class CommandSettings
         return FindAll(after).Where(setting => !setting.IsIn(before)).Concat(removed);
     }
 
-    /// <summary>Returns a copy of the document without the given command settings.</summary>
+    /// <summary>
+    /// Returns a copy of the document without the given command settings. Placeholders are added where a removal would
+    /// otherwise drop a logical slot or promote a standby cluster.
+    /// </summary>
     public static JsonObject Without(JsonObject document, IEnumerable<CommandSetting> settings)
     {
         var copy = document.DeepClone().AsObject();
@@ -63,8 +68,8 @@ public static partial class CommandSettings
 
         if (StandbyCluster.FindSection(document) is not null && StandbyCluster.FindSection(copy) is null)
         {
-            // A section without a WAL source is ignored, so the standby cluster would promote itself. Prevent that with
-            // a placeholder source that always fails.
+            // A standby_cluster section without a WAL source is ignored, so the standby cluster would promote itself.
+            // Prevent that with a placeholder source that always fails.
             copy[StandbySection]!["restore_command"] = "exit 1";
         }
 
@@ -73,7 +78,7 @@ public static partial class CommandSettings
 
     /// <summary>
     /// Counts the keys that match the setting's name case-insensitively. Parameter names ignore case, so adding
-    /// <c>ARCHIVE_COMMAND: null</c> removes <c>archive_command</c>.
+    /// <c>ARCHIVE_COMMAND: null</c> removes <c>archive_command</c>. A higher count than before reveals such a change.
     /// </summary>
     private static int CountSpellings(CommandSetting setting, JsonObject? document) =>
         (setting.FindSection(document) ?? []).Count(pair =>
@@ -140,8 +145,8 @@ public static partial class CommandSettings
             return false;
         }
 
-        // An extension's parameter may be dangerous whatever its name: plperl.on_init runs code. So allow only known
-        // extensions, booleans and numbers.
+        // An extension's parameter may be dangerous whatever its name: plperl.on_init runs code. So allow such a
+        // parameter only if the extension is known to be harmless, or if the value is a boolean or a number.
         return name.Split('.') is not [var extension, _]
             || HarmlessExtensions.Contains(extension, StringComparer.OrdinalIgnoreCase)
             || ValueParsers.ParseBool(value) is not null
@@ -163,8 +168,8 @@ public static partial class CommandSettings
     }
 
     /// <summary>
-    /// Returns whether the path is the output plugin of a slot. A plugin runs code: PostgreSQL loads it as a shared
-    /// library, from any path.
+    /// Returns whether the path is the <c>plugin</c> setting of a slot. An output plugin runs code: PostgreSQL loads it
+    /// as a shared library, from any directory.
     /// </summary>
     private static bool IsSlotPlugin(ImmutableArray<string> path) =>
         path is [var section, _, "plugin"] && DynamicSchema.IsSlotSection(section);

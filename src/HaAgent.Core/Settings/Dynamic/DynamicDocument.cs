@@ -17,7 +17,9 @@ namespace HaAgent.Core.Settings.Dynamic;
 public static partial class DynamicDocument
 {
     /// <summary>Parses a dynamic configuration.</summary>
-    /// <returns>Null if the text is not a JSON object, or is nested more than 64 levels deep.</returns>
+    /// <returns>
+    /// The parsed object, or null if the text is not a JSON object or is nested more than 64 levels deep.
+    /// </returns>
     public static JsonObject? Parse(string json)
     {
         try
@@ -69,7 +71,8 @@ public static partial class DynamicDocument
             ? JsonValue.Create(element.GetRawText())
             : JsonValue.Create(element.Clone());
 
-    // JsonNode.DeepEquals throws on an exponent that does not fit an int, even if the number is zero.
+    // A long exponent also counts as out of range, because JsonNode.DeepEquals throws on an exponent that does not fit
+    // an int, even if the number is zero.
     private static bool IsOutOfRange(string number) =>
         LongExponentRegex().IsMatch(number) || !double.IsFinite(double.Parse(number, CultureInfo.InvariantCulture));
 

@@ -150,7 +150,7 @@ internal static partial class DynamicSchema
     private static SettingConstraint GetSlotConstraint(string name) =>
         PermanentSlot.IsValidName(name)
             ? Slot
-            : new SettingConstraint($"is not a slot name: use {SlotNameRequirement}", _ => false)
+            : new SettingConstraint($"is not a slot name. Use {SlotNameRequirement}", _ => false)
             {
                 RejectsNull = true,
             };
@@ -164,6 +164,10 @@ internal static partial class DynamicSchema
             RejectsNull = true,
         };
 
+    /// <summary>
+    /// Creates the constraint for an integer range. A value from <paramref name="lowestTolerated"/> up to, but not
+    /// including, <paramref name="minimum"/> is also rejected, but is classified as too low instead of malformed.
+    /// </summary>
     private static SettingConstraint AtLeast(int minimum, int maximum, int lowestTolerated, string? unit = null) =>
         Integer(minimum, maximum, unit is null ? "" : $"of {unit} ", unit) with
         {

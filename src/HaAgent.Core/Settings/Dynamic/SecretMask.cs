@@ -61,7 +61,9 @@ public static partial class SecretMask
     public static string MaskConnectionString(string text) =>
         ConnectionSecret().Replace(UrlCredentials().Replace(text, Text), "${key}" + Text);
 
-    /// <summary>Replaces the masked values that a client has sent back with the stored values.</summary>
+    /// <summary>
+    /// Replaces each masked value that a client has sent back with the real value from the stored document.
+    /// </summary>
     /// <param name="submitted">The new document, which is modified in place.</param>
     /// <param name="stored">The current document; may be null.</param>
     /// <returns>Null on success, or the dotted path of a masked value that matches no stored value.</returns>
@@ -147,8 +149,8 @@ public static partial class SecretMask
     }
 
     /// <summary>
-    /// Restores the masked items of a list; returns false if one matches no stored item. Items are matched by content,
-    /// not by index, so that a client can insert and remove items.
+    /// Restores the masked items of a list; returns false if a masked item matches no stored item. Items are matched by
+    /// content, not by index, so that a client can insert and remove items.
     /// </summary>
     private static bool RestoreItems(JsonArray submitted, JsonArray stored, ImmutableArray<string> path)
     {

@@ -44,8 +44,8 @@ internal sealed record SettingConstraint(string Requirement, Func<JsonNode, bool
     public bool RejectsNull { get; init; }
 
     /// <summary>
-    /// Whether this is <c>ttl</c>, <c>loop_wait</c> or <c>retry_timeout</c>. A value below the minimum then stays in
-    /// the document, and <see cref="TimingLimits"/> raises it later.
+    /// Whether this is <c>ttl</c>, <c>loop_wait</c> or <c>retry_timeout</c>. For these settings, a value below the
+    /// minimum stays in the document, and <see cref="TimingLimits"/> raises the value to the minimum later.
     /// </summary>
     public bool IsTiming { get; init; }
 
