@@ -13,8 +13,13 @@ namespace HaAgent.Guard;
 public static class GuardCommand
 {
     /// <summary>Runs the guard until it is no longer needed.</summary>
-    /// <param name="recordPath">The path of the deadline record to watch.</param>
-    /// <returns>The exit code: 0 if there is nothing left to guard, 1 if the guard could not start.</returns>
+    /// <param name="recordPath">
+    /// The path of the deadline record, the file in which the agent records how long PostgreSQL may accept writes.
+    /// </param>
+    /// <returns>
+    /// The exit code: 0 if there is nothing left to guard or another guard has taken over; 1 if the guard could not
+    /// start.
+    /// </returns>
     public static int Run(string recordPath)
     {
         GuardSetup.Detach();

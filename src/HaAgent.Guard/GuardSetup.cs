@@ -5,7 +5,8 @@ using HaAgent.Linux;
 namespace HaAgent.Guard;
 
 /// <summary>
-/// Configures the guard process so that it keeps running under CPU and memory pressure, as far as its privileges allow.
+/// Configures the lease guard process so that it keeps running under CPU and memory pressure, as far as its privileges
+/// allow.
 /// </summary>
 internal static unsafe class GuardSetup
 {
@@ -13,8 +14,9 @@ internal static unsafe class GuardSetup
     private const int MaxOomScoreAdjustment = -900;
 
     /// <summary>
-    /// Leaves the agent's session and ignores termination signals. The guard then survives signals meant for the agent,
-    /// and the SIGXFSZ that is raised when the log file reaches <c>LimitFSIZE</c>.
+    /// Leaves the agent's process session (<c>setsid</c>) and ignores termination signals. The guard then survives
+    /// signals meant for the agent, and the SIGXFSZ that is raised when the log file reaches systemd's
+    /// <c>LimitFSIZE</c>.
     /// </summary>
     public static void Detach()
     {
@@ -27,7 +29,7 @@ internal static unsafe class GuardSetup
 
     /// <summary>Locks the guard's memory, requests real-time priority and opts out of the OOM killer.</summary>
     /// <returns>
-    /// One warning for each step that failed. Each warning names the systemd setting that fixes the problem.
+    /// One warning for each protection that is missing. Each warning names the systemd setting that fixes the problem.
     /// </returns>
     public static List<string> AcquirePrivileges()
     {
@@ -56,7 +58,7 @@ internal static unsafe class GuardSetup
             )
             {
                 warnings.Add(
-                    $"the OOM killer may kill the guard (oom_score_adj {score}): set OOMScoreAdjust=-900 in the systemd unit"
+                    $"the OOM killer may kill the guard (oom_score_adj {score}). Set OOMScoreAdjust=-900 in the systemd unit"
                 );
             }
         }
@@ -65,5 +67,5 @@ internal static unsafe class GuardSetup
     }
 
     private static string DescribeFailure(string problem, string setting) =>
-        $"{problem} ({Marshal.GetLastPInvokeErrorMessage()}): set {setting} in the systemd unit";
+        $"{problem} ({Marshal.GetLastPInvokeErrorMessage()}). Set {setting} in the systemd unit";
 }

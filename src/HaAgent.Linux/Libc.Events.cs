@@ -19,7 +19,7 @@ public static unsafe partial class Libc
     [LibraryImport(LibraryName, SetLastError = true)]
     public static partial int poll(PollFd* entries, nuint count, int milliseconds);
 
-    /// <summary>Creates a counter and returns its descriptor, or -1. See eventfd(2).</summary>
+    /// <summary>Creates an event counter and returns its descriptor, or -1 on error. See eventfd(2).</summary>
     [LibraryImport(LibraryName, SetLastError = true)]
     public static partial int eventfd(uint initial, int flags);
 
@@ -27,7 +27,7 @@ public static unsafe partial class Libc
     [LibraryImport(LibraryName, SetLastError = true)]
     public static partial int inotify_init1(int flags);
 
-    /// <summary>Watches a path and returns the number of the watch, or -1. See inotify_add_watch(2).</summary>
+    /// <summary>Watches a path and returns the watch descriptor, or -1 on error. See inotify_add_watch(2).</summary>
     [LibraryImport(LibraryName, SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int inotify_add_watch(int descriptor, string path, uint mask);
 }

@@ -30,7 +30,9 @@ public static unsafe partial class Libc
     [LibraryImport(LibraryName, SetLastError = true)]
     public static partial int open(byte* path, int flags, int mode = 0);
 
-    /// <summary>Closes a descriptor. The saved <c>errno</c> of an earlier call is kept. See close(2).</summary>
+    /// <summary>
+    /// Closes a descriptor. Does not overwrite the <c>errno</c> that an earlier call has saved. See close(2).
+    /// </summary>
     [LibraryImport(LibraryName)]
     public static partial int close(int descriptor);
 
@@ -42,7 +44,7 @@ public static unsafe partial class Libc
     [LibraryImport(LibraryName, SetLastError = true)]
     public static partial nint write(int descriptor, void* buffer, nuint size);
 
-    /// <summary>Writes to a handle, which cannot be closed during the call. See write(2).</summary>
+    /// <summary>Writes to a file. The runtime keeps the handle open until the call returns. See write(2).</summary>
     [LibraryImport(LibraryName, SetLastError = true)]
     public static partial nint write(SafeHandle file, ReadOnlySpan<byte> buffer, nuint size);
 
@@ -66,8 +68,13 @@ public static unsafe partial class Libc
     [LibraryImport(LibraryName, SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     public static partial int mkfifo(string path, int mode);
 
-    /// <summary>Reads directory entries. Returns their size in bytes, 0 at the end, or -1. See getdents64(2).</summary>
-    /// <remarks>The call is made by number, because glibc before 2.30 has no wrapper.</remarks>
+    /// <summary>
+    /// Reads directory entries. Returns their total size in bytes, 0 at the end of the directory, or -1 on error. See
+    /// getdents64(2).
+    /// </summary>
+    /// <remarks>
+    /// The system call is made through <c>syscall</c>, because glibc before 2.30 has no wrapper for it.
+    /// </remarks>
     public static long getdents64(int descriptor, byte* buffer, long size)
     {
         var number = RuntimeInformation.ProcessArchitecture == Architecture.X64 ? 217 : 61;

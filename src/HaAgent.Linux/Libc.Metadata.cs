@@ -45,7 +45,10 @@ public static unsafe partial class Libc
     [LibraryImport(LibraryName)]
     public static partial int statx(int directory, byte* path, int flags, uint mask, out StatxBuffer status);
 
-    /// <summary>Reads the target of a link, without a NUL, and returns its length or -1. See readlink(2).</summary>
+    /// <summary>
+    /// Reads the target of a symbolic link and returns its length, or -1 on error. No terminating NUL is written. See
+    /// readlink(2).
+    /// </summary>
     [LibraryImport(LibraryName, StringMarshalling = StringMarshalling.Utf8)]
     public static partial nint readlink(string path, byte* buffer, nuint size);
 
@@ -54,8 +57,8 @@ public static unsafe partial class Libc
     public static partial nint readlink(byte* path, byte* buffer, nuint size);
 
     /// <summary>
-    /// Resolves all symbolic links in a path, or returns null. If <paramref name="resolved"/> is null, the caller must
-    /// <see cref="free"/> the result. See realpath(3).
+    /// Returns the path with all symbolic links resolved, or null on error. If <paramref name="resolved"/> is null, the
+    /// caller must <paramref name="free"/> the result. See realpath(3).
     /// </summary>
     [LibraryImport(LibraryName, StringMarshalling = StringMarshalling.Utf8)]
     public static partial byte* realpath(string path, byte* resolved);

@@ -25,7 +25,8 @@ public static unsafe partial class Libc
     public static partial int setsid();
 
     /// <summary>
-    /// Sets the scheduling policy of a thread; 0 means the calling thread. See sched_setscheduler(2).
+    /// Sets the scheduling policy of a thread. A <paramref name="pid"/> of 0 means the calling thread. See
+    /// sched_setscheduler(2).
     /// </summary>
     [LibraryImport(LibraryName, SetLastError = true)]
     public static partial int sched_setscheduler(int pid, int policy, int* priority);

@@ -28,11 +28,13 @@ public static unsafe partial class Libc
     [LibraryImport(LibraryName)]
     public static partial int posix_spawnattr_destroy(byte* attributes);
 
-    /// <summary>Selects the attributes that apply. See posix_spawnattr_setflags(3).</summary>
+    /// <summary>Selects which of the spawn attributes take effect. See posix_spawnattr_setflags(3).</summary>
     [LibraryImport(LibraryName)]
     public static partial int posix_spawnattr_setflags(byte* attributes, short flags);
 
-    /// <summary>Selects the signals that get their default action. See posix_spawnattr_setsigdefault(3).</summary>
+    /// <summary>
+    /// Selects the signals that are reset to their default action in the child. See posix_spawnattr_setsigdefault(3).
+    /// </summary>
     [LibraryImport(LibraryName)]
     public static partial int posix_spawnattr_setsigdefault(byte* attributes, byte* signals);
 

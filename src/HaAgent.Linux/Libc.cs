@@ -4,12 +4,13 @@ namespace HaAgent.Linux;
 
 /// <summary>The functions and constants of the C library, with the names that they have in the manual pages.</summary>
 /// <remarks>
-/// The constants have their x86-64 values. Only a function that is declared with <c>SetLastError</c> saves
-/// <c>errno</c> for <see cref="Marshal.GetLastPInvokeError"/>, and the next such call overwrites it.
+/// The constants have their x86-64 values. Only a function that is declared with <c>SetLastError</c> saves <c>errno</c>
+/// for <see cref="Marshal.GetLastPInvokeError"/>, and the next such call overwrites the saved value.
 /// <para>
-/// The lease guard must not allocate or load code while it fences. This class therefore has no static state, and the
-/// functions that the guard calls with a path have an overload for a NUL-terminated UTF-8 buffer. The runtime binds
-/// each overload on its first call, so the guard's warm-up must call the overloads that fencing uses.
+/// The lease guard, a process that terminates PostgreSQL when the leader lease is about to expire, must not allocate or
+/// load code during that termination. This class therefore has no static state, and the functions that the guard calls
+/// with a path have an overload for a NUL-terminated UTF-8 buffer. The runtime binds each overload on its first call,
+/// so at startup the guard must call every overload that it needs for the termination.
 /// </para>
 /// </remarks>
 public static partial class Libc

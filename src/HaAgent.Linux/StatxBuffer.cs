@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace HaAgent.Linux;
 
-/// <summary>The fields of <c>struct statx</c> that are in use; see statx(2).</summary>
+/// <summary>The fields of <c>struct statx</c> that HaAgent uses; see statx(2).</summary>
 /// <remarks>The layout is the same on every architecture.</remarks>
 [StructLayout(LayoutKind.Explicit, Size = 256)]
 public readonly struct StatxBuffer

@@ -4,8 +4,9 @@ using HaAgent.Core.Model;
 namespace HaAgent.Ctl.Members;
 
 /// <summary>
-/// Looks up members in the <c>/sync</c> key. A voter is a standby that the key lists as synchronous. Names are compared
-/// case-insensitively, as in <c>synchronous_standby_names</c>.
+/// Looks up members in the <c>/sync</c> key. A voter is a standby that the key lists as synchronous. If the key is
+/// inactive (synchronous mode is off), no member matches. Names are compared case-insensitively, as in
+/// <c>synchronous_standby_names</c>.
 /// </summary>
 internal static class SyncKeyLookup
 {

@@ -10,8 +10,8 @@ namespace HaAgent.Ctl.Output;
 internal sealed record Column(string Title, bool AlignRight = false, Func<string, string>? Colorize = null);
 
 /// <summary>
-/// Tabular data that can be rendered in any output format. Each cell is a JSON value. Null is printed as <c>None</c> in
-/// the text formats.
+/// Tabular data that can be rendered in any output format. Each cell is a JSON value. In tables and TSV, a null cell is
+/// printed as <c>None</c>, as in <c>patronictl</c>.
 /// </summary>
 internal sealed record Listing(Column[] Columns, IReadOnlyList<JsonNode?[]> Rows)
 {

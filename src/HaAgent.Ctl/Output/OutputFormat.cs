@@ -16,7 +16,7 @@ internal enum OutputFormat
 internal static class OutputFormats
 {
     /// <summary>Parses the value of <c>--format</c>.</summary>
-    /// <param name="name">A value that the parser has validated, or null for the default.</param>
+    /// <param name="name">A value that the command-line parser has validated, or null for the default format.</param>
     public static OutputFormat Parse(string? name) =>
         name switch
         {
@@ -27,7 +27,9 @@ internal static class OutputFormats
             _ => throw new System.Diagnostics.UnreachableException(),
         };
 
-    /// <summary>Parses the <c>--format</c> of <c>query</c>, which treats an unknown name as TSV.</summary>
+    /// <summary>
+    /// Parses the <c>--format</c> option of the <c>query</c> command, where an unknown or missing name means TSV.
+    /// </summary>
     public static OutputFormat ParseLeniently(string? name) =>
         name switch
         {

@@ -20,7 +20,8 @@ internal sealed class QueryOutput(OutputFormat format, string delimiter)
     }
 
     /// <summary>
-    /// Renders an error as one row with a timestamp. As in <c>patronictl</c>, JSON and YAML show only an empty object.
+    /// Renders an error as one row with a timestamp. In JSON and YAML, that row is an empty object without the
+    /// timestamp or the message, as in <c>patronictl</c>.
     /// </summary>
     public string RenderFailure(string timestamp, string message) =>
         format switch

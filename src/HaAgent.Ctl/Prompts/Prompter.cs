@@ -10,8 +10,8 @@ internal sealed class Prompter(Terminal terminal)
 {
     /// <summary>Prompts for a value.</summary>
     /// <param name="defaultValue">
-    /// The value for empty input. The prompt shows it even if it is an empty string. Null means that there is no
-    /// default, so the prompt is repeated until the operator enters a value.
+    /// The value to return if the input is empty. The prompt shows the default, even an empty one. Null means that
+    /// there is no default, so the prompt is repeated until the operator enters a value.
     /// </param>
     public async Task<string> AskAsync(string text, string? defaultValue, CancellationToken cancellationToken)
     {

@@ -11,8 +11,8 @@ internal static class ScheduleText
     public static string FormatExample(TimeProvider clock) =>
         clock.GetLocalNow().AddHours(1).ToString("yyyy-MM-ddTHH:mm", CultureInfo.InvariantCulture);
 
-    /// <summary>Parses a time. The time zone defaults to the local one, and the date to today.</summary>
-    /// <returns>Null if the text is empty or <c>now</c>.</returns>
+    /// <summary>Parses a time. The time zone defaults to the local one, and the date defaults to today.</summary>
+    /// <returns>The scheduled time, or null if the text is empty or <c>now</c>.</returns>
     /// <exception cref="CtlException">
     /// The text is not a valid time, or is outside <see cref="ScheduleRange"/>.
     /// </exception>
@@ -49,6 +49,6 @@ internal static class ScheduleText
         ScheduleRange.Contains(time)
             ? time
             : throw new CtlException(
-                $"The scheduled timestamp ({text}) is out of range: give {ScheduleRange.Description}"
+                $"The scheduled timestamp ({text}) is out of range. Specify {ScheduleRange.Description}"
             );
 }

@@ -29,8 +29,8 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Retries failed connection attempts, so that a command survives a restart of the agent. Retrying is safe because
-    /// no request has been sent yet.
+    /// Retries failed connection attempts, so that a command still succeeds if the member's agent is just restarting.
+    /// Retrying is safe because no request has been sent yet.
     /// </summary>
     private readonly ResiliencePipeline _connectRetry = new ResiliencePipelineBuilder { TimeProvider = clock }
         .AddRetry(
@@ -53,11 +53,13 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
         MaxResponseContentBufferSize = MaxResponseBytes,
     };
 
-    /// <summary>The credentials, which are loaded by the first request that needs them.</summary>
+    /// <summary>The REST API credentials. They are loaded by the first request that needs them.</summary>
     public Lazy<BasicCredentials?> Credentials { get; init; } = new(settings.Authentication);
 
     /// <summary>Sends a request to a member. Network errors and timeouts are returned, not thrown.</summary>
-    /// <param name="endpoint">Replaces the path of the member's <c>api_url</c>, such as <c>config</c>.</param>
+    /// <param name="endpoint">
+    /// The path to request, such as <c>config</c>. It replaces the path in the member's <c>api_url</c>.
+    /// </param>
     /// <param name="timeout">The timeout for the whole request, including retries.</param>
     public async Task<MemberApiResult> SendAsync(
         HttpMethod method,
@@ -127,8 +129,8 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
         using var request = CreateRequest(method, url, body);
         using var response = await _http.SendAsync(request, cancellationToken);
 
-        // Read bytes, because ReadAsStringAsync throws for an unknown charset. Escape the text, because commands print
-        // it.
+        // Read bytes, because ReadAsStringAsync throws for an unknown charset. Escape control characters, because
+        // commands print the response to the terminal.
         var text = Encoding.UTF8.GetString(await response.Content.ReadAsByteArrayAsync(cancellationToken));
         var printable = PrintableText.Escape(text.Replace("\r\n", "\n", StringComparison.Ordinal), keep: "\n\t");
         return new MemberApiResult.Responded((int)response.StatusCode, printable);

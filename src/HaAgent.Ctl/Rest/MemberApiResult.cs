@@ -9,7 +9,8 @@ internal abstract record MemberApiResult
     public sealed record Responded(int StatusCode, string Body) : MemberApiResult;
 
     /// <summary>
-    /// The connection could not be established or was lost. If it was lost, the request may have arrived.
+    /// The request was not sent, or the connection was lost. If the connection was lost, the member may still have
+    /// received the request.
     /// </summary>
     /// <param name="Reason">The error message for the operator.</param>
     public sealed record Unreachable(string Reason) : MemberApiResult;

@@ -7,7 +7,9 @@ using HaAgent.Dcs.Etcd.Options;
 
 namespace HaAgent.Ctl.Settings;
 
-/// <summary>Loads the settings from files and environment variables, and connects to the DCS that they name.</summary>
+/// <summary>
+/// Loads the settings from files and environment variables, and creates a client for the DCS that the settings specify.
+/// </summary>
 internal sealed class ConfiguredSources(IReadOnlyDictionary<string, string> environment, TimeProvider clock)
     : ICtlSources
 {

@@ -1,4 +1,4 @@
 namespace HaAgent.Ctl.Settings;
 
-/// <summary>The values of the options that precede the command. Null means that an option is absent.</summary>
+/// <summary>The command-line options that precede the command name. Null means that an option was not given.</summary>
 internal sealed record GlobalOptions(string? ConfigFile, string? DcsUrl, bool Insecure);

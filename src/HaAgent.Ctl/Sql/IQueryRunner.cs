@@ -35,13 +35,15 @@ internal abstract record QueryOutcome
 {
     private QueryOutcome() { }
 
-    /// <summary>The result set. It has no columns if the statement returns none.</summary>
+    /// <summary>The result set. <see cref="Columns"/> is empty if the statement returns no result set.</summary>
     public sealed record Rows(string[] Columns, IReadOnlyList<JsonNode?[]> Values) : QueryOutcome;
 
     /// <summary>The server is a primary but a standby was requested, or vice versa.</summary>
     public sealed record WrongRole : QueryOutcome;
 
     /// <summary>The connection or the statement failed.</summary>
-    /// <param name="Reason">The SQLSTATE, or a one-line error message if there is none.</param>
+    /// <param name="Reason">
+    /// The SQLSTATE if the server rejected the statement; otherwise a one-line error message.
+    /// </param>
     public sealed record Failed(string Reason) : QueryOutcome;
 }

@@ -5,7 +5,9 @@ using Npgsql;
 
 namespace HaAgent.Ctl.Sql;
 
-/// <summary>Runs queries with Npgsql, honoring the libpq environment variables.</summary>
+/// <summary>
+/// Runs queries with Npgsql. Honors the common libpq environment variables, such as <c>PGUSER</c> and <c>PGSSLMODE</c>.
+/// </summary>
 internal sealed class NpgsqlQueryRunner(Func<string, string?> getVariable) : IQueryRunner
 {
     private const int ConnectTimeoutSeconds = 5;
@@ -30,7 +32,8 @@ internal sealed class NpgsqlQueryRunner(Func<string, string?> getVariable) : IQu
         }
         catch (Exception exception) when (IsExpected(exception))
         {
-            // Use libpq's wording. As in patronictl, the final newline of the message is printed as a trailing space.
+            // Imitate libpq's message, which ends with a newline. CreateFailure turns that newline into a space, so the
+            // output has the same trailing space as in patronictl.
             return CreateFailure(
                 $"connection to server at \"{target.Host}\", port {target.Port} failed: {GetMessage(exception)}\n"
             );

@@ -18,7 +18,10 @@ internal static class SqlValue
     private const uint Float8Oid = 701;
     private const uint JsonbOid = 3802;
 
-    /// <summary>Returns the matching JSON value, or a string if JSON has no equivalent of the type.</summary>
+    /// <summary>
+    /// Converts a boolean, integer, finite floating-point or JSON value to the matching JSON value. Any other value is
+    /// returned as a string.
+    /// </summary>
     public static JsonNode Parse(uint typeOid, string text)
     {
         switch (typeOid)

@@ -65,7 +65,10 @@ public sealed class EtcdDcs : IDcs, INameConflictDcs
     /// <summary>The error message of the last failed call; empty if no call has failed.</summary>
     public string LastFailure => _client.LastFailure;
 
-    /// <summary>The configuration error if etcd last rejected the user name or password; otherwise null.</summary>
+    /// <summary>
+    /// The configuration error if etcd last rejected the credentials, or requires credentials and none are configured;
+    /// otherwise null.
+    /// </summary>
     public ConfigurationException? LoginError => _connection.Login.Error;
 
     /// <inheritdoc/>
@@ -225,8 +228,8 @@ public sealed class EtcdDcs : IDcs, INameConflictDcs
         var name = DcsKeys.GetMemberKeyName(_self);
         var lease = await EnsureLeaseAsync(deadline, cancellationToken);
 
-        // While the name is unverified, the member key may belong to another agent with the same name. Overwriting the
-        // key would erase that agent's addresses.
+        // While the check for a duplicate member name is incomplete, the member key may belong to another agent with
+        // the same name. Overwriting the key would erase that agent's connection and REST API URLs.
         if (lease is null || IsNameUnverified)
         {
             return WriteOutcome.Unknown;
@@ -250,7 +253,8 @@ public sealed class EtcdDcs : IDcs, INameConflictDcs
         );
         if (write.Outcome == WriteOutcome.Conflict)
         {
-            // This write is refused only if the lease no longer exists. The next call gets a new lease.
+            // This write is unconditional, so a conflict means that the lease no longer exists. The next call gets a
+            // new lease.
             _lease.Forget(lease.Id);
         }
 
@@ -347,8 +351,8 @@ public sealed class EtcdDcs : IDcs, INameConflictDcs
     }
 
     /// <summary>
-    /// Switches to the user name and password of a reloaded configuration as soon as etcd accepts them. All other etcd
-    /// settings need a restart.
+    /// Switches to the user name and password of a reloaded configuration as soon as etcd accepts them. A change to any
+    /// other etcd setting requires a restart of the agent.
     /// </summary>
     public async Task ReloadCredentialsAsync(EtcdOptions reloaded, CancellationToken cancellationToken)
     {
@@ -375,8 +379,8 @@ public sealed class EtcdDcs : IDcs, INameConflictDcs
             : null;
 
     /// <summary>
-    /// Returns the current lease. First renews or replaces the lease if there is none, <c>ttl</c> has changed, or etcd
-    /// was restored. Returns null if that request fails.
+    /// Returns a usable lease, or null if the request for one fails. etcd is contacted only if there is no lease,
+    /// <c>ttl</c> has changed, or etcd was restored.
     /// </summary>
     private async Task<EtcdLeaseState?> EnsureLeaseAsync(Instant deadline, CancellationToken cancellationToken)
     {

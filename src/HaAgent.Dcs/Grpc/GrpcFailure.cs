@@ -19,8 +19,9 @@ internal static class GrpcFailure
     /// <param name="usesTls">Whether the connection uses TLS.</param>
     public static GrpcStatus ToStatus(Exception e, TimeSpan? timedOutAfter, bool usesTls = false)
     {
-        // A status that Grpc.Net.Client generates itself has a DebugException, or is Cancelled (for a response without
-        // a status, or a closed channel). Any other status comes from the server.
+        // A status that Grpc.Net.Client generates itself either has a DebugException or has the code Cancelled, which
+        // the library uses for a response without a status and for a closed channel. Any other status comes from the
+        // server.
         if (e is RpcException { Status: { DebugException: null, StatusCode: not StatusCode.Cancelled } status })
         {
             return new(status.StatusCode, status.Detail, GrpcOrigin.Server);
@@ -58,8 +59,8 @@ internal static class GrpcFailure
             IsCausedByClient = true,
         };
 
-    // In TLS 1.3, the server checks the client certificate after the client has finished its handshake. The client
-    // therefore sees only that the connection ends before the first HTTP/2 frame.
+    // In TLS 1.3, the server checks the client certificate after the client has finished its handshake. If the server
+    // rejects the certificate, the client therefore sees only that the connection ends before the first HTTP/2 frame.
     private static GrpcStatus DescribeEarlyClose(bool usesTls)
     {
         var message = usesTls
@@ -69,8 +70,8 @@ internal static class GrpcFailure
         return GrpcStatus.TransportError(message) with { IsTlsFailure = usesTls };
     }
 
-    // The innermost exception has the most specific message, such as "connection refused". If this process closed the
-    // connection, that message is unhelpful, so a fixed text is used.
+    // Returns the innermost exception, which has the most specific message, such as "connection refused". The search
+    // stops at a cancellation or a disposal: this process closed the connection, so the inner messages are unhelpful.
     private static Exception FindCause(Exception e) =>
         e switch
         {

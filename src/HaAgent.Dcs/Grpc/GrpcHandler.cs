@@ -9,7 +9,7 @@ namespace HaAgent.Dcs.Grpc;
 internal sealed class GrpcHandler(HttpMessageHandler inner) : DelegatingHandler(inner)
 {
     /// <summary>
-    /// The internal header that carries the timeout of a call. This handler renames it to <c>grpc-timeout</c>.
+    /// The internal header that carries the timeout of a call. This handler renames the header to <c>grpc-timeout</c>.
     /// </summary>
     /// <remarks>
     /// Grpc.Net.Client sends <c>grpc-timeout</c> only for a call with a deadline, and then enforces that deadline on
@@ -44,7 +44,8 @@ internal sealed class GrpcHandler(HttpMessageHandler inner) : DelegatingHandler(
             return response;
         }
 
-        // Throw, because Grpc.Net.Client would map this response to a gRPC status that appears to come from etcd.
+        // The response is not gRPC. Throw, because Grpc.Net.Client would map it to a gRPC status that appears to come
+        // from etcd.
         response.Dispose();
         throw new HttpRequestException(
             $"not a gRPC server: HTTP status {(int)response.StatusCode}, content type {contentType}"

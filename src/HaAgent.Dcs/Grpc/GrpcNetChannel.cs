@@ -97,6 +97,7 @@ internal sealed class GrpcNetChannel : IGrpcChannel
         }
         catch (Exception e) when (GrpcFailure.IsExpected(e))
         {
+            // Leave a possible cancellation callback before disposing anything, as in UnaryAsync.
             await Task.Yield();
             watch?.Dispose();
             cancellationToken.ThrowIfCancellationRequested();
@@ -108,7 +109,8 @@ internal sealed class GrpcNetChannel : IGrpcChannel
 
     public void Dispose() => _channel.Dispose();
 
-    // A timer rejects a negative timeout. A call that starts after its deadline should simply time out.
+    // A timer rejects a negative timeout, so use at least 1 ms. A call that starts after its deadline then times out
+    // instead of throwing.
     private static TimeSpan ClampTimeout(TimeSpan timeout) =>
         timeout > TimeSpan.FromMilliseconds(1) ? timeout : TimeSpan.FromMilliseconds(1);
 

@@ -14,7 +14,9 @@ internal enum GrpcOrigin
     /// <summary>The connection could not be opened, or was lost.</summary>
     Transport,
 
-    /// <summary>The client rejected the response because it came from a lagging member.</summary>
+    /// <summary>
+    /// The client rejected the response because it came from an etcd member with an outdated Raft term.
+    /// </summary>
     Stale,
 
     /// <summary>The response is valid, but does not confirm the result of the operation.</summary>
@@ -22,7 +24,7 @@ internal enum GrpcOrigin
 }
 
 /// <summary>The status of a gRPC call.</summary>
-/// <param name="Message">Text for log messages. Decisions must not depend on it.</param>
+/// <param name="Message">Text for log messages. Code must not branch on this text.</param>
 internal readonly record struct GrpcStatus(StatusCode Code, string Message, GrpcOrigin Origin)
 {
     public static readonly GrpcStatus Ok = new(StatusCode.OK, "", GrpcOrigin.Server);

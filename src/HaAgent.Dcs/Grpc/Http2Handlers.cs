@@ -36,8 +36,8 @@ internal static class Http2Handlers
     }
 
     /// <summary>
-    /// Connects to each address of the host in order. Each address gets an equal share of the timeout, so that an
-    /// unreachable one cannot use it all.
+    /// Tries the IP addresses of the host in order, and returns the first connection that succeeds. Each address gets
+    /// an equal share of the timeout, so that an unreachable address cannot use up the whole timeout.
     /// </summary>
     private static async ValueTask<Stream> ConnectAsync(
         DnsEndPoint server,
@@ -95,9 +95,9 @@ internal static class Http2Handlers
     }
 
     /// <summary>
-    /// Creates TLS options that trust only the given CAs and present the client certificate, if there is one.
+    /// Creates TLS options that verify the server's certificate and present the client certificate, if there is one.
     /// </summary>
-    /// <param name="caCertificates">The trusted CAs; null to use the system's trust store.</param>
+    /// <param name="caCertificates">The only CAs to trust; null to use the system's trust store.</param>
     public static SslClientAuthenticationOptions CreateTlsOptions(
         X509Certificate2Collection? caCertificates,
         X509Certificate2? clientCertificate,

@@ -19,8 +19,8 @@ public static class ClusterStateParser
 
     /// <summary>Parses the keys.</summary>
     /// <param name="previous">
-    /// The previous result, or null. It supplies the last valid value of an unreadable key, and saves parsing a member
-    /// key that has not changed.
+    /// The previous result, or null. It supplies the last valid value for some unreadable keys, and unchanged member
+    /// keys are taken from it without being parsed again.
     /// </param>
     internal static ClusterState Parse(
         IEnumerable<StoredKey> keys,
@@ -57,7 +57,7 @@ public static class ClusterStateParser
                 : TimelineNumbers.None,
             Mark = new DcsMark(clusterId, GetMarkRevision(byName.Values)),
             Epoch = epoch,
-            Unreadable = problems.All, // Must be last: the readers above add to it.
+            Unreadable = problems.All, // Must be last: the calls above add the problems.
         };
     }
 
@@ -77,7 +77,8 @@ public static class ClusterStateParser
 
     private static ConfigDocument? ReadConfig(StoredKey key, ConfigDocument? last, RecordProblems problems)
     {
-        // Individual settings are validated later, so that one invalid setting does not make the whole key unreadable.
+        // Check only that the value is a JSON object. Individual settings are validated later, so that one invalid
+        // setting does not make the whole key unreadable.
         if (key.Value == last?.Json || DynamicDocument.Parse(key.Value) is not null)
         {
             return new ConfigDocument(key.Value, new DcsVersion(key.ModRevision));

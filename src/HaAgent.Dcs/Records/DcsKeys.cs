@@ -19,13 +19,17 @@ public sealed class DcsKeys
     internal const string Status = "status";
     internal const string Failsafe = "failsafe";
 
-    /// <summary>A key that only HaAgent uses. Such keys are below <c>haagent/</c>, and Patroni ignores them.</summary>
+    /// <summary>
+    /// The key that records the reserved timeline IDs. Keys below <c>haagent/</c> are used only by HaAgent, and Patroni
+    /// ignores them.
+    /// </summary>
     internal const string Timelines = "haagent/timelines";
 
     internal const string RecreatedSlots = "haagent/recreated_slots";
 
     /// <summary>
-    /// The leader's LSN as Patroni wrote it before version 2.1. It is read only if <c>status</c> is missing.
+    /// The key to which Patroni wrote the leader's LSN before version 2.1. It is read only if the <c>status</c> key is
+    /// missing.
     /// </summary>
     internal const string LegacyOptime = "optime/leader";
 
@@ -65,7 +69,10 @@ public sealed class DcsKeys
             _ => throw new System.Diagnostics.UnreachableException(),
         };
 
-    /// <summary>The inverse of <see cref="GetName"/>; null for any other key.</summary>
+    /// <summary>
+    /// Returns the record that has this key name, or null if there is none. This is the inverse of
+    /// <see cref="GetName"/>.
+    /// </summary>
     internal static DcsRecord? FindRecord(string name) =>
         Enum.GetValues<DcsRecord>().Where(record => GetName(record) == name).Cast<DcsRecord?>().FirstOrDefault();
 

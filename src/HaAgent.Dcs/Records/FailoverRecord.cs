@@ -20,8 +20,8 @@ internal static class FailoverRecord
 
     /// <summary>Parses the key. An unreadable value is treated as no request.</summary>
     /// <remarks>
-    /// One invalid field discards the whole request. Ignoring only that field could turn a scheduled switchover into an
-    /// immediate one, or a switchover into a forced failover.
+    /// An invalid <c>leader</c>, <c>member</c> or <c>scheduled_at</c> field discards the whole request. Ignoring only
+    /// that field could turn a scheduled switchover into an immediate one, or a switchover into a forced failover.
     /// </remarks>
     public static FailoverRequest Read(StoredKey key, RecordProblems problems)
     {

@@ -13,8 +13,9 @@ internal static class HistoryRecord
 {
     /// <summary>Parses the key.</summary>
     /// <returns>
-    /// The entries, or <paramref name="lastGood"/> if the value is unreadable. The result may therefore be null, which
-    /// means that the cluster's timeline is unknown. An empty history would wrongly imply timeline 1.
+    /// The entries, or <paramref name="lastGood"/> if the value is unreadable. If there is no last valid value, the
+    /// result is null, which means that the cluster's timeline is unknown. Returning an empty history instead would
+    /// wrongly imply timeline 1.
     /// </returns>
     public static ImmutableArray<HistoryLine>? Read(
         StoredKey key,

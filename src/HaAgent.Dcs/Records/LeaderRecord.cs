@@ -8,10 +8,11 @@ namespace HaAgent.Dcs.Records;
 internal static class LeaderRecord
 {
     /// <summary>
-    /// Parses the key. If the value is not a valid name, the leader is <see cref="NodeName.Unreadable"/>.
+    /// Parses the key. If the value is not a valid member name, the leader is <see cref="NodeName.Unreadable"/>.
     /// </summary>
     /// <returns>
-    /// Null for an empty value, as in Patroni. The lock still cannot be acquired until the empty key is deleted.
+    /// The parsed key. An empty value gives null, which means no leader, as in Patroni. Even so, no member can acquire
+    /// the lock until the empty key is deleted.
     /// </returns>
     public static LeaderKey? Read(StoredKey key, RecordProblems problems)
     {

@@ -14,9 +14,9 @@ public static class SlotPositionsRecord
     /// An object whose <c>slots</c> field maps slot names to numeric LSNs. The field may also be a string that contains
     /// such a JSON object.
     /// </param>
-    /// <returns>
+    /// <remarks>
     /// A slot with an invalid LSN maps to <see cref="Lsn.Unknown"/>. If a name is repeated, the last entry applies.
-    /// </returns>
+    /// </remarks>
     public static ImmutableDictionary<string, Lsn> Read(JsonElement record)
     {
         var positions = ImmutableDictionary.CreateBuilder<string, Lsn>(StringComparer.Ordinal);

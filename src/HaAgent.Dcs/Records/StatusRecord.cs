@@ -8,8 +8,8 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Dcs.Records;
 
 /// <summary>
-/// Parses the <c>status</c> key. Older Patroni versions wrote only the leader's LSN, either to this key or to
-/// <c>optime/leader</c>.
+/// Parses the <c>status</c> key, a JSON object with the leader's LSN and the LSNs of replication slots. Older Patroni
+/// versions wrote only the leader's LSN as a plain number, either to this key or to <c>optime/leader</c>.
 /// </summary>
 internal static class StatusRecord
 {

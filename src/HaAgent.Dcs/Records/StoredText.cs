@@ -4,15 +4,15 @@ using System.Text.Unicode;
 
 namespace HaAgent.Dcs.Records;
 
-/// <summary>Decodes the names and values of keys, which are arbitrary bytes.</summary>
+/// <summary>Decodes the names and values of DCS keys, which can contain arbitrary bytes.</summary>
 internal static class StoredText
 {
     private const int LowSurrogateStart = 0xdc00;
 
     /// <summary>Decodes UTF-8.</summary>
     /// <remarks>
-    /// Each invalid byte becomes an unpaired surrogate, which no record parser accepts. The usual replacement character
-    /// (U+FFFD) is not used, because two different keys could then get the same name.
+    /// Each invalid byte becomes an unpaired surrogate, which the parsers of the keys reject. The usual replacement
+    /// character (U+FFFD) is not used, because two different keys could then get the same name.
     /// </remarks>
     public static string Decode(ReadOnlySpan<byte> bytes)
     {

@@ -16,10 +16,12 @@ internal static class SyncRecord
         Split(text).All(PrintableText.IsName)
     );
 
-    /// <summary>Parses the key. An unreadable value is treated as synchronous mode with no eligible members.</summary>
+    /// <summary>
+    /// Parses the key. An unreadable value is treated as synchronous mode in which no member is eligible for promotion.
+    /// </summary>
     /// <remarks>
     /// The last valid value cannot be used instead: the leader may have removed a standby in a later version of the key
-    /// that this node never saw.
+    /// that this node never saw. Promoting that standby could lose acknowledged commits.
     /// </remarks>
     public static SyncState Read(StoredKey key, RecordProblems problems)
     {

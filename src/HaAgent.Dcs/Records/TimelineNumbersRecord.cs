@@ -4,8 +4,8 @@ using HaAgent.Core.Model;
 namespace HaAgent.Dcs.Records;
 
 /// <summary>
-/// Parses the <c>haagent/timelines</c> key, which records the highest reserved timeline ID and the origin of the
-/// current timeline. See docs/adr/0015-timeline-numbers-are-used-once.md.
+/// Parses the <c>haagent/timelines</c> key. The key records the highest timeline ID that has been reserved for a
+/// promotion, and where the current timeline branched off. See docs/adr/0015-timeline-numbers-are-used-once.md.
 /// </summary>
 internal static class TimelineNumbersRecord
 {

@@ -11,7 +11,10 @@ namespace HaAgent.Dcs.Records;
 /// </summary>
 internal static class TolerantJson
 {
-    /// <summary>Parses JSON text. Returns null if the text is invalid or has another kind of value.</summary>
+    /// <summary>
+    /// Parses JSON text. Returns null if the text is invalid or its root value is not of the given
+    /// <paramref name="kind"/>.
+    /// </summary>
     public static JsonElement? Parse(string value, JsonValueKind kind) =>
         JsonInput.TryParse(value, out var root, out _, allowDuplicates: true) && root.ValueKind == kind ? root : null;
 
@@ -59,7 +62,8 @@ internal static class TolerantJson
     public static Timeline GetTimeline(JsonElement? field) => Timeline.FromInput(GetInteger(field));
 
     /// <summary>
-    /// Returns a field that is an object or array, or a string that contains one as JSON; otherwise null.
+    /// Returns the field if it is of the given <paramref name="kind"/> (object or array). A string that contains such a
+    /// value as JSON is parsed. Returns null for anything else.
     /// </summary>
     public static JsonElement? GetStructure(this JsonElement record, string name, JsonValueKind kind) =>
         record.GetField(name) switch

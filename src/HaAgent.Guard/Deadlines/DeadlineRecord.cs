@@ -8,8 +8,9 @@ using Microsoft.Win32.SafeHandles;
 namespace HaAgent.Guard.Deadlines;
 
 /// <summary>
-/// A small memory-mapped file that records the deadline until which the server of one data directory may accept
-/// writes. The agent extends the deadline. If it passes, the lease guard process fires: it terminates the server.
+/// A small memory-mapped file that records a deadline, after which one PostgreSQL server must not accept
+/// writes. The agent extends the deadline. If the deadline passes, the lease guard process fires: it terminates
+/// the server.
 /// </summary>
 /// <remarks>
 /// <para>The file has this layout. Numbers are little-endian.</para>
@@ -20,7 +21,7 @@ namespace HaAgent.Guard.Deadlines;
 ///     16     16  boot ID
 ///     32     32  SHA-256 of the data directory's path
 ///     64      8  lease ID of the leader key
-///     72      8  margin, in nanoseconds
+///     72      8  margin (time from the deadline to the expiry of the lease), in nanoseconds
 ///     80      8  device of the data directory
 ///     88      8  inode of the data directory
 ///     96      8  PID of the agent
@@ -145,7 +146,8 @@ public sealed unsafe class DeadlineRecord : IDisposable
     public long GuardLastCheckAt
     {
         get => Volatile.Read(ref FieldAt(GuardLastCheckOffset));
-        // TryArm relies on this full fence: the time must be visible before the guard reads the deadline field.
+        // TryArm relies on this full memory barrier. The time must be visible before the guard reads the deadline
+        // field, so that the guard either sees a new deadline or is woken for it.
         set => Interlocked.Exchange(ref FieldAt(GuardLastCheckOffset), value);
     }
 
@@ -230,7 +232,8 @@ public sealed unsafe class DeadlineRecord : IDisposable
     }
 
     /// <summary>
-    /// Removes the deadline. Call this only when no client backend exists or can start, or when the cluster is paused.
+    /// Removes the deadline. Call this only when no PostgreSQL client backend exists or can start, or when the cluster
+    /// is paused.
     /// </summary>
     /// <returns>False if the guard has fired, in which case the record stays fired.</returns>
     public bool TryDisarm() => DeadlineTransitions.TrySet(ref FieldAt(DeadlineOffset), DeadlineTransitions.Disarmed);
@@ -247,7 +250,7 @@ public sealed unsafe class DeadlineRecord : IDisposable
     public void Reset() => DeadlineTransitions.Reset(ref FieldAt(DeadlineOffset));
 
     /// <summary>
-    /// Records the lease of the member key, so that the next agent can recognize that key as its own.
+    /// Records the lease of the member key, so that the agent can recognize that key as its own after a restart.
     /// </summary>
     public void RecordMemberLease(long leaseId) => Volatile.Write(ref FieldAt(MemberLeaseOffset), leaseId);
 
@@ -316,7 +319,7 @@ public sealed unsafe class DeadlineRecord : IDisposable
     {
         if (stream.Length < Length)
         {
-            // Write zeros instead of only setting the length. On a full tmpfs this fails here with an exception,
+            // Write zeros instead of only setting the length. On a full tmpfs, the write fails here with an exception,
             // whereas a sparse file would cause SIGBUS later.
             stream.Seek(0, SeekOrigin.End);
             stream.Write(new byte[Length - stream.Length]);

@@ -1,10 +1,11 @@
 namespace HaAgent.Guard.Deadlines;
 
-/// <summary>The state of a deadline record, which tracks how long the server may accept writes.</summary>
+/// <summary>The state of a deadline record, which tracks how long the PostgreSQL server may accept writes.</summary>
 public enum DeadlineState
 {
     /// <summary>
-    /// There is no deadline: the server cannot become writable, or the operator is responsible for it.
+    /// There is no deadline: either the server cannot become writable, or the cluster is paused and the operator is
+    /// responsible for the server.
     /// </summary>
     Disarmed,
 
@@ -12,8 +13,8 @@ public enum DeadlineState
     Armed,
 
     /// <summary>
-    /// The deadline has passed and the guard terminates the server. The agent must treat its lease as lost until no
-    /// process of the server is left.
+    /// The deadline has passed, and the lease guard terminates the server. The agent must treat its lease as lost until
+    /// no process of the server is left.
     /// </summary>
     Fired,
 }

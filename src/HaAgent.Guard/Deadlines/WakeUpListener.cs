@@ -3,12 +3,12 @@ using HaAgent.Linux;
 namespace HaAgent.Guard.Deadlines;
 
 /// <summary>
-/// Receives the wake-ups that <see cref="DeadlineRecord.TryArm"/> sends when the guard must check the deadline
-/// immediately.
+/// Receives the wake-ups that the agent sends from <see cref="DeadlineRecord.TryArm"/> when the lease guard must check
+/// the deadline immediately.
 /// </summary>
 /// <remarks>
-/// A write to mapped memory raises no event, so the agent updates the file's modification time and this class watches
-/// the file with inotify.
+/// The deadline record is a memory-mapped file, and a write to mapped memory raises no event. The agent therefore
+/// updates the file's modification time, and this class watches the file with inotify.
 /// </remarks>
 internal sealed unsafe class WakeUpListener : IDisposable
 {

@@ -5,13 +5,13 @@ using HaAgent.Linux;
 namespace HaAgent.Guard.Enforcement;
 
 /// <summary>
-/// Writes the guard's messages to standard error in the agent's plain log format. The messages about fencing are
-/// formatted without allocating.
+/// Writes the lease guard's messages to standard error in the agent's plain log format. The messages about fencing
+/// (terminating PostgreSQL) are formatted without allocating.
 /// </summary>
 /// <param name="descriptor">The file descriptor to write to. Only tests override it.</param>
 internal sealed unsafe class GuardLogWriter(int descriptor = GuardLogWriter.StandardError)
 {
-    /// <summary>How long to wait for the log to become writable, for messages that are written immediately.</summary>
+    /// <summary>How long an unbuffered message waits for the log to become writable.</summary>
     public const int WriteTimeoutMs = 1000;
 
     private const int MaxLineLength = 1024;
@@ -39,7 +39,8 @@ internal sealed unsafe class GuardLogWriter(int descriptor = GuardLogWriter.Stan
     }
 
     /// <summary>
-    /// Buffers a warning until <see cref="Flush"/>, because no write may delay the guard's first check.
+    /// Buffers a warning until <see cref="Flush"/>, because a blocked write must not delay the guard's first check of
+    /// the deadline.
     /// </summary>
     public void BufferWarning(string text) =>
         BeginLine("WARNING: "u8).Append("lease guard: "u8).Append(Encoding.UTF8.GetBytes(text)).BufferLine();

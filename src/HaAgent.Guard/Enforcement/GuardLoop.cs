@@ -35,7 +35,10 @@ internal sealed class GuardLoop(
     private int _postmasterPid;
     private long _postmasterStartTicks;
 
-    /// <summary>The interval at which the guard records its heartbeat and checks that the agent is running.</summary>
+    /// <summary>
+    /// The interval at which the guard records the time of its check and tests whether the agent is running, in
+    /// nanoseconds.
+    /// </summary>
     private long CheckInterval =>
         wakeUps.IsAvailable && record.AgentSendsWakeUps ? DeadlineRecord.GuardCheckInterval : ShortCheckInterval;
 
@@ -74,7 +77,7 @@ internal sealed class GuardLoop(
 
         _ = server.IsEmpty();
         TrackPostmaster();
-        _ = record.TryFire(deadline: -2); // the deadline field never holds this value
+        _ = record.TryFire(deadline: -2); // has no effect: the field never holds this value
         _ = CheckAgentIsGone();
         log.WarmUp();
         wakeUps.Drain();
@@ -82,7 +85,9 @@ internal sealed class GuardLoop(
     }
 
     /// <summary>Checks the record once and acts on its state.</summary>
-    /// <returns>The time of the next check, or null if the guard should exit.</returns>
+    /// <returns>
+    /// The time of the next check in nanoseconds of CLOCK_BOOTTIME, or null if the guard should exit.
+    /// </returns>
     private long? Check()
     {
         if (record.GuardPid != Environment.ProcessId)
@@ -94,7 +99,7 @@ internal sealed class GuardLoop(
         record.GuardLastCheckAt = now;
         if (record.State != DeadlineState.Fired)
         {
-            _terminator.Complete(); // the agent may have reset the record
+            _terminator.Complete(); // the agent may have reset the record during a termination
         }
 
         switch (record.State)
@@ -138,8 +143,8 @@ internal sealed class GuardLoop(
     /// <para>
     /// The record must not be reset while an agent is running: the agent has to release the leader lock first, and then
     /// resets the record itself. This method therefore checks for an agent again. If an agent starts just after that
-    /// check, it finds no server and would have reset the record anyway. If another guard has taken over, the record is
-    /// left to that guard.
+    /// check, the early reset is harmless: that agent would find no server and reset the record itself. If another
+    /// guard has taken over, the record is left to that guard.
     /// </para>
     /// </remarks>
     private bool TryResetBeforeExit()
@@ -164,8 +169,9 @@ internal sealed class GuardLoop(
             return;
         }
 
-        // Forget the old identity, unless only orphans of the dead postmaster remain. Once they are gone, the inode may
-        // be reused, or another server may be started in a directory that was moved away.
+        // The tracked postmaster is gone. Keep its directory's device and inode only while its orphaned children are
+        // the only processes left. After that, the inode may be reused, or another server may be started in a directory
+        // that was moved away.
         if (server.Identity != default && (server.FindPostmaster() != 0 || server.IsEmpty()))
         {
             server.Identity = default;
@@ -179,6 +185,9 @@ internal sealed class GuardLoop(
         }
     }
 
+    /// <summary>
+    /// Counts the consecutive checks that found no agent, and returns whether there have been enough to exit.
+    /// </summary>
     private bool CheckAgentIsGone()
     {
         _checksWithoutAgent = IsAgentRunning ? 0 : _checksWithoutAgent + 1;

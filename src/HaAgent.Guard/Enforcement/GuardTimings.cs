@@ -9,15 +9,14 @@ namespace HaAgent.Guard.Enforcement;
 public static class GuardTimings
 {
     /// <summary>
-    /// Determines how long the guard waits for an immediate shutdown before it kills the server. The timeout is the
-    /// margin divided by this number. The margin is the time between the guard's deadline and the expiry of the lease.
+    /// The guard waits for an immediate shutdown before it kills the server. The timeout of that wait is the margin
+    /// divided by this number. The margin is the time between the guard's deadline and the expiry of the lease.
     /// </summary>
     public const int ShutdownTimeoutDivisor = 4;
 
     /// <summary>
-    /// Before it kills the server, the guard sends SIGSTOP to the postmaster, so that no new process can be forked.
-    /// This value is the longest that the guard waits for the postmaster to stop before it sends SIGKILL to every
-    /// process.
+    /// The longest time that the guard waits between SIGSTOP and SIGKILL. The guard first suspends the postmaster with
+    /// SIGSTOP, so that no new process can be forked, and then sends SIGKILL to every process of the server.
     /// </summary>
     public static readonly TimeSpan MaxDelayBeforeKill =
         ServerProcesses.MaxPasses * TimeSpan.FromMilliseconds(ServerProcesses.PollIntervalMs);

@@ -5,8 +5,9 @@ using HaAgent.Guard.Processes;
 namespace HaAgent.Guard.Enforcement;
 
 /// <summary>
-/// Terminates every PostgreSQL process of the data directory, and logs the result. Runs while the deadline record is
-/// marked as fired, which means that the agent did not renew its lease in time.
+/// Terminates every PostgreSQL process of the data directory, and logs the result. The lease guard uses this class
+/// while the deadline record is marked as fired, which means that the agent did not renew its lease before the
+/// deadline.
 /// </summary>
 internal sealed class ServerTerminator(DeadlineRecord record, ServerProcesses server, GuardLogWriter log)
 {
@@ -33,11 +34,13 @@ internal sealed class ServerTerminator(DeadlineRecord record, ServerProcesses se
 
     private static long Now => LinuxClock.Nanoseconds(LinuxClock.Boottime);
 
-    /// <summary>Starts fencing. Call this immediately after marking the record as fired.</summary>
+    /// <summary>
+    /// Records the missed deadline and makes a scan due. Call this immediately after marking the record as fired.
+    /// </summary>
     public void Begin(long deadline, long now) =>
         (_deadline, _nextScanAt, _delayAfterDeadline) = (deadline, 0, now - deadline);
 
-    /// <summary>Scans for server processes and terminates them, if a scan is due.</summary>
+    /// <summary>If a scan is due, scans for server processes and terminates them.</summary>
     /// <returns>The time of the next scan, in nanoseconds of CLOCK_BOOTTIME.</returns>
     public long ScanIfDue(long now)
     {
@@ -80,8 +83,8 @@ internal sealed class ServerTerminator(DeadlineRecord record, ServerProcesses se
             (IsTerminating, _startedAt) = (true, now);
         }
 
-        // Skip the immediate shutdown if the lease has already expired (because the whole machine was suspended) or if
-        // the processes have already been sent SIGKILL.
+        // Send SIGKILL without waiting for the immediate shutdown if the lease has already expired (for example,
+        // because the whole machine was suspended) or if the processes have been sent SIGKILL before.
         var hasLeaseExpired = _deadline != 0 && now - _deadline >= record.Margin;
         var shutdownTimeout = _wasKilled || hasLeaseExpired ? 0 : record.Margin / GuardTimings.ShutdownTimeoutDivisor;
         _wasKilled |= server.Terminate(shutdownTimeout);

@@ -6,8 +6,9 @@ using HaAgent.Linux;
 namespace HaAgent.Guard.Linux;
 
 /// <summary>
-/// Derives a key from the path of a data directory. The agent uses the key in the names of its runtime files for that
-/// directory. All paths that resolve to the same directory give the same key.
+/// Derives a short identifier (the key) from the path of a PostgreSQL data directory. The agent uses the key in the
+/// names of its runtime files for that directory. Paths that are equal after resolving symbolic links give the same
+/// key.
 /// </summary>
 /// <remarks>
 /// The key is based on the path and not on the inode, because the directory may not exist yet, and replica creation
@@ -26,7 +27,9 @@ public static class DataDirectoryKey
     {
         var full = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
         var missingSuffix = "";
-        for (var existing = full; ; existing = Path.GetDirectoryName(existing)!) // ends at "/" at the latest
+
+        // Walk up to the nearest ancestor that exists. The loop always ends, because "/" always resolves.
+        for (var existing = full; ; existing = Path.GetDirectoryName(existing)!)
         {
             if (RealPath(existing) is { } real)
             {

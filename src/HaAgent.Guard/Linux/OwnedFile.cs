@@ -8,8 +8,8 @@ namespace HaAgent.Guard.Linux;
 /// placed at the path.
 /// </summary>
 /// <remarks>
-/// A path is examined and then opened by name. That is safe in a directory with the sticky bit, such as /tmp, where no
-/// other user can replace this user's files. See statx(2) and inode(7).
+/// A path is examined first and opened by name afterward. That is safe even in a shared directory such as /tmp, because
+/// the sticky bit prevents other users from replacing this user's file in between. See statx(2) and inode(7).
 /// </remarks>
 public static class OwnedFile
 {
@@ -23,12 +23,12 @@ public static class OwnedFile
     public static bool IsOwnedRegularFile(string path) =>
         Stat(path) is { IsRegularFile: true, Links: 1 } file && file.Owner == Libc.geteuid();
 
-    /// <summary>Whether something exists at the path that belongs to another user. Links are not followed.</summary>
+    /// <summary>Whether the path exists and belongs to another user. Symbolic links are not followed.</summary>
     public static bool HasAnotherOwner(string path) => Stat(path) is { } file && file.Owner != Libc.geteuid();
 
     /// <summary>
-    /// Whether the path is a file with several hard links, or a symbolic link or FIFO with an untrusted owner. The
-    /// trusted owners are root, this user and the owner of the parent directory.
+    /// Whether the path is a regular file with several hard links, or is anything else (such as a symbolic link or a
+    /// FIFO) with an untrusted owner. The trusted owners are root, this user and the owner of the parent directory.
     /// </summary>
     public static bool IsUntrustedLink(string path) =>
         Stat(path) switch

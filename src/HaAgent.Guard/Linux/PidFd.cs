@@ -4,7 +4,8 @@ using Microsoft.Win32.SafeHandles;
 namespace HaAgent.Guard.Linux;
 
 /// <summary>
-/// A handle to one process. Unlike a PID, the handle can never refer to a later process. See pidfd_open(2).
+/// A handle to one process. Unlike a PID, which can be reused, the handle never refers to a different process. See
+/// pidfd_open(2).
 /// </summary>
 public sealed class PidFd : SafeHandleMinusOneIsInvalid
 {
@@ -21,7 +22,9 @@ public sealed class PidFd : SafeHandleMinusOneIsInvalid
     private PidFd(int descriptor)
         : base(ownsHandle: true) => SetHandle(descriptor);
 
-    /// <summary>Opens a handle to the process, or returns null if it does not exist.</summary>
+    /// <summary>
+    /// Opens a handle to the process. Returns null if that fails, normally because the process does not exist.
+    /// </summary>
     public static PidFd? TryOpen(int pid)
     {
         var descriptor = Open(pid);
@@ -29,7 +32,8 @@ public sealed class PidFd : SafeHandleMinusOneIsInvalid
     }
 
     /// <summary>
-    /// Opens a raw descriptor without allocating. The result is negative if the process does not exist.
+    /// Opens a raw descriptor without allocating. The result is negative if that fails, normally because the process
+    /// does not exist.
     /// </summary>
     internal static int Open(int pid) => Libc.pidfd_open(pid);
 

@@ -65,7 +65,8 @@ internal static unsafe class ProcFs
 
     /// <summary>Reads a field of <c>/proc/PID/stat</c>. The result is empty if the process has exited.</summary>
     /// <param name="field">
-    /// The field number as in proc(5). It must be at least 3, because field 2 can contain spaces.
+    /// The field number as in proc(5). It must be at least 3, because parsing starts after field 2 (the process name),
+    /// which can contain spaces.
     /// </param>
     public static ReadOnlySpan<byte> ReadStatField(int pid, int field, Span<byte> buffer)
     {
@@ -120,7 +121,8 @@ internal static unsafe class ProcFs
     }
 
     /// <summary>
-    /// Returns the device and inode of the target of a link such as <c>cwd</c>, or zeros if the process has exited.
+    /// Returns the device and inode that a link in <c>/proc/PID</c>, such as <c>cwd</c>, points to. Returns zeros if
+    /// the process has exited or access is denied.
     /// </summary>
     public static (long Device, long Inode) GetIdentity(int pid, ReadOnlySpan<byte> name)
     {

@@ -4,25 +4,27 @@ using HaAgent.Guard.Linux;
 namespace HaAgent.Guard.Processes;
 
 /// <summary>
-/// Decides whether a process belongs to a data directory. The agent and the lease guard both use this class.
+/// Decides whether a process belongs to a PostgreSQL data directory. The agent and the lease guard both use this class.
 /// </summary>
 /// <remarks>
 /// The same path can name different directories for two processes (mount namespaces, chroot), and different paths can
-/// name the same directory (bind mounts). Paths are therefore compared only for a process that has the same view of the
-/// file system as this process. Otherwise the device and inode are compared. See proc(5), <c>/proc/PID/cwd</c>,
+/// name the same directory (bind mounts). Equal paths therefore prove a match only for a process that has the same view
+/// of the file system as this process. Otherwise the device and inode are compared. See proc(5), <c>/proc/PID/cwd</c>,
 /// <c>root</c> and <c>ns/mnt</c>.
 /// </remarks>
 public static class DirectoryMatch
 {
     private const int PathBufferSize = 4096;
 
-    /// <summary>Whether a process runs PostgreSQL in the data directory. Does not allocate.</summary>
-    /// <param name="paths">The absolute paths of the data directory, in UTF-8, without terminators.</param>
+    /// <summary>
+    /// Whether a process runs PostgreSQL in the data directory. The result is false if the process is gone or belongs
+    /// to another user. Does not allocate.
+    /// </summary>
+    /// <param name="paths">The absolute paths of the data directory, in UTF-8, without a terminating NUL.</param>
     /// <param name="knownIdentity">
     /// The device and inode of the running server's directory, or zeros if unknown. If they are given, no path is
     /// looked up, so a hung disk cannot block the call.
     /// </param>
-    /// <returns>False if it does not, or if the process is gone or belongs to another user.</returns>
     public static bool IsServerIn(int pid, byte[][] paths, (long Device, long Inode) knownIdentity)
     {
         Span<byte> buffer = stackalloc byte[PathBufferSize];
@@ -37,10 +39,10 @@ public static class DirectoryMatch
     public static (long Device, long Inode) GetWorkingDirectoryIdentity(int pid) => ProcFs.GetIdentity(pid, "cwd"u8);
 
     /// <summary>
-    /// Whether a path names the same directory for the given process as for this process. The directory need not exist
-    /// yet.
+    /// Whether a path names the same directory for the given process as for this process. If the directory does not
+    /// exist yet, its nearest existing ancestor is compared. The result is false if the process is gone or belongs to
+    /// another user.
     /// </summary>
-    /// <returns>False if it does not, or if the process is gone or belongs to another user.</returns>
     public static bool SeesSameDirectory(int pid, string path)
     {
         if (SharesFileSystemView(pid))
@@ -78,7 +80,7 @@ public static class DirectoryMatch
         var directory = GetWorkingDirectoryIdentity(pid);
         if (knownIdentity != default && directory == knownIdentity)
         {
-            return true; // even if the directory has been renamed or deleted
+            return true; // matches even after the directory was renamed or deleted
         }
 
         Span<byte> buffer = stackalloc byte[PathBufferSize];

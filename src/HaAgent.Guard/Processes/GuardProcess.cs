@@ -24,7 +24,8 @@ public sealed class GuardProcess : IDisposable
 
     /// <summary>Opens a handle to the guard with the given PID.</summary>
     /// <param name="pid">The PID of the guard, or 0 if there is none.</param>
-    /// <returns>Null if the process does not exist or is not a guard of this deadline record.</returns>
+    /// <param name="recordPath">The path of the deadline record, the file that the guard must be watching.</param>
+    /// <returns>The handle, or null if the process does not exist or is not a guard of this deadline record.</returns>
     public static GuardProcess? TryOpen(int pid, string recordPath)
     {
         if (pid <= 0 || PidFd.TryOpen(pid) is not { } handle)
@@ -32,7 +33,7 @@ public sealed class GuardProcess : IDisposable
             return null;
         }
 
-        // Check the command line after opening the pidfd. Until then, the PID could have been reused.
+        // Check the command line only after opening the pidfd, because the PID could be reused until the pidfd is open.
         if (IsGuard(pid, file => file == recordPath))
         {
             return new GuardProcess(pid, handle);
@@ -43,11 +44,11 @@ public sealed class GuardProcess : IDisposable
     }
 
     /// <summary>
-    /// Kills all other guards whose deadline record has the same file name. For example, an old guard may still be
-    /// watching a file that has been replaced.
+    /// Kills all guards, except <paramref name="currentGuardPid"/>, whose deadline record has the same file name as
+    /// <paramref name="recordPath"/>. For example, an old guard may still be watching a file that has been replaced.
     /// </summary>
     /// <param name="dataDirectory">
-    /// A guard is spared if this path names a different directory in its view of the file system.
+    /// A guard is spared if this path names a different directory in that guard's view of the file system.
     /// </param>
     /// <returns>The PIDs of the killed guards.</returns>
     public static IReadOnlyList<int> KillOthers(int currentGuardPid, string recordPath, string dataDirectory)

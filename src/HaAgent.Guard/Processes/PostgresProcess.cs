@@ -24,8 +24,8 @@ internal static class PostgresProcess
 
     /// <summary>Whether the process is a server in single-user mode.</summary>
     /// <remarks>
-    /// The command line is stored in the process's own memory, so reading it can block while the process is blocked on
-    /// disk I/O. Such a process is therefore never reported as a single-user server.
+    /// The command line is stored in the process's own memory, so reading it can hang while the process is blocked on
+    /// disk I/O. For a blocked process, this method therefore returns false without reading the command line.
     /// </remarks>
     public static bool IsSingleUser(int pid)
     {
@@ -38,10 +38,13 @@ internal static class PostgresProcess
         return ProcFs.ReadFile(pid, "cmdline"u8, title).IndexOf("\0--single"u8) >= 0;
     }
 
-    /// <summary>Returns the PID of the postmaster among the given processes, or 0 if only orphans are left.</summary>
+    /// <summary>
+    /// Returns the PID of the postmaster among the given processes, or 0 if there is none, for example because only
+    /// orphaned children are left.
+    /// </summary>
     /// <remarks>
-    /// A new child looks like the postmaster until it sets its process title. The postmaster is therefore the process
-    /// whose parent is not in the list.
+    /// A new child looks like the postmaster until it sets its process title, and an orphan has no parent in the list.
+    /// The postmaster is therefore the process that has neither a child's title nor a parent in the list.
     /// </remarks>
     public static int FindPostmaster(ReadOnlySpan<int> serverPids)
     {
@@ -57,7 +60,8 @@ internal static class PostgresProcess
     }
 
     /// <summary>
-    /// Whether the process title starts with <c>postgres: </c>, as it does for every child of a postmaster.
+    /// Whether the process title starts with <c>postgres: </c>, as it does for every child of a postmaster. Returns
+    /// false for a process that is blocked on disk I/O, because reading its title could hang.
     /// </summary>
     private static bool IsChild(int pid)
     {

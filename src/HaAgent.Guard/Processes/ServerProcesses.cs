@@ -11,8 +11,8 @@ namespace HaAgent.Guard.Processes;
 /// <remarks>
 /// Every PostgreSQL process has the data directory as its working directory, which is how <see cref="DirectoryMatch"/>
 /// recognizes the process. A reused PID therefore cannot be mistaken for a server process. This class reads no file in
-/// the data directory, and <c>/proc/PID/cwd</c> comes from kernel memory, so it works while the disk hangs. Archive
-/// commands and single-user servers have the same working directory but are excluded.
+/// the data directory, and <c>/proc/PID/cwd</c> comes from kernel memory, so a scan works even while the disk hangs.
+/// Archive commands and single-user servers have the same working directory but are excluded.
 /// <para>
 /// No method allocates after construction. The class is not thread-safe.
 /// </para>
@@ -52,8 +52,8 @@ public sealed unsafe class ServerProcesses : IDisposable
     /// <param name="directories">The canonical paths of the data directory in UTF-8.</param>
     /// <param name="mayKill">
     /// Returns whether signals may still be sent. Null allows every signal. The callback runs for each process after
-    /// its pidfd is open. So once the callback returns false, a server that starts later is never signaled, however
-    /// long this code was delayed.
+    /// the pidfd of that process is open. So a server that starts after the callback has begun to return false is never
+    /// signaled, even if this code was delayed between the callback and the signal.
     /// </param>
     internal ServerProcesses(byte[][] directories, Func<bool>? mayKill = null)
     {
@@ -152,10 +152,12 @@ public sealed unsafe class ServerProcesses : IDisposable
         return true;
     }
 
-    /// <summary>Stops the postmaster with SIGSTOP, kills all other processes, and then kills the postmaster.</summary>
+    /// <summary>
+    /// Suspends the postmaster with SIGSTOP, kills the server's other processes, and then kills the postmaster.
+    /// </summary>
     /// <remarks>
-    /// A stopped postmaster cannot fork new processes. The method does not wait indefinitely for a killed process that
-    /// is blocked on disk I/O. This is safe because the kernel never lets that process return to user space.
+    /// A suspended postmaster cannot fork new processes. The method may return while a killed process is still blocked
+    /// on disk I/O. That is safe, because the kernel never lets the process return to user space.
     /// </remarks>
     public void Kill()
     {
@@ -171,7 +173,10 @@ public sealed unsafe class ServerProcesses : IDisposable
         KillAllExcept(excludedPid: 0, MaxBackoffMs);
     }
 
-    /// <summary>Whether two consecutive scans find no process.</summary>
+    /// <summary>
+    /// Whether the server has no processes. Two scans are needed, because one scan can miss a child that is forked
+    /// while its parent exits.
+    /// </summary>
     public bool IsEmpty() => Scan().IsEmpty && Scan().IsEmpty;
 
     /// <summary>
@@ -214,8 +219,9 @@ public sealed unsafe class ServerProcesses : IDisposable
     }
 
     /// <summary>
-    /// Scans and kills until two consecutive scans find nothing to kill. The delay doubles while the same processes
-    /// remain, so that a process that cannot exit does not make the guard waste CPU time.
+    /// Scans and kills until two consecutive scans find nothing to kill, for at most <see cref="MaxPasses"/> scans. The
+    /// delay between scans doubles while the same processes remain, so that no CPU time is wasted on a process that
+    /// cannot exit.
     /// </summary>
     /// <param name="excludedPid">The PID not to kill, or 0 for none.</param>
     /// <param name="maxDelayMs">The method returns when the delay would exceed this many milliseconds.</param>

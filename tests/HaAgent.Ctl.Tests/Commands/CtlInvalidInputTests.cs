@@ -22,7 +22,7 @@ public class CtlInvalidInputTests
         );
 
         Assert.Equal(
-            (1, $"Error: The scheduled timestamp ({MaxTimestamp}) is out of range: give a time from 1970 to 2199\n"),
+            (1, $"Error: The scheduled timestamp ({MaxTimestamp}) is out of range. Specify a time from 1970 to 2199\n"),
             (outcome.ExitCode, outcome.Error)
         );
         Assert.Equal(0, cluster.Writes);

@@ -1,7 +1,8 @@
 namespace HaAgent.Dcs.Etcd.Caching;
 
 /// <summary>
-/// Wakes any number of waiters. To avoid missing a signal, read <see cref="Next"/> before checking the condition.
+/// Wakes any number of waiters. To avoid missing a signal, a waiter must read <see cref="Next"/> first, then check the
+/// condition that it is waiting for, and only then await the task.
 /// </summary>
 internal sealed class BroadcastSignal
 {

@@ -3,8 +3,9 @@ namespace HaAgent.Dcs.Etcd.Caching;
 internal static class CancellationSourceExtensions
 {
     /// <summary>
-    /// Cancels the token. On an event loop, the callbacks run synchronously, because all work must stay on the loop
-    /// thread. Without a synchronization context they run on the thread pool, so that they cannot block the caller.
+    /// Cancels the token. If the caller has a synchronization context, such as the agent's event loop, the cancellation
+    /// callbacks run synchronously, because all work must stay on the loop thread. Otherwise the callbacks run on the
+    /// thread pool, so that they cannot block the caller.
     /// </summary>
     public static Task CancelOnCurrentContextAsync(this CancellationTokenSource source)
     {

@@ -46,7 +46,9 @@ internal sealed class EtcdWatch : IAsyncDisposable
         _refresher.Confirmed += RaiseIfAvailabilityChanged;
     }
 
-    /// <summary>Raised when the cache becomes usable or too old to use.</summary>
+    /// <summary>
+    /// Raised when the cache becomes usable or too old to use, and when the watch fails because of an internal error.
+    /// </summary>
     public event Action<DcsChange>? Changed;
 
     /// <summary>
@@ -54,7 +56,10 @@ internal sealed class EtcdWatch : IAsyncDisposable
     /// </summary>
     public Task NextRefresh => _refresher.NextSignal;
 
-    /// <summary>The cached cluster state if a read has recently confirmed it; otherwise the last failure.</summary>
+    /// <summary>
+    /// The cached cluster state if a read has recently confirmed it; otherwise an unavailable reading with the reason
+    /// why the last session ended.
+    /// </summary>
     /// <exception cref="InvalidOperationException">The watch has failed because of an internal error.</exception>
     public DcsReading Latest
     {
@@ -141,8 +146,8 @@ internal sealed class EtcdWatch : IAsyncDisposable
     }
 
     /// <summary>
-    /// Runs one session. A session that makes no progress for too long is canceled, and is abandoned if it ignores the
-    /// cancellation.
+    /// Runs one session and returns the reason why it ended. A session that makes no progress for too long is canceled,
+    /// and is abandoned if it ignores the cancellation.
     /// </summary>
     private async Task<GrpcStatus> RunSessionAsync(
         EtcdEndpoint endpoint,
@@ -171,7 +176,7 @@ internal sealed class EtcdWatch : IAsyncDisposable
             {
                 DcsLog.WatchAbandoned(_log, _keys.Prefix, endpoint.ToString(), session.Phase);
 
-                // Observe any later exception of the abandoned session.
+                // Observe any later exception of the abandoned session, so that it is not reported as unobserved.
                 _ = running.ContinueWith(
                     abandoned => abandoned.Exception?.Handle(_ => true),
                     CancellationToken.None,

@@ -11,18 +11,18 @@ using Mvccpb;
 namespace HaAgent.Dcs.Etcd.Caching;
 
 /// <summary>
-/// Reads all keys from one endpoint, and then watches them from the revision of that read until the watch fails or can
-/// no longer be trusted.
+/// Reads all keys of the cluster from one etcd endpoint, and then watches them from the revision of that read until the
+/// watch fails or can no longer be trusted.
 /// </summary>
 /// <remarks>
 /// A watch without events can mean an idle cluster, a dead connection, or an etcd member without a quorum. The session
-/// therefore repeats the linearizable read whenever no read has happened for
+/// therefore repeats the read, which is linearizable, whenever no read has happened for
 /// <see cref="HaAgent.Dcs.Etcd.Options.EtcdTiming.RefreshInterval"/>. The session ends if that read fails, or if the
 /// watch does not deliver a change that a read has found.
 /// <para>
-/// Watch progress requests are no substitute: before etcd 3.4.25 and 3.5.8 their responses can overtake events, etcd's
-/// gRPC proxy does not support them, and they do not prove a quorum. HTTP/2 pings test only the connection, and etcd
-/// closes connections that ping often.
+/// Watch progress requests cannot replace these reads: before etcd 3.4.25 and 3.5.8 their responses can overtake
+/// events, etcd's gRPC proxy does not support them, and they do not prove a quorum. HTTP/2 pings test only the
+/// connection, and etcd closes connections that ping often.
 /// </para>
 /// </remarks>
 internal sealed class EtcdWatchSession(
@@ -44,7 +44,8 @@ internal sealed class EtcdWatchSession(
     public string Phase => _phase;
 
     /// <summary>
-    /// When the verification loop last ran. <see cref="EtcdWatch"/> uses this to detect a stuck session.
+    /// When the loop in <see cref="VerifyWatchAsync"/> last ran. <see cref="EtcdWatch"/> uses this time to detect a
+    /// stuck session.
     /// </summary>
     public Instant CheckedAt => new(Interlocked.Read(ref _checkedAt));
 
@@ -60,7 +61,8 @@ internal sealed class EtcdWatchSession(
             return reply.Status;
         }
 
-        // The watch does not need to deliver the changes that this read has found.
+        // The watch starts after this read, so it will never deliver the changes that the read has found. Count those
+        // changes as delivered.
         RecordDelivery();
         _phase = "opening the watch";
         var opened = await connection.WatchAsync(
@@ -82,8 +84,8 @@ internal sealed class EtcdWatchSession(
             var ended = await Task.WhenAny(reading, verifying);
 
             // This code may be running inside a cancellation callback. Disposing a token source waits for callbacks on
-            // other threads, which can deadlock. Yield to leave the callback, both here and before the stream is
-            // disposed.
+            // other threads, which can deadlock. Yield to leave the callback. The second yield below does the same
+            // before the stream is disposed.
             await Task.Yield();
             _phase = "canceling";
             await cancellation.CancelOnCurrentContextAsync();
@@ -120,8 +122,8 @@ internal sealed class EtcdWatchSession(
                 return rejection;
             }
 
-            // A restored etcd can be behind the revision that was read. It still accepts the watch, and then delivers
-            // nothing until it reaches that revision.
+            // A restored etcd can be behind the revision that was read. Such an etcd still accepts the watch, but
+            // delivers nothing until it reaches that revision, so end the session.
             var isBehindRead = response.Header is { Revision: > 0 } header && header.Revision < readRevision;
             if (isBehindRead || connection.TermTracker.Epoch != epoch)
             {
@@ -160,8 +162,8 @@ internal sealed class EtcdWatchSession(
     }
 
     /// <summary>
-    /// Periodically refreshes the cache and verifies that the watch delivers every change. Returns when a read fails or
-    /// a change is overdue.
+    /// Periodically refreshes the cache and verifies that the watch delivers every change. Returns an error status when
+    /// a read fails, the watch does not deliver a change in time, or etcd was replaced or restored.
     /// </summary>
     private async Task<GrpcStatus> VerifyWatchAsync(long epoch, CancellationToken cancellationToken)
     {

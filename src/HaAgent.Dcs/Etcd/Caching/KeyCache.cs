@@ -27,7 +27,7 @@ internal sealed class KeyCache(NodeName self)
     private readonly Dictionary<string, string?> _pendingWrites = new(StringComparer.Ordinal);
 
     /// <summary>
-    /// Every lease to which this member's key has been seen attached, whichever process wrote the key.
+    /// The IDs of all leases that this node's member key has been seen with, whichever process wrote the key.
     /// </summary>
     private readonly HashSet<long> _memberLeases = [];
 
@@ -70,7 +70,7 @@ internal sealed class KeyCache(NodeName self)
     }
 
     /// <summary>
-    /// Returns whether this member's key was ever seen attached to the lease, even if the key has since been
+    /// Returns whether this node's member key was ever seen attached to the lease, even if the key has since been
     /// overwritten.
     /// </summary>
     public bool WasMemberKeyAttachedTo(long lease)
@@ -81,11 +81,17 @@ internal sealed class KeyCache(NodeName self)
         }
     }
 
-    /// <summary>Replaces the content with the keys that were read at <paramref name="revision"/>.</summary>
+    /// <summary>
+    /// Replaces the cached keys with those that were read at <paramref name="revision"/>. A cached key that is newer
+    /// than the read is kept.
+    /// </summary>
     /// <param name="epoch">
-    /// The <see cref="HaAgent.Dcs.Etcd.Protocol.RaftTermTracker.Epoch"/> of the read. A higher epoch means that etcd
-    /// was replaced or restored, so the cached revisions no longer apply. </param>
-    /// <returns>Whether the read differed from the cache.</returns>
+    /// The <see cref="HaAgent.Dcs.Etcd.Protocol.RaftTermTracker.Epoch"/> of the read. A higher epoch than the cached
+    /// one means that etcd was replaced or restored, so the cached revisions no longer apply.
+    /// </param>
+    /// <returns>
+    /// Whether the read changed any cached key. False if the read was ignored because it is older than the cache.
+    /// </returns>
     public bool Rebuild(IEnumerable<StoredKey> keys, long revision, long epoch, ulong clusterId = 0)
     {
         var change = DcsChange.None;
@@ -139,16 +145,18 @@ internal sealed class KeyCache(NodeName self)
             }
 
             // Use the revision of the last event, not the one in the response header. A watch that is catching up
-            // receives the events in batches, and every header contains the newest revision.
+            // receives the events in batches, and every header contains etcd's newest revision, which may be ahead of
+            // the batch.
             Advance(events[^1].Revision);
         }
 
         Raise(change);
     }
 
-    /// <summary>
-    /// Stores a key from the response to a write. A null key was absent at <paramref name="revision"/>.
-    /// </summary>
+    /// <summary>Stores a key from the response to a write, unless the cache already has a newer revision.</summary>
+    /// <param name="key">
+    /// The key after the write, or null if the key did not exist at <paramref name="revision"/>.
+    /// </param>
     public void ApplyWriteResult(string name, StoredKey? key, long revision)
     {
         var change = DcsChange.None;
@@ -166,9 +174,12 @@ internal sealed class KeyCache(NodeName self)
     }
 
     /// <summary>
-    /// Registers a write by this process, so that the watch event for the write does not wake the HA loop. Dispose the
-    /// returned object when the write has finished.
+    /// Registers a write by this process, so that the resulting change does not raise <see cref="Changed"/>. Dispose
+    /// the returned object when the write has finished.
     /// </summary>
+    /// <remarks>
+    /// A new value in the leader, failover or config key still raises the event; see <see cref="ShouldNotify"/>.
+    /// </remarks>
     public IDisposable BeginOwnWrite(string name, string? value)
     {
         lock (_lock)
@@ -219,6 +230,8 @@ internal sealed class KeyCache(NodeName self)
     private bool ShouldNotify(string name, StoredKey? before, StoredKey? after)
     {
         var isOwnWrite = _pendingWrites.TryGetValue(name, out var written) && written == after?.Value;
+        // The HA loop compares the revisions of these keys to detect data loss in the DCS, so a write by another
+        // process matters even if the value is the same.
         if (DcsKeys.IsPartOfMark(name) && !isOwnWrite)
         {
             return true;
@@ -229,7 +242,8 @@ internal sealed class KeyCache(NodeName self)
         var isOwnMemberKey = name == DcsKeys.GetMemberKeyName(self) && after is { Lease: not 0 };
         return name switch
         {
-            // A recreated key or a different lease means a new leader, even if the name is the same.
+            // A recreated key or a different lease means a new leader, even if the key still contains the same member
+            // name.
             DcsKeys.Leader => hasNewValue || (!isOwnWrite && hasNewIdentity),
 
             // The REST API of this process writes these keys, so the HA loop must also be notified of local writes.

@@ -24,8 +24,8 @@ internal sealed record PrefixReadResult(ImmutableArray<StoredKey> Keys, Response
 /// </summary>
 /// <remarks>
 /// The watch uses such a read to verify the cache, and a lease renewal uses one to confirm the leader key. On the
-/// leader, the renewals therefore make separate reads for the watch unnecessary. Reading all keys is cheap, because
-/// they total only a few kilobytes.
+/// leader, the renewals are frequent enough that the watch needs no reads of its own. Reading all keys is cheap,
+/// because they total only a few kilobytes.
 /// </remarks>
 internal sealed class KeyCacheRefresher(EtcdConnection connection, KeyCache cache, DcsKeys keys)
 {
@@ -108,7 +108,8 @@ internal sealed class KeyCacheRefresher(EtcdConnection connection, KeyCache cach
         var foundChanges = cache.Rebuild(stored, range.Header.Revision, epoch, range.Header.ClusterId);
         lock (_lock)
         {
-            // The watch and a renewal can read concurrently, so the responses may arrive out of order.
+            // The watch and a lease renewal can read concurrently, so the responses may arrive out of order. Never move
+            // the confirmation time backward.
             _confirmedAt = _confirmedAt > sentAt ? _confirmedAt : sentAt;
             _missedChangeAt = foundChanges ? answeredAt : _missedChangeAt;
         }

@@ -8,12 +8,12 @@ namespace HaAgent.Dcs.Etcd.Caching;
 internal sealed record KeyCacheSnapshot(long Epoch, long Revision, ImmutableArray<StoredKey> Keys)
 {
     /// <summary>
-    /// Returns whether the cache is newer than the result of the read, which proves that etcd has lost data.
+    /// Returns whether this snapshot is newer than the result of the read, which proves that etcd has lost data.
     /// </summary>
     /// <remarks>
     /// Comparing the global revision is not enough, because the revision of a restored etcd can be raised by
-    /// <c>--bump-revision</c> or by writes of other clients. A missing key proves nothing, because the key may have
-    /// been deleted.
+    /// <c>--bump-revision</c> or by writes of other clients. Each key is therefore compared too. A key that is missing
+    /// from the read proves nothing, because the key may have been deleted.
     /// </remarks>
     public bool IsNewerThan(PrefixReadResult read) =>
         read.Header.Revision < Revision

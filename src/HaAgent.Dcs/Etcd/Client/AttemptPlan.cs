@@ -1,10 +1,10 @@
 namespace HaAgent.Dcs.Etcd.Client;
 
-/// <summary>Divides the time budget of an operation into attempts on the available endpoints.</summary>
+/// <summary>Divides the time budget of an etcd operation into attempts on the available endpoints.</summary>
 /// <remarks>
-/// For example, a budget of 10 s gives a single endpoint 3 attempts of 3.33 s. Two endpoints get 2 attempts of 2.5 s
-/// each, three get one attempt of 3.33 s each, and five get one attempt of 2 s each. An attempt lasts at least one
-/// second, unless the whole budget is shorter.
+/// For example, with a budget of 10 s, a single endpoint gets 3 attempts of 3.33 s. With two endpoints, each gets 2
+/// attempts of 2.5 s. With three endpoints, each gets one attempt of 3.33 s. An attempt is given at least one second,
+/// unless the whole budget is shorter.
 /// </remarks>
 internal readonly record struct AttemptPlan(int Attempts, TimeSpan AttemptTimeout)
 {

@@ -3,7 +3,7 @@ using HaAgent.Dcs.Etcd.Endpoints;
 
 namespace HaAgent.Dcs.Etcd.Client;
 
-/// <summary>One attempt of an operation on one endpoint. All requests of the attempt share the deadline.</summary>
+/// <summary>One attempt of an operation on one etcd endpoint. All requests of the attempt share the deadline.</summary>
 internal readonly record struct EtcdAttempt(EtcdEndpoint Endpoint, Instant Deadline);
 
 /// <summary>Whether a failed operation is retried.</summary>

@@ -37,8 +37,8 @@ public sealed class EtcdClient : IDisposable
     public IReadOnlyList<string> Notices => Connection.Notices.All;
 
     /// <summary>
-    /// The error message of the last failed call; empty if no call has failed. A call that had almost no time left does
-    /// not replace an earlier message.
+    /// The error message of the last failed call; empty if no call has failed. A failure that the client itself caused,
+    /// for example by leaving almost no time for the call, does not replace an earlier message.
     /// </summary>
     public string LastFailure => _lastFailure;
 
@@ -122,8 +122,8 @@ public sealed class EtcdClient : IDisposable
         );
 
     /// <summary>
-    /// Creates the <c>initialize</c> key to claim the bootstrap. If the reply is lost, reads the keys to find out
-    /// whether this node's claim succeeded.
+    /// Creates the <c>initialize</c> key to claim the bootstrap. Unless etcd confirms the write, reads the keys to find
+    /// out whether the claim succeeded in an attempt whose reply was lost.
     /// </summary>
     /// <param name="member">This node's member key, as currently stored.</param>
     internal async Task<EtcdWriteResult> ClaimBootstrapAsync(
@@ -154,8 +154,8 @@ public sealed class EtcdClient : IDisposable
         var claim = keys.GetValueOrDefault(DcsKeys.Initialize);
         var ownMemberKey = keys.GetValueOrDefault(DcsKeys.GetMemberKeyName(self));
 
-        // The claim transaction also rewrites this node's member key, so the claim is this node's if both keys have the
-        // same revision.
+        // The claim transaction also rewrites this node's member key. So if both keys have the same revision, this node
+        // created the initialize key.
         return claim is { Value: "" } && claim.ModRevision == ownMemberKey?.ModRevision
             ? new EtcdWriteResult(WriteOutcome.Written, range.Header.Revision, claim)
             : write;
@@ -282,7 +282,10 @@ public sealed class EtcdClient : IDisposable
         };
     }
 
-    /// <summary>Stores the status as <see cref="LastFailure"/> and converts it to a <see cref="DcsFailure"/>.</summary>
+    /// <summary>
+    /// Converts the status to a <see cref="DcsFailure"/>, and stores its text as <see cref="LastFailure"/> unless that
+    /// would replace an earlier message with a failure that the client caused.
+    /// </summary>
     internal DcsFailure RecordFailure(GrpcStatus status)
     {
         if (!status.IsCausedByClient || _lastFailure.Length == 0)
@@ -339,7 +342,7 @@ public sealed class EtcdClient : IDisposable
     )
     {
         // Bootstrap and synchronous replication depend on the initialize and sync keys, so those writes are retried.
-        // The other keys are written again later anyway.
+        // Any other key gets one attempt, because the caller can repeat the write later.
         var retryMode = record is DcsRecord.Initialize or DcsRecord.Sync
             ? EtcdRetryMode.UntilDeadline
             : EtcdRetryMode.Once;

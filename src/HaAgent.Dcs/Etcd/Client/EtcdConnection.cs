@@ -15,7 +15,7 @@ namespace HaAgent.Dcs.Etcd.Client;
 /// </summary>
 internal sealed class EtcdConnection : IDisposable
 {
-    /// <summary>A timeout shorter than this does not count as a failure of the endpoint.</summary>
+    /// <summary>A call that times out in less than this time does not count as a failure of the endpoint.</summary>
     private static readonly TimeSpan MinConclusiveTimeout = TimeSpan.FromSeconds(0.9);
 
     private static readonly GrpcStatus NotSentStatus = GrpcStatus.TimedOut(
@@ -76,7 +76,8 @@ internal sealed class EtcdConnection : IDisposable
     }
 
     /// <summary>
-    /// Whether the member list needs a refresh. Set after an endpoint switch and after all endpoints have failed.
+    /// Whether the list of etcd members must be fetched again. Set after an endpoint switch and after all endpoints
+    /// have failed.
     /// </summary>
     public bool MembersMayHaveChanged { get; set; } = true;
 
@@ -98,7 +99,10 @@ internal sealed class EtcdConnection : IDisposable
     /// Runs an operation. If the retry mode allows, retries the operation until it has a definite result or the
     /// deadline passes.
     /// </summary>
-    /// <returns>The definite result, or else the last failure that the client did not cause itself.</returns>
+    /// <returns>
+    /// The definite result, or else the last failure. A failure that the client itself caused is returned only if there
+    /// was no other failure.
+    /// </returns>
     /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
     public async Task<GrpcReply<T>> RunAsync<T>(
         EtcdChannelKind channelKind,
@@ -155,7 +159,10 @@ internal sealed class EtcdConnection : IDisposable
         }
     }
 
-    /// <summary>Runs one attempt. If etcd rejects the auth token, logs in and runs the operation once more.</summary>
+    /// <summary>
+    /// Runs one attempt. If etcd requires a new auth token and a user is configured, logs in and runs the operation
+    /// once more.
+    /// </summary>
     public async Task<GrpcReply<T>> RunAuthenticatedAsync<T>(
         EtcdChannelKind channelKind,
         Func<EtcdAttempt, Task<GrpcReply<T>>> operation,
@@ -182,8 +189,8 @@ internal sealed class EtcdConnection : IDisposable
                 Login.RecordLoginStatus(reply.Status);
             }
 
-            // There is no password to log in with. With a client certificate, the status is not recorded as a
-            // configuration error, because etcd also returns that status briefly after a change to its users.
+            // No user is configured, so a login is impossible. With a client certificate, the status is not recorded as
+            // a configuration error, because etcd also returns that status briefly after a change to its users.
             return reply;
         }
 
@@ -267,8 +274,9 @@ internal sealed class EtcdConnection : IDisposable
 
         RoundTrips.Add(allowedTime - (attempt.Deadline - Now));
 
-        // Skip the term check for a login. A token from a lagging member is harmless. After a restore of etcd, the
-        // check would reject every login, and the read that detects the restore could never get a token.
+        // Skip the Raft term check for a login. A token from a lagging etcd member is harmless. After a restore of
+        // etcd, the term is lower, so the check would reject every login, and the read that detects the restore could
+        // never get a token.
         if (request is AuthenticateRequest)
         {
             return reply;
@@ -309,8 +317,8 @@ internal sealed class EtcdConnection : IDisposable
     }
 
     /// <summary>
-    /// Switches to the next endpoint, provided that the failed endpoint is still the current one and had enough time to
-    /// respond.
+    /// Records the failure, discards the auth token, and switches to the next endpoint if the failed one is still
+    /// current. Does nothing if the call timed out because the endpoint was given too little time to respond.
     /// </summary>
     public void ReportEndpointFailure(EtcdEndpoint endpoint, GrpcStatus status, TimeSpan allowedTime)
     {
@@ -322,7 +330,7 @@ internal sealed class EtcdConnection : IDisposable
         RecordOutageEvidence(endpoint, status);
 
         // Discard the auth token, because it may be the cause of the failure. A token contains a Raft index, and a
-        // restored etcd blocks any request with that token until its own log reaches the index.
+        // restored etcd blocks any request with that token until its Raft log reaches that index.
         Login.ForgetToken();
         if (Endpoints.TrySwitchFrom(endpoint))
         {
@@ -331,7 +339,9 @@ internal sealed class EtcdConnection : IDisposable
         }
     }
 
-    /// <summary>Records a failure for the outage report. The endpoint stays in use.</summary>
+    /// <summary>
+    /// Records a failure for the log messages about an etcd outage, without switching to another endpoint.
+    /// </summary>
     public void RecordOutageEvidence(EtcdEndpoint endpoint, GrpcStatus status) =>
         _outages.RecordFailure(endpoint.ToString(), status, Endpoints.Count);
 
@@ -358,7 +368,7 @@ internal sealed class EtcdConnection : IDisposable
     {
         if (address.Scheme == EtcdOptions.SrvScheme)
         {
-            return _srvChannel!; // The constructor creates it if the configured endpoint has this scheme.
+            return _srvChannel!; // Never null here: the constructor creates the channel for an srv:// endpoint.
         }
 
         var timeout = AttemptTimeout / 2;

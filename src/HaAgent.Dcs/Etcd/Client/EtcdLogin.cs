@@ -47,13 +47,13 @@ internal sealed class EtcdLogin(EtcdUser? user, string sectionName, EtcdNotices 
     public void ForgetToken() => _token = null;
 
     /// <summary>
-    /// Stores the credentials of a reloaded configuration. The current credentials stay in use until etcd accepts the
-    /// new ones.
+    /// Stores the credentials of a reloaded configuration as pending. The current credentials stay in use until etcd
+    /// accepts the new ones.
     /// </summary>
-    /// <returns>False if the credentials have not changed.</returns>
+    /// <returns>Whether new credentials are now pending; false if they have not changed.</returns>
     /// <remarks>
-    /// The operator can therefore change the password in the file and in etcd in either order. A mistyped password, or
-    /// a new user without a role, does not cause the loss of the lease.
+    /// Because the switch is deferred, the operator can change the password in the configuration file and in etcd in
+    /// either order. A mistyped password, or a new user without a role, does not cause the loss of the lease.
     /// </remarks>
     public bool SetPendingUser(EtcdUser? reloaded)
     {
@@ -61,8 +61,13 @@ internal sealed class EtcdLogin(EtcdUser? user, string sectionName, EtcdNotices 
         return _pendingUser is not null;
     }
 
-    /// <summary>Logs in with the pending credentials, and switches to them if etcd accepts them.</summary>
-    /// <returns>The status of the login, or null if no credentials are pending.</returns>
+    /// <summary>
+    /// Logs in with the pending credentials, and switches to them if etcd accepts them. A different user must also have
+    /// permission to access the cluster's keys.
+    /// </summary>
+    /// <returns>
+    /// The status of the login or of the failed permission check; null if no credentials are pending.
+    /// </returns>
     public async Task<GrpcStatus?> TryPendingUserAsync(LoginCalls calls)
     {
         if (_pendingUser is not { } pendingUser)
@@ -101,11 +106,10 @@ internal sealed class EtcdLogin(EtcdUser? user, string sectionName, EtcdNotices 
 
     /// <summary>
     /// Logs in with the pending credentials. Falls back to the current credentials if none are pending or etcd rejects
-    /// them.
+    /// the pending ones.
     /// </summary>
     /// <remarks>
-    /// The stored token is kept until a new one arrives, because a concurrent call may have just obtained the stored
-    /// token.
+    /// The stored token is not discarded before the login, because a concurrent call may have just obtained that token.
     /// </remarks>
     public async Task<GrpcStatus> AuthenticateAsync(LoginCalls calls)
     {

@@ -16,8 +16,9 @@ internal sealed class EtcdMemberRefresher(EtcdConnection connection, ILogger log
     private string _loggedMembers = "";
 
     /// <summary>
-    /// Refreshes the member list at startup, five minutes later, and then at intervals of ten times <c>ttl</c>. An
-    /// endpoint failure also triggers a refresh. If a refresh fails, the next call retries it.
+    /// Refreshes the member list if a refresh is due: at startup, five minutes later, then at intervals of ten times
+    /// <c>ttl</c>, and after an endpoint failure. The list is never refreshed if etcd is behind a proxy. Also checks
+    /// the etcd version once. The next call retries a request that failed.
     /// </summary>
     public async Task RefreshIfDueAsync(EtcdAttempt attempt, CancellationToken cancellationToken)
     {
@@ -120,6 +121,6 @@ internal static class EtcdVersions
         };
         return fixedIn is null
             ? null
-            : $"etcd {version} may revoke a lease before its TTL has elapsed (etcd-io/etcd#15247): upgrade to {fixedIn} or later";
+            : $"etcd {version} may revoke a lease before its TTL has elapsed (etcd-io/etcd#15247). Upgrade to {fixedIn} or later";
     }
 }

@@ -6,12 +6,12 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Dcs.Etcd.Client;
 
 /// <summary>
-/// Summarizes the failures of individual requests as an outage: logs its cause once, a reminder every few minutes, and
-/// its end. Thread-safe.
+/// Summarizes the failures of individual etcd requests as one outage. Logs a message with the cause when the outage
+/// starts, a reminder every five minutes, and a message when the outage ends. Thread-safe.
 /// </summary>
 internal sealed class EtcdOutageReporter(Func<Instant> getNow, ILogger log)
 {
-    /// <summary>Shorter interruptions, such as a closed connection, are not reported.</summary>
+    /// <summary>An outage shorter than this, such as one closed connection, is not reported.</summary>
     private static readonly TimeSpan MinDuration = TimeSpan.FromSeconds(1);
 
     /// <summary>After this time, an outage is reported even if some endpoints have not been tried.</summary>
@@ -73,7 +73,8 @@ internal sealed class EtcdOutageReporter(Func<Instant> getNow, ILogger log)
 
     private string DescribeFailures() => string.Join("; ", _failures.Values);
 
-    // An etcd member without a quorum does not report that. It lets requests time out.
+    // An etcd member that has lost its quorum only lets requests time out, so the cause must be inferred from the
+    // failures of all endpoints.
     private string DescribeCause()
     {
         var failures = _failures.Values;

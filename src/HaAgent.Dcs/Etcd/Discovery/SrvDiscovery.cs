@@ -26,8 +26,8 @@ internal sealed class SrvDiscovery(EtcdOptions options, SrvResolver dns, TimePro
 
     /// <summary>Returns the client URLs of the etcd members.</summary>
     /// <remarks>
-    /// If the configuration requires TLS, only the <c>-ssl</c> services are used. Otherwise an attacker who can forge
-    /// DNS responses could hide those services and receive the password on a plaintext connection.
+    /// If the configuration requires TLS, only the <c>-ssl</c> services are used. Without that restriction, an attacker
+    /// who can forge DNS responses could hide those services and receive the etcd password on a plaintext connection.
     /// </remarks>
     /// <exception cref="IOException">No records exist, or the lookup failed.</exception>
     /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
@@ -37,8 +37,8 @@ internal sealed class SrvDiscovery(EtcdOptions options, SrvResolver dns, TimePro
         var suffix = options.SrvSuffix is { } srvSuffix ? "-" + srvSuffix : "";
         foreach (var service in Services.Where(service => UsesTls(service) || !options.RequiresTls))
         {
-            // A DNS failure aborts the search. Continuing could select the plaintext service of a cluster that also
-            // offers TLS.
+            // If the DNS query fails, its exception aborts the search. Continuing could select the plaintext service of
+            // a cluster that also offers TLS.
             var servers = await dns.ResolveAsync($"_{service}{suffix}._tcp.{domain}", cancellationToken)
                 .ConfigureAwait(false);
             var scheme = UsesTls(service) ? Uri.UriSchemeHttps : Uri.UriSchemeHttp;

@@ -17,7 +17,9 @@ internal sealed class SrvResolver(ImmutableArray<IPEndPoint>? servers = null)
     /// <returns>
     /// The targets, ordered by priority and weight. Empty if a name server confirms that there are none.
     /// </returns>
-    /// <exception cref="IOException">No name server responded, so it is unknown whether records exist.</exception>
+    /// <exception cref="IOException">
+    /// Every name server failed or timed out, so it is unknown whether records exist.
+    /// </exception>
     /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
     public async Task<ImmutableArray<DnsEndPoint>> ResolveAsync(string name, CancellationToken cancellationToken)
     {

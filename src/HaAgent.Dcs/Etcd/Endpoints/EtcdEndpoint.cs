@@ -11,7 +11,7 @@ internal enum EtcdChannelKind
     /// </summary>
     Lease,
 
-    /// <summary>The watch and all other reads and writes.</summary>
+    /// <summary>Used for the watch and for all other reads and writes.</summary>
     Bulk,
 }
 

@@ -26,7 +26,10 @@ internal sealed class EtcdEndpoints : IDisposable
         _current = GetOrAddEndpoint(configured[0]);
     }
 
-    /// <summary>The endpoint that all calls use. It changes when a call to it fails.</summary>
+    /// <summary>
+    /// The endpoint that new calls use. It changes when a call to it fails, and when an SRV lookup replaces the
+    /// <c>srv://</c> placeholder.
+    /// </summary>
     public EtcdEndpoint Current
     {
         get
@@ -50,7 +53,9 @@ internal sealed class EtcdEndpoints : IDisposable
         }
     }
 
-    /// <summary>The number of distinct etcd servers, which determines how a time budget is divided.</summary>
+    /// <summary>
+    /// The number of distinct etcd servers. The time budget of an operation is divided among this many servers.
+    /// </summary>
     public int Count
     {
         get
@@ -63,7 +68,8 @@ internal sealed class EtcdEndpoints : IDisposable
     }
 
     /// <summary>
-    /// Returns the current endpoint, and a token that is canceled when another endpoint becomes current.
+    /// Returns the current endpoint, and a token that is canceled when <see cref="TrySwitchFrom"/> switches to another
+    /// endpoint.
     /// </summary>
     public (EtcdEndpoint Endpoint, CancellationToken Switched) GetCurrentWithToken()
     {
@@ -74,7 +80,8 @@ internal sealed class EtcdEndpoints : IDisposable
     }
 
     /// <summary>
-    /// Switches to the next endpoint, provided that <paramref name="endpoint"/> is still the current one.
+    /// Switches to the next endpoint, provided that <paramref name="endpoint"/> is still the current one and another
+    /// endpoint is known.
     /// </summary>
     /// <returns>Whether this call switched the endpoint.</returns>
     public bool TrySwitchFrom(EtcdEndpoint endpoint)
@@ -98,14 +105,14 @@ internal sealed class EtcdEndpoints : IDisposable
     }
 
     /// <summary>
-    /// Replaces the endpoints with those in etcd's member list. The configured endpoints remain as a last resort.
+    /// Replaces the endpoints with those in etcd's member list. The configured endpoints are kept, and are tried last.
     /// </summary>
     /// <param name="responder">
-    /// The endpoint that returned the list. Its address is known to work, so it is used instead of that member's
-    /// advertised URLs.
+    /// The endpoint that returned the list. Its address is known to work, so that address is used instead of the URLs
+    /// that the responding member advertises.
     /// </param>
     /// <param name="others">The client URLs of the other members.</param>
-    /// <param name="memberCount">The number of members that have a client URL.</param>
+    /// <param name="memberCount">The number of voting members that have a client URL.</param>
     public void UpdateFromMemberList(EtcdEndpoint responder, IEnumerable<Uri> others, int memberCount)
     {
         lock (_lock)
@@ -120,7 +127,8 @@ internal sealed class EtcdEndpoints : IDisposable
             _memberCount = Math.Max(1, memberCount);
             if (!_order.Contains(_current.Address))
             {
-                // Keep the current endpoint open for the calls that use it, but put it last.
+                // The current endpoint is not in the new list, but calls may still be using it. Keep it open, and put
+                // it last.
                 _order = _order.Add(_current.Address);
             }
 

@@ -19,9 +19,9 @@ namespace HaAgent.Dcs.Etcd.Locking;
 /// Implements the leader lock as an etcd key attached to this process's lease. Calls must not overlap.
 /// </summary>
 /// <remarks>
-/// Every attempt checks the key in etcd and does not rely on earlier attempts, so a lost reply is harmless. If the
-/// write was applied, the next attempt finds this node's name on this process's lease, which no other process can have
-/// written.
+/// Every attempt checks the leader key in etcd and does not rely on earlier attempts, so a lost reply is harmless. If
+/// the write was applied, the next attempt finds a leader key that contains this node's name and is attached to this
+/// process's lease. No other process can have written such a key.
 /// <para>
 /// The "name check" runs at startup, and verifies that no other agent uses this node's name; see
 /// <see cref="INameConflictDcs"/>.
@@ -52,8 +52,8 @@ internal sealed class EtcdLeaderLock(
     private readonly HashSet<long> _ownLeases = [];
 
     /// <summary>
-    /// Whether this process has ever held the lock. If so, a leader key on an unknown lease cannot be left over from an
-    /// earlier agent process, unless etcd was restored.
+    /// Whether this process has ever held the lock. If so, a leader key that is attached to an unknown lease cannot
+    /// have been written by an earlier agent process of this node, unless etcd was restored.
     /// </summary>
     private bool _hasHeld;
 
@@ -74,8 +74,8 @@ internal sealed class EtcdLeaderLock(
     public LeaderTenure? Tenure => _tenure;
 
     /// <summary>
-    /// Whether another agent may be using this node's name. If so, a leader key with this name on an unknown lease is
-    /// left alone, because it may belong to that agent.
+    /// Whether another agent may be using this node's name. If so, this process does not write the leader key. It also
+    /// does not delete a leader key that is attached to an unknown lease, because the key may belong to that agent.
     /// </summary>
     public bool IsNameUnverified
     {
@@ -130,11 +130,14 @@ internal sealed class EtcdLeaderLock(
     public Task<LeaseResult> RenewAsync(bool mayCreate, Instant deadline, CancellationToken cancellationToken) =>
         RunAsync(attempt => RenewOnceAsync(mayCreate, attempt, cancellationToken), deadline, cancellationToken);
 
-    /// <summary>Deletes the leader key, provided that it still contains this node's name.</summary>
+    /// <summary>
+    /// Deletes the leader key, provided that the key still contains this node's name and cannot belong to another agent
+    /// with the same name.
+    /// </summary>
     /// <remarks>
     /// The request may reach etcd after its timeout, so the deletion is conditional on the key's lease. If the outcome
     /// is unknown, this process abandons its lease. A delayed request then cannot delete a key that this process
-    /// acquires later.
+    /// acquires later with a new lease.
     /// </remarks>
     public async Task<WriteOutcome> ReleaseAsync(Instant deadline, CancellationToken cancellationToken)
     {
@@ -158,7 +161,7 @@ internal sealed class EtcdLeaderLock(
                 return WriteOutcome.Conflict;
             }
 
-            // The key has moved to another lease since it was cached.
+            // The key has moved to another lease since it was cached, so repeat the deletion with that lease.
             write = await DeleteAsync(write.Key.Lease, deadline, cancellationToken);
         }
 
@@ -215,8 +218,9 @@ internal sealed class EtcdLeaderLock(
     private bool WasEtcdRestoredSinceHeld => _connection.TermTracker.Epoch != _heldInEpoch;
 
     /// <summary>
-    /// Returns whether another process has attached this node's member key to the lease after the name check. That can
-    /// happen when two agents start at the same time: both pass the check, because neither has written a key yet.
+    /// Returns whether this node's member key has been attached to the lease by an agent that the name check did not
+    /// see. That can happen when two agents with the same name start at the same time: both pass the check, because
+    /// neither has written a key yet.
     /// </summary>
     private bool IsLeaseOfLaterAgent(long leaseId) =>
         _inheritedLeases is { } inherited && !inherited.Contains(leaseId) && _cache.WasMemberKeyAttachedTo(leaseId);
@@ -380,7 +384,8 @@ internal sealed class EtcdLeaderLock(
     }
 
     /// <summary>
-    /// Determines whether this process holds the lock. The key must have been read after the lease was renewed.
+    /// Determines whether this process holds the lock, and if so, records the <see cref="Tenure"/>. The key must have
+    /// been read after the lease was renewed.
     /// </summary>
     private GrpcReply<LeaseResult> EvaluateOwnership(StoredKey? key, EtcdLeaseState current, ResponseHeader header)
     {
@@ -407,9 +412,9 @@ internal sealed class EtcdLeaderLock(
             return GrpcReply<LeaseResult>.Success(LeaseResult.NotHeld(mismatch));
         }
 
-        // The Raft terms must be equal. After an etcd election between the two responses, the keepalive may have been
-        // answered by the deposed etcd leader. The lease would then expire one TTL after that election, which can be
-        // earlier than one TTL after the keepalive.
+        // The keepalive response and the response with the key must have the same Raft term. If etcd held an election
+        // between the two, the keepalive may have been answered by the deposed etcd leader. The lease would then expire
+        // one TTL after that election, which can be earlier than one TTL after the keepalive.
         if (header.RaftTerm != current.RaftTerm)
         {
             return Unconfirmed(

@@ -39,7 +39,7 @@ internal sealed record EtcdLeaseState(
 /// </summary>
 /// <remarks>
 /// Each keepalive uses its own gRPC stream with one request and one response, so a response cannot be matched to the
-/// wrong request. The stream is reset at the deadline, so a late response is discarded.
+/// wrong request. The stream is reset when the request times out, so a late response is discarded.
 /// </remarks>
 internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
 {
@@ -58,7 +58,7 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
 
     /// <summary>
     /// Like <see cref="RenewOrGrantAsync"/>, but skips the renewal if the last one was at most
-    /// <paramref name="maxAge"/> ago.
+    /// <paramref name="maxAge"/> ago and etcd has had no election or restore since then.
     /// </summary>
     public async Task<GrpcReply<EtcdLeaseState>> EnsureFreshAsync(
         TimeSpan maxAge,
@@ -74,7 +74,7 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
 
         if (lease.Epoch != connection.TermTracker.Epoch)
         {
-            // A restored etcd may not have the lease, even if the lease was renewed a moment ago.
+            // A restored etcd may not have the lease, so renew the lease even if it was renewed a moment ago.
             maxAge = TimeSpan.Zero;
         }
 
@@ -114,8 +114,9 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
     /// <summary>Gets a new lease from etcd.</summary>
     /// <param name="previous">The lease to replace, or null if there is none.</param>
     /// <remarks>
-    /// An election and a housekeeping task can request a lease concurrently. Both must end up with the same lease;
-    /// otherwise the leader key could be attached to one lease while the other is renewed.
+    /// An attempt to acquire the leader lock and a write of the member key can request a lease concurrently. Both must
+    /// end up with the same lease; otherwise the leader key could be attached to one lease while the other lease is
+    /// renewed.
     /// </remarks>
     private async Task<GrpcReply<EtcdLeaseState>> GrantAsync(
         EtcdLeaseState? previous,

@@ -20,13 +20,13 @@ public interface INameConflictDcs
 
     /// <summary>
     /// Records that these leases belong to earlier agent processes of this node, and clears
-    /// <see cref="IsNameUnverified"/>. Any other lease that appears on this member's key is then attributed to a second
-    /// agent.
+    /// <see cref="IsNameUnverified"/>. If this node's member key later appears with a lease that is neither inherited
+    /// nor this process's own, that lease is attributed to a second agent with the same name.
     /// </summary>
     void InheritLeases(IEnumerable<long> leases);
 
     /// <summary>Reads how long a lease has left, without renewing it.</summary>
-    /// <returns>Null if etcd did not answer. Network errors are not thrown.</returns>
+    /// <returns>The remaining time, or null if the request failed. Network errors are not thrown.</returns>
     /// <remarks>etcd API reference, "LeaseTimeToLive".</remarks>
     Task<LeaseTimeToLive?> ReadTimeToLiveAsync(long lease, Instant deadline, CancellationToken cancellationToken);
 }

@@ -55,7 +55,8 @@ internal static class EtcdCertificates
     }
 
     /// <summary>
-    /// Loads the intermediate certificates that follow the client certificate in the <c>cert</c> file.
+    /// Loads the intermediate certificates that follow the client certificate in the <c>cert</c> file. Returns null if
+    /// <c>cert</c> is not set.
     /// </summary>
     public static X509Certificate2Collection? LoadClientChain(EtcdOptionsReader settings)
     {
@@ -92,7 +93,8 @@ internal static class EtcdCertificates
     {
         try
         {
-            // Reading a FIFO or a device could block forever. Both report a length of zero.
+            // Reading a FIFO or a device could block forever. Both report a length of zero, so the length check rejects
+            // them.
             var file = (FileInfo?)File.ResolveLinkTarget(path, returnFinalTarget: true) ?? new FileInfo(path);
             return file.Length is > 0 and <= MaxBytes
                 ? File.ReadAllText(path)

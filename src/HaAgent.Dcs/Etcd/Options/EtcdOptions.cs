@@ -6,7 +6,9 @@ using HaAgent.Dcs.Records;
 
 namespace HaAgent.Dcs.Etcd.Options;
 
-/// <summary>The settings with which one member of one cluster connects to etcd. See docs/etcd.md.</summary>
+/// <summary>
+/// The settings that an agent or <c>haagentctl</c> uses to access the keys of one cluster in etcd. See docs/etcd.md.
+/// </summary>
 public sealed class EtcdOptions
 {
     /// <summary>The URI scheme of the placeholder endpoint for SRV discovery.</summary>
@@ -42,7 +44,8 @@ public sealed class EtcdOptions
     internal SslClientAuthenticationOptions? Tls { get; init; }
 
     /// <summary>
-    /// Whether the section specifies <c>https</c> or a certificate. If so, discovered plaintext endpoints are ignored.
+    /// Whether the configuration specifies <c>https</c> or a certificate. If so, discovered plaintext endpoints are
+    /// ignored.
     /// </summary>
     internal bool RequiresTls { get; init; }
 

@@ -22,7 +22,7 @@ internal sealed class EtcdOptionsReader(JsonObject section, string sectionName)
     {
         var endpoints = ReadEndpoints();
         var first = endpoints[0];
-        // With SRV discovery, the records determine whether TLS is used.
+        // With SRV discovery, the DNS records determine whether TLS is used, so the TLS options must be ready.
         var mayUseTls = first.Scheme is "https" or EtcdOptions.SrvScheme;
         var (urlUser, urlPassword) = ParseCredentials(first);
         var username = GetText("username") ?? urlUser;
@@ -167,7 +167,8 @@ internal sealed class EtcdOptionsReader(JsonObject section, string sectionName)
             );
         }
 
-        // Uri does not distinguish an explicit default port from a missing one, but only a missing port means 2379.
+        // Uri reports port 80 or 443 both when the URL specifies that port and when it has none. Only a URL without a
+        // port means 2379, so look for the port in the original text.
         var authority = url.OriginalString.Split("://", 2)[1].Split('/', '?', '#')[0].Split('@')[^1];
         var hasPort = authority.LastIndexOf(':') > authority.LastIndexOf(']');
         return hasPort ? url : new UriBuilder(url) { Port = DefaultPort }.Uri;
@@ -176,7 +177,7 @@ internal sealed class EtcdOptionsReader(JsonObject section, string sectionName)
     private static bool IsHttpUrl(Uri url) =>
         url.Scheme is "http" or "https"
         && url.Host.Length > 0
-        && url.OriginalString.Contains("://", StringComparison.Ordinal); // Uri also accepts backslashes.
+        && url.OriginalString.Contains("://", StringComparison.Ordinal); // Uri would also accept "http:\\host".
 
     private Uri ParseHost(string name, string text)
     {

@@ -1,7 +1,8 @@
 namespace HaAgent.Dcs.Etcd.Options;
 
 /// <summary>
-/// The <c>ttl</c>, <c>loop_wait</c> and <c>retry_timeout</c> settings, and the cache intervals derived from them.
+/// The <c>ttl</c>, <c>loop_wait</c> and <c>retry_timeout</c> settings, and the intervals that the cache of the etcd
+/// keys derives from them.
 /// </summary>
 public sealed record EtcdTiming(TimeSpan Ttl, TimeSpan LoopWait, TimeSpan RetryTimeout)
 {
@@ -13,12 +14,14 @@ public sealed record EtcdTiming(TimeSpan Ttl, TimeSpan LoopWait, TimeSpan RetryT
 
     private static readonly TimeSpan MaxLoopWait = TimeSpan.FromSeconds(10);
 
-    /// <summary>The time from one read of the keys to the next.</summary>
+    /// <summary>
+    /// The time between two reads of the cluster's keys. Each read confirms that the cache is current.
+    /// </summary>
     /// <remarks>
-    /// The interval is one second longer than the leader's renewal interval. Each renewal also reads the keys, so the
-    /// leader needs no other reads. With the default settings, the interval is also short enough that the other nodes
-    /// detect a failed etcd member before the leader's lease expires. That matters when the etcd member and the leader
-    /// ran on the same failed host.
+    /// With a <c>loop_wait</c> of up to 10 s, the interval is one second longer than the leader's renewal interval.
+    /// Each lease renewal also reads the keys, so the leader needs no other reads. With the default settings, the
+    /// interval is also short enough that the other nodes detect a failed etcd member before the leader's lease
+    /// expires. That matters when the etcd member and the leader ran on the same failed host.
     /// </remarks>
     public TimeSpan RefreshInterval => (LoopWait < MaxLoopWait ? LoopWait : MaxLoopWait) + TimeSpan.FromSeconds(1);
 

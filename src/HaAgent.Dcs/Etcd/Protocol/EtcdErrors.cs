@@ -26,8 +26,8 @@ internal enum EtcdStatusKind
     NeedsLogin,
 
     /// <summary>
-    /// The server rejected the request permanently, for example because it is out of space. The rejection proves
-    /// nothing about the stored keys.
+    /// The server rejected the request, and a retry would not help, for example because etcd is out of space. The
+    /// rejection proves nothing about the stored keys.
     /// </summary>
     Refused,
 }
@@ -62,8 +62,8 @@ internal static class EtcdErrors
                     or StatusCode.AlreadyExists
             } => EtcdStatusKind.Refused,
 
-            // This includes Unavailable, DeadlineExceeded (the member has lost its quorum or its leader) and Unknown
-            // ("not a primary lessor").
+            // The remaining codes include Unavailable, DeadlineExceeded (the etcd member has lost its quorum or its
+            // leader) and Unknown ("not a primary lessor").
             _ => EtcdStatusKind.RetryOtherEndpoint,
         };
 

@@ -8,8 +8,8 @@ namespace HaAgent.Dcs.Etcd.Protocol;
 
 /// <summary>Builds the etcd requests that the client sends, and interprets transaction responses.</summary>
 /// <remarks>
-/// A transaction also reads its key, whether or not the comparison succeeds. The response therefore contains the key's
-/// value, revisions and lease, and no second request is needed.
+/// A transaction also reads its key, whether or not the comparison succeeds, unless the transaction has just deleted
+/// the key. The response therefore contains the key's value, revisions and lease, and no second request is needed.
 /// </remarks>
 internal static class EtcdRequests
 {
@@ -60,9 +60,12 @@ internal static class EtcdRequests
             [ReadOp(path)]
         );
 
-    /// <summary>Creates an empty <c>initialize</c> key, and rewrites this node's member key unchanged.</summary>
+    /// <summary>
+    /// Creates an empty <c>initialize</c> key if none exists. The same transaction rewrites this node's member key with
+    /// its current value.
+    /// </summary>
     /// <remarks>
-    /// An empty value does not identify its writer. The rewritten member key does: it gets the same revision as the
+    /// An empty value does not identify its writer, but the member key does: that key gets the same revision as the
     /// <c>initialize</c> key, and each node writes only its own member key.
     /// </remarks>
     public static TxnRequest ClaimBootstrap(string path, string memberPath, StoredKey member) =>
@@ -109,8 +112,13 @@ internal static class EtcdRequests
             [ReadOp(path)]
         );
 
-    /// <summary>Attaches the leader key to another lease, provided that the key still contains this name.</summary>
-    /// <param name="createRevision">If not null, the key must not have been deleted since this revision.</param>
+    /// <summary>
+    /// Attaches the leader key to another lease, provided that the key still contains the member name
+    /// <paramref name="name"/>.
+    /// </summary>
+    /// <param name="createRevision">
+    /// If not null, the key must still have this create revision, so it cannot have been deleted in between.
+    /// </param>
     /// <param name="mayCreate">Whether the same transaction creates the key if it does not exist.</param>
     public static TxnRequest MoveToLease(string path, string name, long lease, long? createRevision, bool mayCreate)
     {

@@ -47,8 +47,12 @@ internal sealed class RaftTermTracker
     public ulong Term => Known.Term;
 
     /// <summary>
-    /// Starts a new epoch because etcd has lost data. Does nothing if <paramref name="epoch"/> has already ended.
+    /// Ends <paramref name="epoch"/> and starts the next one, because etcd has lost data. Does nothing if that epoch
+    /// has already ended.
     /// </summary>
+    /// <param name="proof">
+    /// The header of the response that revealed the data loss. The new epoch starts with its Raft term.
+    /// </param>
     public void EndEpoch(long epoch, ResponseHeader proof)
     {
         lock (_lock)
@@ -60,10 +64,13 @@ internal sealed class RaftTermTracker
         }
     }
 
-    /// <summary>Checks the header of a response, and records its cluster ID and Raft term.</summary>
+    /// <summary>
+    /// Checks the header of a response. If the response is accepted, records its cluster ID and Raft term, and starts a
+    /// new epoch if they prove that etcd was restored or replaced.
+    /// </summary>
     /// <param name="knownAtSend">The value of <see cref="Known"/> before the request was sent.</param>
     /// <param name="isLinearizableRead">Whether a quorum confirmed the response after the request was sent.</param>
-    /// <returns>Null if the response is current; otherwise the reason to reject it.</returns>
+    /// <returns>Null if the response is accepted; otherwise the reason to reject it.</returns>
     public GrpcStatus? CheckHeader(ResponseHeader? header, KnownTerm knownAtSend, bool isLinearizableRead)
     {
         if (header is null || header.ClusterId == 0 || header.RaftTerm == 0)
@@ -75,7 +82,8 @@ internal sealed class RaftTermTracker
         {
             if (knownAtSend.Epoch != _known.Epoch)
             {
-                // The response may come from the old cluster, whose term and revisions would appear newer.
+                // The epoch has changed since the request was sent, so the response may come from the old etcd cluster,
+                // whose term and revisions would appear newer.
                 return GrpcStatus.Unconfirmed("etcd was replaced or restored while the request was in flight");
             }
 

@@ -34,8 +34,8 @@ public abstract record V2KeysResult
 
 /// <summary>Queries all etcd members for a cluster's keys through the v2 API, which uses HTTP and JSON.</summary>
 /// <remarks>
-/// The v2 API is enabled per member (<c>--enable-v2</c>), but all members store the same keys. A member without the API
-/// gives no information, and one quorum read from a member with the API is conclusive.
+/// The v2 API is enabled per member (<c>--enable-v2</c>), but all members store the same keys. So one quorum read from
+/// a member with the API is conclusive, whereas a member without the API reveals nothing about the keys.
 /// </remarks>
 internal static class V2KeyCheck
 {
@@ -43,8 +43,8 @@ internal static class V2KeyCheck
     private const int MaxResponseBytes = 1 << 24; // The keys of a cluster total a few kilobytes.
 
     /// <summary>
-    /// The result from one member, from most to least conclusive. If the member has several addresses, the most
-    /// conclusive result applies.
+    /// The result from one etcd member. The values are ordered from most to least conclusive. If the member has several
+    /// addresses, the most conclusive result applies.
     /// </summary>
     internal enum Answer
     {
