@@ -25,15 +25,15 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Postgres;
 
 /// <summary>
-/// Implements <see cref="IPostgresServer"/> for the PostgreSQL server on this host. It only delegates to the other
-/// classes of this project, and makes no HA decisions.
+/// Implements <see cref="IPostgresServer"/> for the PostgreSQL server on this host. This class only delegates to the
+/// other classes of this project, and makes no HA decisions.
 /// </summary>
 /// <remarks>
 /// The event loop calls this class from a single-threaded <see cref="SynchronizationContext"/> that must never block.
-/// Jobs are therefore started with <c>Task.Run</c>, so the code that they call has no context to capture and needs no
-/// <c>ConfigureAwait(false)</c>. A few waits must time out even if the thread pool is exhausted:
-/// <see cref="ProbeAsync"/>, <see cref="WaitForExitAsync"/> and calls to the disk thread. These start on the caller's
-/// thread and use <c>ConfigureAwait(false)</c>.
+/// Most operations are therefore started with <c>Task.Run</c>, so the code that they call has no context to capture and
+/// needs no <c>ConfigureAwait(false)</c>. A few waits must time out even if the thread pool is exhausted:
+/// <see cref="ProbeAsync"/>, <see cref="WaitForExitAsync"/> and calls to the disk thread. These waits start on the
+/// caller's thread and use <c>ConfigureAwait(false)</c>.
 /// <para>
 /// Disposing this object does not stop the server. The server keeps running, and the next agent process adopts it.
 /// </para>
@@ -117,8 +117,8 @@ public sealed class LocalPostgresServer : IPostgresServer
     public IParameterCatalog? Catalog => _catalogs.Complete;
 
     /// <summary>
-    /// Kills orphaned processes, adopts a running server, and takes the first reading. Performs blocking I/O, so call
-    /// it before the event loop starts.
+    /// Creates the instance: kills orphaned processes, adopts a running server, and polls the server's state for the
+    /// first time. Performs blocking I/O, so call this method before the event loop starts.
     /// </summary>
     /// <param name="dynamicConfig">The dynamic configuration known so far. Empty if there is none.</param>
     /// <param name="postmasterLog">
@@ -152,9 +152,12 @@ public sealed class LocalPostgresServer : IPostgresServer
     }
 
     /// <summary>
-    /// Stores a new local or dynamic configuration. It takes effect at the next start or <see cref="ApplyAsync"/>.
+    /// Stores a new local or dynamic configuration, which takes effect at the next server start or
+    /// <see cref="ApplyAsync"/>.
     /// </summary>
-    /// <param name="options">The reloaded options. Names, addresses and paths keep their values from startup.</param>
+    /// <param name="options">
+    /// The reloaded options. Names, addresses and paths keep their values from the agent's startup.
+    /// </param>
     public void Configure(PostgresOptions options, JsonObject dynamicConfig) =>
         _context.Configure(options, dynamicConfig);
 
@@ -333,7 +336,8 @@ public sealed class LocalPostgresServer : IPostgresServer
 
     /// <summary>
     /// Runs a job that changes the data directory, and completes only after the directory has been read again.
-    /// Otherwise the next decision would use a stale reading, and a successful rewind would appear to be interrupted.
+    /// Otherwise the next decision would use the directory's old state, in which a successful rewind would still look
+    /// unfinished.
     /// </summary>
     private async Task<T> RunJobAndPollAsync<T>(Func<Task<T>> job)
     {
@@ -342,7 +346,7 @@ public sealed class LocalPostgresServer : IPostgresServer
         return result;
     }
 
-    /// <summary>Runs a job on the thread pool, then requests a new reading.</summary>
+    /// <summary>Runs a job on the thread pool, then requests a new poll of the server's state.</summary>
     private async Task<T> RunJobAsync<T>(Func<Task<T>> job)
     {
         try

@@ -10,18 +10,18 @@ using HaAgent.Postgres.Settings;
 namespace HaAgent.Postgres.Bootstrapping;
 
 /// <summary>
-/// Runs a restored server until it has reached the recovery target and started a new timeline, then shuts it down
-/// cleanly.
+/// Runs a server that was restored from a backup until it has reached the recovery target and started a new timeline,
+/// then shuts the server down cleanly.
 /// </summary>
 /// <remarks>
 /// No client can connect during the recovery: hot standby is off, and the server does not listen on TCP. The server is
-/// a child of the agent and is killed if the job is canceled. If the agent dies, the next agent process finds the
-/// server by <see cref="OrphanedTools.MarkerVariable"/> and kills it.
+/// a child of the agent and is killed if the bootstrap is canceled. If the agent dies, the next agent process finds the
+/// server by the environment variable <see cref="OrphanedTools.MarkerVariable"/> and kills the server.
 /// </remarks>
 internal sealed class ArchiveRecovery(ServerContext context)
 {
     /// <summary>
-    /// Effectively unlimited, because the amount of WAL is unknown. Canceling the job stops the recovery.
+    /// Effectively unlimited, because the amount of WAL is unknown. Canceling the bootstrap stops the recovery.
     /// </summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromDays(7);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
@@ -83,13 +83,14 @@ internal sealed class ArchiveRecovery(ServerContext context)
             // Kill any processes left by restore_command.
             await OrphanedTools.KillAllAsync(context.DataDirectory, context.Clock);
 
-            // The next start must not mistake this server for a running one.
+            // Wait until the agent has recorded the exit. Otherwise the next start could treat this server as still
+            // running.
             await context.Postmaster.Exited;
         }
     }
 
     /// <summary>Waits for the end of recovery, then requests a fast shutdown.</summary>
-    /// <returns>False if the server exited first.</returns>
+    /// <returns>True if the shutdown was requested. False if the server exited first.</returns>
     private async Task<bool> WaitForPromotionAsync(Task serverExit)
     {
         var loggedAt = context.Now;

@@ -13,8 +13,8 @@ using Npgsql;
 namespace HaAgent.Postgres.Bootstrapping;
 
 /// <summary>
-/// Bootstraps a new cluster. It runs initdb or a custom method, and later creates the roles and runs
-/// <c>post_bootstrap</c> on the started server.
+/// Bootstraps a new cluster in two steps. The first step creates the data directory with initdb or a custom method. The
+/// second step, which needs the started server, creates the roles and runs <c>post_bootstrap</c>.
 /// </summary>
 internal sealed class ClusterBootstrapper(
     ServerContext context,
@@ -62,7 +62,8 @@ internal sealed class ClusterBootstrapper(
         context.Backups.RestoreMissing(context.Configuration);
         context.Files.AppendBootstrapHba(context.Configuration);
 
-        // The creation marker stays until the roles exist, so that an incomplete cluster is recognized as such.
+        // Keep the creation marker, the file that flags the data directory as incomplete. The second step removes the
+        // marker once the roles exist.
         return null;
     }
 
@@ -142,7 +143,8 @@ internal sealed class ClusterBootstrapper(
 
     /// <summary>
     /// Returns whether initdb needs an explicit SCRAM option. That is the case if the <c>pg_hba.conf</c> rules require
-    /// SCRAM, but this version's initdb would store the superuser's password as an MD5 hash.
+    /// SCRAM, but this version's initdb would store the superuser's password as an MD5 hash. Returns false if the
+    /// operator has configured an authentication option for initdb.
     /// </summary>
     private async Task<bool> NeedsScramOptionAsync(CancellationToken cancellationToken)
     {

@@ -9,12 +9,13 @@ using HaAgent.Postgres.Runtime;
 namespace HaAgent.Postgres.Bootstrapping;
 
 /// <summary>
-/// Creates the data directory of a new cluster with the command of <c>bootstrap.method</c>, for example one that
+/// Creates the data directory of a new cluster with the command of <c>bootstrap.method</c>, for example a command that
 /// restores a backup.
 /// </summary>
 /// <remarks>
-/// The result is equivalent to that of initdb: a cleanly shut down primary to which no client has connected. WAL has
-/// been replayed to the recovery target, a new timeline has begun, and the configured superuser can log in.
+/// The result is equivalent to that of initdb: a cleanly shut down primary to which no client has connected, and in
+/// which the configured superuser can log in. If the backup needs archive recovery, WAL has been replayed to the
+/// recovery target, and a new timeline has begun.
 /// </remarks>
 internal sealed class CustomBootstrap(
     ServerContext context,
@@ -52,7 +53,8 @@ internal sealed class CustomBootstrap(
 
         if (problem is null)
         {
-            // The creation marker stays until the roles exist, so that an incomplete cluster is recognized as such.
+            // Keep the creation marker, the file that flags the data directory as incomplete. The marker is removed
+            // later, once the roles exist.
             return null;
         }
 
@@ -87,7 +89,8 @@ internal sealed class CustomBootstrap(
             return problem;
         }
 
-        // Read the recovery settings first, because writing the configuration removes them.
+        // Read the recovery settings now, because writing the configuration files below removes those settings from
+        // postgresql.auto.conf.
         var (recovery, targetProblem) = RecoveryTarget.ReadSettings(method, options.DataDirectory);
         if (targetProblem is not null)
         {
@@ -101,7 +104,7 @@ internal sealed class CustomBootstrap(
         if (await context.Binary.GetInfoAsync(cancellationToken) is not { } binary)
         {
             var postgres = context.Configuration.GetToolPath("postgres");
-            return $"{postgres} --version printed no version: check postgresql.bin_dir";
+            return $"{postgres} --version printed no version. Check postgresql.bin_dir";
         }
 
         var catalog = await catalogs.GetForInstalledBinaryAsync(cancellationToken);

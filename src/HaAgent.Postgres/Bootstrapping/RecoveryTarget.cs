@@ -25,14 +25,19 @@ internal static class RecoveryTarget
     ];
 
     /// <summary>
-    /// Returns why the configured settings cannot be used, or null. Called before the restore, which may take hours.
+    /// Returns why the method's <c>recovery_conf</c> cannot be used, or null if it is valid. The restore may take
+    /// hours, so this check runs before the restore.
     /// </summary>
     public static string? Validate(BootstrapMethod method) =>
         Validate(PostgresEffectiveConfiguration.ReadMap(method.RecoveryConf), $"bootstrap.{method.Name}.recovery_conf");
 
-    /// <summary>Returns the settings to use after the bootstrap command has run.</summary>
+    /// <summary>
+    /// Returns the recovery settings from the method's <c>recovery_conf</c>. If that is empty and
+    /// <c>keep_existing_recovery_conf</c> is set, returns the recovery settings that the bootstrap command wrote.
+    /// </summary>
     /// <returns>
-    /// The settings, or an error message. Both are null if the restored directory needs no archive recovery.
+    /// The settings, and an error message if the recovery must not run. Both are null if the restored directory needs
+    /// no archive recovery.
     /// </returns>
     public static (SortedDictionary<string, string>? Settings, string? Error) ReadSettings(
         BootstrapMethod method,
@@ -77,6 +82,9 @@ internal static class RecoveryTarget
             ? $"{ActionParameter} = '{action}' in {location}: the new cluster would never become writable. Set it to 'promote', or leave it out"
             : null;
 
+    /// <summary>
+    /// Returns the recovery settings that apply to a bootstrap, with the target action set to promote.
+    /// </summary>
     private static SortedDictionary<string, string> FilterSettings(SortedDictionary<string, string> settings)
     {
         var filtered = new SortedDictionary<string, string>(StringComparer.OrdinalIgnoreCase);

@@ -13,13 +13,15 @@ namespace HaAgent.Postgres.ConfigFiles;
 /// </remarks>
 internal sealed class ConfigLayoutValidator(PostgresOptions options)
 {
-    /// <summary>Returns why a server must not be started with these files, or null if it can be.</summary>
+    /// <summary>
+    /// Returns why a server must not be started with the current configuration files, or null if the start is safe.
+    /// </summary>
     public string? ValidateForStart(PostgresEffectiveConfiguration configuration) =>
         CatchIoErrors(() => CheckDataDirectorySetting(ConfReader.Read(GetBaseFilePath(configuration))));
 
     /// <summary>
-    /// Returns why a server could not be started in a newly created data directory, or null. Called before initdb or a
-    /// base backup runs, to detect the problem early.
+    /// Returns why a server could not be started in a newly created data directory, or null if there is no problem.
+    /// Called before initdb or a base backup runs, to detect the problem early.
     /// </summary>
     /// <remarks>Files inside the data directory are ignored, because they will be replaced.</remarks>
     public string? ValidateForCreation(PostgresEffectiveConfiguration configuration) =>
@@ -34,8 +36,9 @@ internal sealed class ConfigLayoutValidator(PostgresOptions options)
         });
 
     /// <summary>
-    /// Returns the path of the base file, which holds the settings that the agent does not manage. The operator or
-    /// initdb writes that file, and it may not exist yet.
+    /// Returns the path of the base file, which holds the settings that the agent does not manage. The base file is
+    /// <c>custom_conf</c> if that is set. Otherwise it is <c>postgresql.base.conf</c>, or the original
+    /// <c>postgresql.conf</c> until the agent renames that file. The base file may not exist yet.
     /// </summary>
     public string GetBaseFilePath(PostgresEffectiveConfiguration configuration)
     {
@@ -65,8 +68,9 @@ internal sealed class ConfigLayoutValidator(PostgresOptions options)
     private string? CheckDataDirectorySetting(List<ConfSetting> settings) =>
         settings.FindEffective("data_directory") is { } setting
         && !IsSameDirectory(setting.Value, options.DataDirectory)
-            ? $"{setting.Location} sets data_directory = '{setting.Value}', but postgresql.data_dir is '{options.DataDirectory}'. PostgreSQL would run "
-                + "the server in that other directory, so it is not started. Remove the line, or correct postgresql.data_dir"
+            ? $"{setting.Location} sets data_directory = '{setting.Value}', but postgresql.data_dir is '{options.DataDirectory}'. "
+                + "PostgreSQL would run the server in that other directory, so it is not started. "
+                + "Remove the line, or correct postgresql.data_dir"
             : null;
 
     private string? CheckIncludedFiles(PostgresEffectiveConfiguration configuration, List<ConfSetting> settings)

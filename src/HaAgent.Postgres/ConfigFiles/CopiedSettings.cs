@@ -9,9 +9,9 @@ namespace HaAgent.Postgres.ConfigFiles;
 /// Finds and comments out host-specific settings in files that a base backup or a rewind copied from another member.
 /// </summary>
 /// <remarks>
-/// A copied <c>data_directory</c> would start the wrong server, a copied <c>hba_file</c> would apply the wrong
-/// authentication rules, and a missing <c>include_dir</c> would prevent the start. All other settings belong to the
-/// cluster and are kept.
+/// For example, a copied <c>data_directory</c> would start the wrong server, a copied <c>hba_file</c> would apply the
+/// wrong authentication rules, and a missing <c>include_dir</c> would prevent the start. Settings that are not
+/// host-specific apply to the whole cluster and are kept.
 /// </remarks>
 internal static class CopiedSettings
 {
@@ -35,7 +35,10 @@ internal static class CopiedSettings
     public static bool IsPathOrAddress(ConfSetting setting) =>
         Array.IndexOf(HostSpecificParameters, setting.Name) >= 0 || setting.Name == SocketDirectories.Parameter;
 
-    /// <summary>Whether the setting is valid only on the host for which it was written.</summary>
+    /// <summary>
+    /// Whether a copied setting must not be used on this host. That applies to an address or file location that the
+    /// agent sets itself, an include of a missing path, and a socket directory that is not writable.
+    /// </summary>
     /// <param name="dataDirectory">The base for relative socket directories.</param>
     public static bool IsHostSpecific(ConfSetting setting, string dataDirectory) =>
         Array.IndexOf(HostSpecificParameters, setting.Name) >= 0
@@ -50,10 +53,13 @@ internal static class CopiedSettings
                 )
         );
 
-    /// <summary>Returns a warning for each configured TLS file that does not exist on this host.</summary>
+    /// <summary>
+    /// Returns a warning for each TLS file that a copied setting names but that does not exist on this host. Returns
+    /// nothing if <c>ssl</c> is off.
+    /// </summary>
     /// <remarks>
-    /// Certificates outside the data directory are not copied, and PostgreSQL does not start without them. The settings
-    /// are kept anyway, because a server without TLS is useless to clients that require it.
+    /// Certificates outside the data directory are not copied, and PostgreSQL does not start without them. The TLS
+    /// settings are not commented out, because a server without TLS is useless to clients that require TLS.
     /// </remarks>
     /// <param name="conf">The settings of <c>postgresql.base.conf</c> and its included files.</param>
     /// <param name="auto">The settings of <c>postgresql.auto.conf</c>, which override all others.</param>
@@ -82,8 +88,8 @@ internal static class CopiedSettings
             .OfType<ConfSetting>()
             .Where(setting => setting.Value.StartsWith('/') && !File.Exists(setting.Value))
             .Select(setting =>
-                $"{setting.Location} came from the other member and sets {setting.Name} = '{setting.Value}', which this user cannot find here. PostgreSQL "
-                + $"does not start without it: put the file there, or set postgresql.parameters.{setting.Name} in this member's local configuration"
+                $"{setting.Location} came from the other member and sets {setting.Name} = '{setting.Value}', which this user cannot find here. "
+                + $"PostgreSQL does not start without that file. Put the file there, or set postgresql.parameters.{setting.Name} in this member's local configuration"
             );
     }
 

@@ -23,13 +23,15 @@ internal static class DebianAutostart
 
         """;
 
-    /// <summary><c>pg_lsclusters</c> fails for any user who cannot read <c>start.conf</c>.</summary>
+    /// <summary>
+    /// The mode of <c>start.conf</c>. <c>pg_lsclusters</c> fails for any user who cannot read that file.
+    /// </summary>
     private const UnixFileMode WorldReadable =
         UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead | UnixFileMode.OtherRead;
 
     /// <summary>
-    /// Writes <c>start.conf</c> in a new configuration directory. An existing configuration is left unchanged, because
-    /// the operator may have chosen its start mode deliberately.
+    /// Writes <c>start.conf</c> if the configuration directory is new and has Debian's layout. An existing cluster is
+    /// left unchanged, because the operator may have chosen its start mode deliberately.
     /// </summary>
     /// <exception cref="IOException">The file cannot be written.</exception>
     public static void DisableForNewCluster(PostgresOptions options)
@@ -63,8 +65,8 @@ internal static class DebianAutostart
         }
 
         var state = exists ? "says 'auto'" : "is missing";
-        return $"{file} {state}, so Debian starts this server at boot without the agent. After a failover an old "
-            + $"primary would accept writes alongside the new one. Run: echo disabled | sudo tee {ShellArguments.Quote(file)}";
+        return $"{file} {state}, so Debian starts this server at boot without the agent. "
+            + $"After a failover an old primary would accept writes alongside the new one. Run: echo disabled | sudo tee {ShellArguments.Quote(file)}";
     }
 
     private static bool HasDebianLayout(PostgresOptions options) =>
@@ -77,7 +79,10 @@ internal static class DebianAutostart
         )
         && major is >= PostgresVersion.OldestMajor and <= PostgresVersion.NewestMajor;
 
-    /// <summary>Returns the first line that is not blank or a comment, as Debian's tools do.</summary>
+    /// <summary>
+    /// Returns the first line that is not blank or a comment, as Debian's tools do. Returns <c>auto</c> if there is no
+    /// such line, and an empty string if the file is unreadable.
+    /// </summary>
     private static string ReadStartMode(string file) =>
         UnixFileSystem.IsReadable(file)
             ? File.ReadLines(file)
@@ -88,7 +93,10 @@ internal static class DebianAutostart
     private static string GetStartConfPath(PostgresOptions options) =>
         Path.Combine(options.ConfigDirectory, "start.conf");
 
-    /// <summary>Debian recognizes a cluster by this file, even if the agent's file has another name.</summary>
+    /// <summary>
+    /// Returns the path of <c>postgresql.conf</c>. Debian recognizes a cluster by a file of exactly this name, even if
+    /// the agent's configuration file has another name.
+    /// </summary>
     private static string GetPostgresqlConfPath(PostgresOptions options) =>
         Path.Combine(options.ConfigDirectory, "postgresql.conf");
 }

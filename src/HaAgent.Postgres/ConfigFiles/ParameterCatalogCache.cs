@@ -6,19 +6,23 @@ using HaAgent.Postgres.Sql;
 namespace HaAgent.Postgres.ConfigFiles;
 
 /// <summary>
-/// Provides the <see cref="ParameterCatalog"/>: from the running server if possible, otherwise from the cache file,
-/// otherwise from <c>postgres --describe-config</c>.
+/// Provides the <see cref="ParameterCatalog"/>, which holds the definitions of the server's parameters. The catalog
+/// comes from the running server if possible, otherwise from the cache file, otherwise from <c>postgres
+/// --describe-config</c>.
 /// </summary>
 /// <remarks>
-/// Each catalog belongs to one server version. After a package upgrade, the executable on disk may be newer than the
-/// running server.
+/// After a package upgrade, the executable on disk may be newer than the running server. Each catalog is therefore
+/// cached together with its server version.
 /// </remarks>
 internal sealed class ParameterCatalogCache(ServerBinary binary, string dataDirectory)
 {
     private volatile VersionedCatalog? _current;
     private volatile ParameterCatalog? _complete;
 
-    /// <summary>The latest catalog from <c>pg_settings</c> of this data directory; null if there is none.</summary>
+    /// <summary>
+    /// The latest catalog that was read from <c>pg_settings</c>, directly or through the cache file. Null if there is
+    /// none.
+    /// </summary>
     public ParameterCatalog? Complete => _complete;
 
     private string CacheFile => Path.Combine(dataDirectory, "haagent.parameters.json");
@@ -92,7 +96,8 @@ internal sealed class ParameterCatalogCache(ServerBinary binary, string dataDire
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The cache is only an optimization. A full disk is reported by the writes that matter.
+            // Ignore the error, because the cache is only an optimization. If the disk is full, writing the
+            // configuration files reports that.
         }
 
         return catalog;

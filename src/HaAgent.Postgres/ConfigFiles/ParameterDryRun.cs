@@ -23,13 +23,15 @@ internal sealed partial class ParameterDryRun(
 )
 {
     /// <summary>
-    /// Kept short, because a restart after a crash or an open SQL session may be waiting for the check.
+    /// The timeout of one run. It is short, because the check delays a restart after a crash, and the caller may be
+    /// holding an SQL session open.
     /// </summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// If a name is unknown, PostgreSQL does not report invalid values. A second run finds those values, and a third
-    /// confirms that the remaining parameters are valid.
+    /// If the file has an unknown parameter name, PostgreSQL reports only that name and not the invalid values. The
+    /// first run therefore finds unknown names, the second finds invalid values, and the third confirms that the
+    /// remaining parameters are valid.
     /// </summary>
     private const int MaxRuns = 3;
 
@@ -45,8 +47,8 @@ internal sealed partial class ParameterDryRun(
     private volatile CachedResult? _lastResult;
 
     /// <summary>
-    /// Discards the cached result. A rejected value may have become valid, if a file or library that it needs has been
-    /// installed.
+    /// Discards the cached result, so that the next call runs the check again. A rejected value may have become valid,
+    /// for example because a file or library that the value refers to has been installed.
     /// </summary>
     public void ClearCache() => _lastResult = null;
 
@@ -61,7 +63,7 @@ internal sealed partial class ParameterDryRun(
         CancellationToken cancellationToken
     )
     {
-        // data_directory would make postgres read the files of the real data directory.
+        // Leave out data_directory, which would make postgres read the files of the real data directory.
         parameters = parameters
             .Where(pair => !pair.Key.Equals("data_directory", StringComparison.OrdinalIgnoreCase))
             .ToDictionary(StringComparer.OrdinalIgnoreCase);
@@ -92,7 +94,8 @@ internal sealed partial class ParameterDryRun(
                     var reportedNames = ParseParameterNames(result.Error).Where(remaining.ContainsKey).ToList();
                     if (reportedNames.Count == 0)
                     {
-                        // Another run would fail in the same way, and a start may be waiting.
+                        // The error names no parameter that could be removed, so another run would fail in the same
+                        // way.
                         warn(
                             "The parameters could not be validated before they are written, so PostgreSQL may reject them all: "
                                 + result.ErrorSummary.Replace(directory + "/", "", StringComparison.Ordinal)
@@ -110,7 +113,8 @@ internal sealed partial class ParameterDryRun(
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The server must start even if there is no disk space for the check. It reports invalid parameters itself.
+            // Skip the check, for example on a full disk: the server must still be able to start. The server then
+            // reports invalid parameters itself.
         }
 
         return rejected;

@@ -39,8 +39,8 @@ internal sealed class ServerFiles(
 {
     private const string RecoverySignal = "recovery.signal";
 
-    /// <summary>Writes the configuration files whose content differs.</summary>
-    /// <param name="warn">Receives a message for each setting that is omitted.</param>
+    /// <summary>Writes each configuration file whose current content differs from the plan.</summary>
+    /// <param name="warn">Receives a warning for each ignored setting and each missing file.</param>
     /// <returns>True if any file was written.</returns>
     /// <exception cref="IOException">A file cannot be written.</exception>
     public bool Write(FilePlan plan, Action<string> warn)
@@ -69,10 +69,10 @@ internal sealed class ServerFiles(
         }
     }
 
-    /// <summary>Returns the arguments for starting a postmaster with these files.</summary>
+    /// <summary>Returns the arguments for starting a postmaster with the files of <paramref name="plan"/>.</summary>
     /// <remarks>
-    /// <c>-D</c> only locates the configuration file. <c>--data-directory</c> ensures that no file, not even one that
-    /// is being changed concurrently, can select another server's data.
+    /// <c>-D</c> only locates the configuration file, which could set another <c>data_directory</c>.
+    /// <c>--data-directory</c> overrides every file, so not even a concurrent edit can select another server's data.
     /// </remarks>
     public List<string> BuildCommandLine(FilePlan plan) =>
         [
@@ -141,8 +141,8 @@ internal sealed class ServerFiles(
     /// restart, so the generated file must override the value with the command line's spelling.
     /// </summary>
     /// <remarks>
-    /// The generated file omits the parameter where possible. With the parameter, a server started from a manual copy
-    /// of the data directory would use the original directory.
+    /// The generated file omits <c>data_directory</c> where possible. If the generated file set it, a server started
+    /// from a manual copy of the data directory would use the original directory.
     /// </remarks>
     private bool SetsDataDirectory(string include) =>
         ConfReader.Read(Path.GetFullPath(include, options.ConfigDirectory)).FindEffective("data_directory") is not null;
@@ -184,8 +184,9 @@ internal sealed class ServerFiles(
     }
 
     /// <summary>
-    /// Returns the file that the generated file includes. On first use, the original <c>postgresql.conf</c> is renamed
-    /// to become the base file.
+    /// Returns the name of the base file, which the generated <c>postgresql.conf</c> includes. Unless
+    /// <c>custom_conf</c> is set, a missing base file is created: by renaming the original <c>postgresql.conf</c>, or
+    /// else from the backup.
     /// </summary>
     private string PrepareBaseFile(PostgresEffectiveConfiguration configuration, Action<string> warn)
     {
@@ -221,7 +222,7 @@ internal sealed class ServerFiles(
 
     /// <summary>Sets <c>hba_file</c> or <c>ident_file</c> in <paramref name="parameters"/>.</summary>
     /// <returns>
-    /// The path that the agent writes, or null if the parameter points to a file that the operator manages.
+    /// The path of the file that the agent writes, or null if the parameter points to a file that the operator manages.
     /// </returns>
     private string? ResolveManagedFile(
         SortedDictionary<string, string> parameters,

@@ -6,14 +6,14 @@ namespace HaAgent.Postgres.ConfigFiles;
 
 /// <summary>Creates <c>stats_temp_directory</c>, which PostgreSQL before version 15 needs in order to start.</summary>
 /// <remarks>
-/// Debian places it below <c>/var/run</c>, which is emptied at every reboot, and only <c>pg_ctlcluster</c> recreates
-/// it.
+/// Debian places this directory below <c>/var/run</c>, which is emptied at every reboot. Debian's <c>pg_ctlcluster</c>
+/// recreates the directory, but the agent does not start the server through that tool.
 /// </remarks>
 internal static class StatsTempDirectory
 {
     private const string Parameter = "stats_temp_directory";
 
-    /// <summary>Creates the directory if it is missing. Performs blocking I/O.</summary>
+    /// <summary>Creates the directory if the server needs it and it is missing. Performs blocking I/O.</summary>
     /// <param name="configurationFile">The file that the server will be started with.</param>
     /// <param name="dataDirectory">
     /// The location of <c>postgresql.auto.conf</c>, and the base for a relative path.

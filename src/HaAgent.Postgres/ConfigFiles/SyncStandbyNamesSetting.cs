@@ -13,7 +13,9 @@ internal sealed class SyncStandbyNamesSetting(PostgresOptions options, Func<bool
 {
     public const string Parameter = "synchronous_standby_names";
 
-    /// <summary>Null if this agent has not set a value since synchronous mode was enabled.</summary>
+    /// <summary>
+    /// The value to write. Null if this agent process has not set a value since synchronous mode was enabled.
+    /// </summary>
     private string? _names;
 
     /// <summary>
@@ -55,7 +57,8 @@ internal sealed class SyncStandbyNamesSetting(PostgresOptions options, Func<bool
     }
 
     /// <summary>
-    /// Adds the value to the parameters of a file that is about to be written. The caller must hold
+    /// Adds <c>synchronous_standby_names</c> to the parameters of a file that is about to be written. If synchronous
+    /// mode is off, forgets the agent's value and leaves the parameters unchanged. The caller must hold
     /// <see cref="WriteLock"/>.
     /// </summary>
     /// <remarks>
@@ -99,8 +102,8 @@ internal sealed class SyncStandbyNamesSetting(PostgresOptions options, Func<bool
         )
         {
             warn(
-                $"{Parameter} = '{overridingValue}' was set by ALTER SYSTEM. It is removed from postgresql.auto.conf, because this server becomes primary, and "
-                    + $"synchronous_mode needs '{names}'"
+                $"{Parameter} = '{overridingValue}' was set by ALTER SYSTEM. "
+                    + $"It is removed from postgresql.auto.conf, because this server is becoming the primary and synchronous_mode needs '{names}'"
             );
             AtomicFile.WriteConfiguration(AutoConfPath, cleaned, options.DataDirectory);
         }

@@ -19,8 +19,8 @@ internal static class BackendTitle
     ];
 
     /// <summary>
-    /// These titles are followed by the current activity, unless the process is idle or <c>update_process_title</c> is
-    /// off.
+    /// Titles that may be followed by the process's current activity. The activity is absent if the process is idle or
+    /// <c>update_process_title</c> is off.
     /// </summary>
     private static readonly string[] AuxiliaryPrefixes =
     [
@@ -57,8 +57,8 @@ internal static class BackendTitle
         && !title.Contains(" streaming ", StringComparison.Ordinal);
 
     /// <summary>
-    /// Whether the title belongs to a client backend. Any unknown process counts as one, because it may be able to
-    /// write.
+    /// Whether the title belongs to a client backend. A server process with an unrecognized description counts as a
+    /// client, because it may be able to write.
     /// </summary>
     /// <remarks>
     /// A title has the form <c>postgres: [cluster name: ]description</c>. A walsender is not a client: it must keep

@@ -2,7 +2,7 @@ using HaAgent.Core.Server;
 
 namespace HaAgent.Postgres.Control;
 
-/// <summary>Names a cluster state as <c>pg_controldata</c> does.</summary>
+/// <summary>Converts the cluster state of the control file to the text that <c>pg_controldata</c> prints.</summary>
 internal static class ControlStateText
 {
     public static string Describe(this ControlState state) =>

@@ -2,15 +2,15 @@ using HaAgent.Postgres.Settings;
 
 namespace HaAgent.Postgres.Control;
 
-/// <summary>A file next to the data directory that marks the directory as being created by the agent.</summary>
+/// <summary>A file next to the data directory that indicates that the agent is still creating that directory.</summary>
 /// <remarks>
-/// The marker is written first and removed last. After a crash during creation, the agent may delete the directory's
-/// contents only if the marker exists (S5 in docs/invariants.md). The marker is outside the directory because
-/// pg_basebackup requires an empty target.
+/// The marker is written before the creation begins and removed when the creation is complete. After a crash during
+/// creation, the agent may delete the directory's contents only if the marker exists (S5 in docs/invariants.md). The
+/// marker is outside the directory because pg_basebackup requires an empty target.
 /// <para>
 /// The first line names the creation method. Further lines list the tablespace directories that were empty before the
-/// creation. Once the server has accepted connections, one line that records this fact replaces the list. The data
-/// directory is then moved aside instead of deleted.
+/// creation. Once the server has accepted connections, the line <c>served</c> replaces that list. If the creation fails
+/// after that point, the data directory is moved aside instead of deleted, because it may hold client data.
 /// </para>
 /// </remarks>
 internal sealed class CreationMarker(PostgresOptions options)
@@ -38,7 +38,10 @@ internal sealed class CreationMarker(PostgresOptions options)
     private IEnumerable<string> Lines => (_file.Read() ?? "").Split('\n').Skip(1);
 
     /// <summary>Writes the marker.</summary>
-    /// <param name="tablespaces">The tablespace directories to record.</param>
+    /// <param name="tablespaces">
+    /// The tablespace directories to record. A path is omitted if it contains a line feed or does not fit into
+    /// <see cref="MaxLength"/>.
+    /// </param>
     /// <exception cref="IOException">The marker cannot be written. The creation must not start.</exception>
     public void Write(string method, params IEnumerable<string> tablespaces)
     {

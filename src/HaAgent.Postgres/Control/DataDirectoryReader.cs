@@ -5,7 +5,8 @@ using HaAgent.Postgres.Settings;
 namespace HaAgent.Postgres.Control;
 
 /// <summary>
-/// Determines the state of the data directory. Performs blocking I/O, so the event loop must not call it.
+/// Determines the state of the data directory. Performs blocking I/O, so the agent's event loop must not call this
+/// class.
 /// </summary>
 internal sealed class DataDirectoryReader(
     PostgresOptions options,
@@ -30,7 +31,7 @@ internal sealed class DataDirectoryReader(
             if (UnixFileSystem.Stat(path) is var (owner, _) && owner != UnixFileSystem.CurrentUser)
             {
                 return new DataDirectory.Unreadable(
-                    $"{path} belongs to user id {owner}, not to the agent's ({UnixFileSystem.CurrentUser})"
+                    $"{path} belongs to user id {owner}, not to the agent's user ({UnixFileSystem.CurrentUser})"
                 );
             }
 
@@ -75,8 +76,8 @@ internal sealed class DataDirectoryReader(
 
     private DataDirectory ReadWithoutControlFile(string path)
     {
-        // If the marker exists, the agent was interrupted while creating the directory, before the control file was
-        // written. The directory contains no usable data, and the next creation clears it.
+        // If the creation marker exists, the agent began to create the directory, but the control file has not been
+        // written. The directory counts as empty: it contains no usable data, and the next creation clears it.
         if (creationMarker.Exists)
         {
             return new DataDirectory.Empty();

@@ -10,8 +10,9 @@ internal static class HungWalSenders
     private const string Streaming = " streaming ";
 
     /// <summary>
-    /// Returns the walsenders that lag behind the most advanced walsender. A walsender that has sent all WAL has the
-    /// highest LSN and does not block the shutdown. If there is only one walsender, it is returned.
+    /// Returns the walsenders that lag behind the most advanced walsender. The most advanced one is left out, because
+    /// it may have sent all WAL, and then it does not block the shutdown. A single walsender cannot be compared with
+    /// another, so it is returned.
     /// </summary>
     /// <remarks>
     /// With <c>update_process_title = off</c>, titles contain no LSN. A slow walsender is then indistinguishable from a
@@ -20,7 +21,8 @@ internal static class HungWalSenders
     /// <param name="children">The postmaster's child processes.</param>
     /// <param name="clusterName">The server's <c>cluster_name</c>.</param>
     /// <returns>
-    /// An empty array while a client backend exists, because the shutdown is then waiting for the client.
+    /// The walsenders that may be hung. The array is empty while a client backend exists, because the shutdown is then
+    /// waiting for the client.
     /// </returns>
     public static ImmutableArray<ProcEntry> FindCandidates(IReadOnlyList<ProcEntry> children, string clusterName)
     {

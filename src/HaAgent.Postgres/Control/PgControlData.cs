@@ -28,8 +28,8 @@ internal sealed class PgControlData(
     }
 
     /// <summary>
-    /// Returns the primary's values of limits such as <c>max_connections</c>. A standby's settings must be at least as
-    /// high. Limits that cannot be read are omitted.
+    /// Returns the primary's values of limits such as <c>max_connections</c>, as recorded in the local control file. A
+    /// standby's settings must be at least as high. Limits that cannot be read are omitted.
     /// </summary>
     public async Task<IReadOnlyDictionary<string, long>> ReadPrimaryLimitsAsync(CancellationToken cancellationToken)
     {
@@ -59,7 +59,9 @@ internal sealed class PgControlData(
         return limits;
     }
 
-    /// <summary>Returns null if the control file cannot be read.</summary>
+    /// <summary>
+    /// Returns the state and the WAL positions from the control file, or null if that file cannot be read.
+    /// </summary>
     public async Task<ControlFacts?> ReadFactsAsync(CancellationToken cancellationToken)
     {
         PgControlFile file;
@@ -117,12 +119,13 @@ internal sealed class PgControlData(
     }
 
     /// <summary>
-    /// Returns the LSN that a standby must reach to have all WAL, and the LSN at which the record after the checkpoint
-    /// would begin.
+    /// Returns the LSN of the last record that a standby needs, and the LSN at which the record after the shutdown
+    /// checkpoint would begin. The second LSN is unknown unless the checkpoint is the last record in the WAL.
     /// </summary>
     /// <remarks>
-    /// With archiving on, PostgreSQL switches segments before the shutdown checkpoint. Standbys have no reason to
-    /// request the new segment, so the switch record is the last record that they need.
+    /// The last needed record is normally the checkpoint. But with archiving on, PostgreSQL switches segments before
+    /// the shutdown checkpoint. Standbys have no reason to request the new segment, so the switch record is then the
+    /// last record that they need.
     /// </remarks>
     private async Task<(Lsn FinalPosition, Lsn End)> ReadShutdownPositionsAsync(
         WalPosition checkpoint,

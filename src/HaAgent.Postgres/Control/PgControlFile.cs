@@ -13,8 +13,8 @@ namespace HaAgent.Postgres.Control;
 /// <remarks>
 /// The byte offsets from <c>catalog/pg_control.h</c> are unchanged since PostgreSQL 11: system_identifier 0,
 /// pg_control_version 8, state 16, checkPoint 32, checkPointCopy.ThisTimeLineID 48. The structure ends with a CRC-32C
-/// of all preceding bytes. The offset of the checksum depends on the version, so the parser searches for it. This
-/// detects a torn read in any version.
+/// of all preceding bytes. The offset of the checksum depends on the version, so the parser tries every possible
+/// offset. A torn read is thus detected in any version.
 /// </remarks>
 internal sealed record PgControlFile(string SystemIdentifier, ControlState State, WalPosition Checkpoint)
 {
@@ -94,7 +94,7 @@ internal sealed record PgControlFile(string SystemIdentifier, ControlState State
 }
 
 /// <summary>
-/// Thrown if the control file exists but is corrupt or has an unknown version. Callers that do not need the distinction
-/// handle it as an <see cref="IOException"/>.
+/// Thrown if the control file exists but is corrupt or has an unknown version. Callers that treat such a file like an
+/// unreadable one can catch <see cref="IOException"/>.
 /// </summary>
 internal sealed class ControlFileException(string message) : IOException(message);

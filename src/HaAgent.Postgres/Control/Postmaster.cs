@@ -49,12 +49,14 @@ internal sealed class Postmaster : IDisposable
     public Task Exited => _state.ExitTask;
 
     /// <summary>
-    /// The number of calls to <see cref="Kill"/>. Starts and promotions compare it before and after their work to
-    /// detect concurrent fencing.
+    /// The number of calls to <see cref="Kill"/>. A start or a promotion reads the count before and after its work. A
+    /// changed count means that the node was fenced in between.
     /// </summary>
     public int KillCount => Volatile.Read(ref _killCount);
 
-    /// <summary>Adds another path of the data directory, with symbolic links resolved.</summary>
+    /// <summary>
+    /// Registers the canonical path of the data directory, so that processes are also found by that path.
+    /// </summary>
     public void AddDirectoryAlias(string canonical)
     {
         lock (_gate)
@@ -67,8 +69,8 @@ internal sealed class Postmaster : IDisposable
     }
 
     /// <summary>
-    /// Searches /proc for a running postmaster. This needs no disk access, so it works from the moment the agent
-    /// starts.
+    /// Searches /proc for a running postmaster and tracks it. The search needs no disk access, so it works even if the
+    /// disk hangs when the agent starts.
     /// </summary>
     public void AdoptByScan()
     {
@@ -80,12 +82,13 @@ internal sealed class Postmaster : IDisposable
     }
 
     /// <summary>
-    /// Kills the backends of a postmaster that died while no agent was running. They could acknowledge a commit after
-    /// another node has become the leader (S1 in docs/invariants.md), and they prevent a new server from starting.
+    /// Kills the backends of a postmaster that died while no agent was running. Such backends could acknowledge a
+    /// commit after another node has become the leader (S1 in docs/invariants.md), and they prevent a new server from
+    /// starting.
     /// </summary>
     /// <returns>
-    /// The number of processes found. Processes stuck in the kernel are not waited for, because they can no longer
-    /// acknowledge anything.
+    /// The number of processes found. The method returns after <see cref="OrphanKillTimeout"/> even if a process is
+    /// stuck in the kernel, because a killed process can no longer acknowledge anything.
     /// </returns>
     public async Task<int> KillOrphanedBackendsAsync()
     {
@@ -99,7 +102,10 @@ internal sealed class Postmaster : IDisposable
         return maxCount;
     }
 
-    /// <summary>Tracks the process named in the PID file, if it really is the postmaster.</summary>
+    /// <summary>
+    /// Tracks the process named in the PID file, if that process really is this directory's postmaster or single-user
+    /// backend. Does not replace a process that is already tracked.
+    /// </summary>
     /// <param name="file">The freshly read PID file, or null if there is none.</param>
     public void Adopt(PostmasterPidFile? file)
     {
@@ -114,7 +120,7 @@ internal sealed class Postmaster : IDisposable
     /// <summary>Tracks a process that was just started. Returns false if another server is already tracked.</summary>
     public bool AdoptStarted(TrackedProcess tracked)
     {
-        // The server monitor may already have found the process through its PID file.
+        // If the server monitor has already found this same process through the PID file, that also counts as success.
         return Track(tracked, new ServerProcess.Running(tracked.Pid, Instant.Now(_clock)))
             || (_state.Process is ServerProcess.Running running && running.Pid == tracked.Pid);
     }
@@ -145,10 +151,13 @@ internal sealed class Postmaster : IDisposable
         return Signal(signal);
     }
 
-    /// <summary>Whether this agent has stopped or killed the postmaster with this PID.</summary>
+    /// <summary>Whether this agent has tried to stop or kill the postmaster with this PID.</summary>
     public bool WasStopRequested(int pid) => pid == _stopRequestedPid;
 
-    /// <summary>Freezes the postmaster and kills all of the data directory's processes.</summary>
+    /// <summary>
+    /// Suspends the postmaster, so that it starts no new children, and kills all server processes of the data
+    /// directory.
+    /// </summary>
     public void Kill()
     {
         Interlocked.Increment(ref _killCount);
@@ -202,10 +211,13 @@ internal sealed class Postmaster : IDisposable
     private bool IsServerProcess(int pid) => ProcScan.IsServerProcess(pid, _directories, _state.Directory);
 
     /// <summary>
-    /// Records the device and inode of the postmaster's working directory, so that its processes are still found after
-    /// the directory is renamed.
+    /// Records the device and inode of the postmaster's working directory, so that the server's processes are still
+    /// found after the directory is renamed.
     /// </summary>
-    /// <remarks>A newly spawned postmaster has not entered the directory yet. A later call records it.</remarks>
+    /// <remarks>
+    /// A newly spawned postmaster has not entered the data directory yet. In that case, a later call records the
+    /// identity.
+    /// </remarks>
     private void RecordDirectoryIdentity()
     {
         var state = _state;
@@ -224,8 +236,12 @@ internal sealed class Postmaster : IDisposable
         }
     }
 
+    /// <summary>
+    /// Tracks the process if it is this directory's postmaster or single-user backend. Returns whether tracking began.
+    /// </summary>
     /// <remarks>
-    /// The pidfd is opened before the checks, so that PID reuse cannot make them apply to another process.
+    /// The pidfd is opened before the process is checked. If the pidfd's process is still alive afterward, the checks
+    /// cannot have examined another process that reused the PID.
     /// </remarks>
     private bool TryTrack(int pid, bool singleUser, long? startedAt)
     {
@@ -246,10 +262,10 @@ internal sealed class Postmaster : IDisposable
 
     /// <summary>Returns whether the process is this directory's postmaster or single-user backend.</summary>
     /// <remarks>
-    /// The working directory and the executable must match. A start time that differs from the PID file does not rule
-    /// the process out: a change of the wall clock shifts the computed time, and overlooking a running primary would be
-    /// the worse error. Such a process is accepted if a scan of this directory's processes identifies it as the
-    /// postmaster.
+    /// The working directory and the executable must match. The process's start time should match
+    /// <paramref name="startedAt"/> from the PID file, but a mismatch does not rule the process out: a change of the
+    /// wall clock shifts the computed start time, and overlooking a running primary would be the worse error. After a
+    /// mismatch, the process is accepted if a scan of this directory's processes identifies it as the postmaster.
     /// </remarks>
     private bool IsPostmasterOrSingleUser(int pid, bool singleUser, long? startedAt)
     {
@@ -314,8 +330,8 @@ internal sealed class Postmaster : IDisposable
             tracked.Dispose();
         }
 
-        // Raise the event before completing the task, so that code that awaits the task finds the exit in the next
-        // reading.
+        // Raise the event before completing the task. The event updates the cached server status, so code that awaits
+        // the task then sees the server as stopped.
         try
         {
             Changed?.Invoke();
@@ -327,10 +343,12 @@ internal sealed class Postmaster : IDisposable
     }
 
     /// <summary>
-    /// Kills the processes whose postmaster is gone, but not a newly started server. A backend that is just starting or
-    /// exiting has no title of its own. Such a backend is recognized because it was forked without exec, which is never
-    /// true of a postmaster.
+    /// Kills the server processes whose postmaster is gone. A newly started postmaster is not killed.
     /// </summary>
+    /// <remarks>
+    /// Backends are normally recognized by their title, but a backend that is just starting or exiting has no title of
+    /// its own. Such a backend is recognized because it was forked without exec, which is never true of a postmaster.
+    /// </remarks>
     /// <returns>The number of processes found.</returns>
     private int KillOrphans()
     {

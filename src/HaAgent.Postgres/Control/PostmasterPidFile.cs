@@ -31,7 +31,7 @@ internal sealed record PostmasterPidFile(
     /// <summary>The server's major version from <c>PG_VERSION</c>. Unknown if that file cannot be read.</summary>
     public PostgresVersion Version { get; init; }
 
-    /// <summary>Returns null if the file is missing or does not contain a PID yet.</summary>
+    /// <summary>Reads the PID file. Returns null if the file is missing or does not contain a PID yet.</summary>
     public static PostmasterPidFile? TryRead(string dataDirectory)
     {
         try

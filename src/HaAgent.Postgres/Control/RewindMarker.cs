@@ -3,13 +3,13 @@ using HaAgent.Postgres.Settings;
 namespace HaAgent.Postgres.Control;
 
 /// <summary>
-/// A file next to the data directory that marks a rewind, or the removal of the directory, as started but not finished.
+/// A file next to the data directory that indicates an unfinished rewind or an unfinished removal of that directory.
 /// </summary>
 /// <remarks>
-/// An interrupted rewind leaves a directory that looks complete. The control file is updated last, so a server would
-/// start with pages from two histories. The rewind cannot be repeated either: <c>pg_rewind</c> reads the local WAL to
-/// decide what to copy, and the first run may have replaced that WAL. See the warning in the PostgreSQL manual under
-/// "pg_rewind".
+/// An interrupted rewind leaves a directory that looks complete. <c>pg_rewind</c> updates the control file last, so a
+/// server would start from the old control file, with a mix of local pages and the leader's pages. The rewind cannot be
+/// repeated either: <c>pg_rewind</c> reads the local WAL to decide what to copy, and the first run may have replaced
+/// that WAL. See the warning in the PostgreSQL manual under "pg_rewind".
 /// </remarks>
 internal sealed class RewindMarker(PostgresOptions options)
 {
@@ -20,10 +20,10 @@ internal sealed class RewindMarker(PostgresOptions options)
     public bool Exists => _file.Exists;
 
     /// <summary>
-    /// Writes the marker. It is empty so that it fits on a full disk, where removing the data directory may be the only
-    /// way to free space.
+    /// Writes the marker. The marker is an empty file, so that it can be written on a full disk, where removing the
+    /// data directory may be the only way to free space.
     /// </summary>
-    /// <exception cref="IOException">The marker cannot be written. The rewind must not start.</exception>
+    /// <exception cref="IOException">The marker cannot be written. The rewind or removal must not start.</exception>
     public void Write() => _file.Write("");
 
     public void Remove() => _file.Remove();

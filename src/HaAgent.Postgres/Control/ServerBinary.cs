@@ -12,11 +12,11 @@ internal sealed class ServerBinary(ProcessRunner runner, Func<PostgresEffectiveC
 
     private volatile BinaryInfo? _cached;
 
-    /// <summary>The version from the last query. Unknown before the first query.</summary>
+    /// <summary>The version from the last successful query. Unknown until a query has succeeded.</summary>
     public PostgresVersion LastVersion => _cached?.Version ?? PostgresVersion.Unknown;
 
-    /// <summary>Returns the version of the executable. The result is cached until the file changes.</summary>
-    /// <returns>Null if the executable cannot be run.</returns>
+    /// <summary>Queries the version of the executable. The result is cached until the executable changes.</summary>
+    /// <returns>The executable's path and version, or null if it cannot be run or prints no version.</returns>
     public async Task<BinaryInfo?> GetInfoAsync(CancellationToken cancellationToken)
     {
         var path = configuration().GetToolPath("postgres");

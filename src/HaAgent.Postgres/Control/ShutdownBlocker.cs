@@ -31,7 +31,8 @@ internal static class ShutdownBlocker
             return "the shutdown checkpoint";
         }
 
-        // Since PostgreSQL 18 the checkpointer exits last. In earlier versions it exits after its checkpoint.
+        // Check whether the shutdown checkpoint is done. Before PostgreSQL 18, the checkpointer exits after that
+        // checkpoint. Since version 18 it exits last, so only the control file shows that the checkpoint is done.
         if (
             state is ControlState.ShutDown
             || !titles.Any(title => title.Contains("checkpointer", StringComparison.Ordinal))

@@ -7,8 +7,9 @@ namespace HaAgent.Postgres.Control;
 
 /// <summary>Removes stale Unix socket lock files (<c>.s.PGSQL.PORT.lock</c>).</summary>
 /// <remarks>
-/// A server refuses to start while any process has the PID in the lock file. Base backups and <c>pg_rewind</c> copy the
-/// leader's lock file, and a killed server leaves its own behind.
+/// A server refuses to start if the PID in its lock file belongs to any running process, even an unrelated one. Stale
+/// lock files have two sources: base backups and <c>pg_rewind</c> copy the leader's lock file, and a killed server
+/// leaves its own behind.
 /// </remarks>
 internal static class SocketLocks
 {
@@ -24,7 +25,10 @@ internal static class SocketLocks
         }
     }
 
-    /// <summary>Prepares the socket directories for a server that is about to start.</summary>
+    /// <summary>
+    /// Removes stale lock files before a server starts, and creates the agent's fallback socket directory if that
+    /// directory is used. Does nothing if a server is already running.
+    /// </summary>
     /// <param name="socketDirectories">The value of <c>unix_socket_directories</c>, or null if it is not set.</param>
     public static void Prepare(string? socketDirectories, int port, PostgresOptions options)
     {
@@ -77,7 +81,8 @@ internal static class SocketLocks
             return false;
         }
 
-        // A running server in another mount namespace may have the same path for its own data directory.
+        // A running server in another mount namespace may use the same path for its own data directory. That server's
+        // lock file is not stale, although it names the local path.
         var pid = Math.Abs(signedPid);
         var isForeignServer =
             dataDirectoryPaths.Contains(ProcScan.GetWorkingDirectory(pid))

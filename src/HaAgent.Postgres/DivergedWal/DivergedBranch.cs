@@ -13,17 +13,20 @@ internal readonly record struct WalRange(Timeline Timeline, Lsn Start, Lsn End)
         segment.Timeline == Timeline && segment.End > Start && segment.Start < End;
 }
 
-/// <summary>The part of the local history that the leader's history does not contain.</summary>
+/// <summary>The part of the local WAL history that the leader's history does not contain.</summary>
 /// <param name="Fork">
-/// The LSN at which the histories diverge. If it is unknown, all local WAL counts as diverged.
+/// The LSN at which the histories diverge. If this LSN is unknown, all local WAL counts as diverged.
 /// </param>
-/// <param name="Timelines">The ranges from the fork point on, oldest first. The last one has no upper bound.</param>
+/// <param name="Timelines">
+/// One range for each local timeline after the fork point, oldest first. The last range has no upper bound.
+/// </param>
 internal sealed record DivergedBranch(Lsn Fork, ImmutableArray<WalRange> Timelines)
 {
     private static readonly Lsn Unbounded = new(ulong.MaxValue);
 
     /// <summary>
-    /// Identifies the branch in the name of the directory to which its WAL is saved, for example <c>tl1_0-3000148</c>.
+    /// A short ID of the branch, for example <c>tl1_0-3000148</c>. The ID is part of the name of the directory to which
+    /// the branch's WAL is saved.
     /// </summary>
     public string Key => $"tl{Timelines[^1].Timeline}_{(Fork.IsKnown ? Fork.ToString().Replace('/', '-') : "unknown")}";
 
@@ -41,7 +44,7 @@ internal sealed record DivergedBranch(Lsn Fork, ImmutableArray<WalRange> Timelin
             .Count();
 
         // If two servers wrote different WAL to a timeline with the same number and start, the history files do not
-        // show the fork point.
+        // show the fork point, so the fork point is unknown.
         var isTimelineNumberReused = common == local.Length && facts.IsSameTimeline == false;
         var fork =
             common == 0 || isTimelineNumberReused ? Unbounded : Lsn.Min(local[common - 1].End, leader[common - 1].End);
@@ -81,7 +84,10 @@ internal sealed record DivergedBranch(Lsn Fork, ImmutableArray<WalRange> Timelin
         return ranges;
     }
 
-    /// <summary>Returns the parts of the branch before <paramref name="localEnd"/> that no segment covers.</summary>
+    /// <summary>
+    /// Returns the parts of the branch before <paramref name="localEnd"/> that no segment covers. Returns nothing if
+    /// the fork point is unknown.
+    /// </summary>
     public IEnumerable<(Lsn Start, Lsn End)> FindGaps(IEnumerable<WalSegment> segments, Lsn localEnd)
     {
         if (!Fork.IsKnown)

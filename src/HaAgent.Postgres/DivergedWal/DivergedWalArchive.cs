@@ -8,8 +8,9 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Postgres.DivergedWal;
 
 /// <summary>
-/// The directory in which one member keeps diverged WAL. A save is the WAL that was copied in one operation. Each save
-/// is a subdirectory named <c>TIME_KEY</c>, where KEY is <see cref="DivergedBranch.Key"/>.
+/// The directory in which one member keeps diverged WAL, which is local WAL that the leader does not have. A save is
+/// the WAL that was copied in one operation. Each save is a subdirectory named <c>TIME_KEY</c>, where KEY is
+/// <see cref="DivergedBranch.Key"/>.
 /// </summary>
 /// <remarks>Methods throw <see cref="IOException"/> and <see cref="UnauthorizedAccessException"/>.</remarks>
 internal sealed partial class DivergedWalArchive(string root)
@@ -35,14 +36,15 @@ internal sealed partial class DivergedWalArchive(string root)
             return new DivergedWalArchive(Path.Combine(configured, member));
         }
 
-        // If only root can write to the parent, an administrator may have created this directory for the agent.
+        // Prefer a sibling of the data directory. Even if the agent cannot write to their parent, an administrator may
+        // have created the sibling for the agent.
         var sibling = options.DataDirectory + ".haagent-diverged-wal";
         if (options.IsParentDirectoryWritable || UnixFileSystem.IsDirectoryWritable(sibling))
         {
             return new DivergedWalArchive(sibling);
         }
 
-        // Fall back to the home directory. The run directory is unsuitable, because a reboot empties it.
+        // Fall back to the home directory. A directory below /run would be unsuitable, because a reboot empties it.
         home ??= Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
         return UnixFileSystem.IsDirectoryWritable(home) && !DivergedWalOptions.IsWithin(home, options.DataDirectory)
             ? new DivergedWalArchive(Path.Combine(home, "haagent-diverged-wal", member))
@@ -72,7 +74,9 @@ internal sealed partial class DivergedWalArchive(string root)
         FlushToDisk(output);
     }
 
-    /// <summary>Returns the complete saves with this key.</summary>
+    /// <summary>
+    /// Returns the complete saves of the branch whose <see cref="DivergedBranch.Key"/> is <paramref name="key"/>.
+    /// </summary>
     public List<DirectoryInfo> Find(string key) =>
         [.. ListSaves().Where(save => save.Name.EndsWith("_" + key, StringComparison.Ordinal))];
 

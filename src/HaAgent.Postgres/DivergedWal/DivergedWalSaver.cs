@@ -55,23 +55,25 @@ internal sealed class DivergedWalSaver : IDisposable
 
         if (Options.IsRequired)
         {
-            DivergedWalLog.Failed(_context.Log, problem, "The repair waits: haagent.diverged_wal.required is on");
+            DivergedWalLog.Failed(_context.Log, problem, "The repair waits, as haagent.diverged_wal.required is on");
             return StepResult.Failed($"the diverged WAL could not be saved: {problem}", _context.Now - startedAt);
         }
 
-        DivergedWalLog.Failed(_context.Log, problem, "A rewind or removal of the data directory discards it");
+        DivergedWalLog.Failed(_context.Log, problem, "A rewind or reinitialization will discard that WAL");
         return StepResult.Ok(_context.Now - startedAt);
     }
 
-    /// <remarks>Does not wait for a running prune, which a hung disk could block forever.</remarks>
+    /// <summary>
+    /// Stops the periodic pruning. Does not wait for a running prune, which a hung disk could block forever.
+    /// </summary>
     public void Dispose() => _pruneTimer.Dispose();
 
     /// <summary>Saves the diverged WAL, if there is any.</summary>
     /// <returns>An error message, or null on success.</returns>
     private async Task<string?> TrySaveAsync(DivergenceFacts facts, CancellationToken cancellationToken)
     {
-        // After an interrupted rewind or removal, pg_wal no longer holds the local history. The save has already run,
-        // before that operation began.
+        // The rewind marker shows an interrupted rewind or removal of the data directory. In that case pg_wal no longer
+        // holds the local history, and the WAL was already saved before that operation began.
         if (Options.MaxSize == 0 || _context.RewindMarker.Exists || !Directory.Exists(WalDirectory))
         {
             return null;
@@ -86,7 +88,8 @@ internal sealed class DivergedWalSaver : IDisposable
         var segments = allSegments.FindAll(branch.Contains);
         var archive = DivergedWalArchive.Locate(_context.Options);
 
-        // Report gaps only the first time a branch is saved. Segments that were recycled later are in the earlier save.
+        // Report missing WAL only the first time a branch is saved. Segments that PostgreSQL has recycled since then
+        // are not lost, because the earlier save contains them.
         var isFirstAttempt = archive is null || archive.Find(branch.Key).Count == 0;
         foreach (var (start, end) in isFirstAttempt ? branch.FindGaps(segments, facts.Local.Lsn) : [])
         {
@@ -124,8 +127,8 @@ internal sealed class DivergedWalSaver : IDisposable
             DivergedWalLog.OverLimit(_context.Log, range.Start, range.End);
         }
 
-        // Use at most half of the free space. The data directory may be on the same file system, and pg_rewind destroys
-        // the data if it runs out of space.
+        // Use at most half of the free space. The data directory may be on the same file system, and pg_rewind leaves
+        // the data directory unusable if it runs out of space.
         var free = new DriveInfo(UnixFileSystem.FindNearestExistingDirectory(archive.Root)).AvailableFreeSpace;
         var fitting = SelectSegments(branch, wanted, free / 2 / segmentSize);
         if (fitting.Count > 0)
@@ -194,7 +197,8 @@ internal sealed class DivergedWalSaver : IDisposable
 
         if (ranges.Count == 0)
         {
-            Directory.Delete(staging, recursive: true); // the local WAL ends at the fork point
+            // The segments hold no record after the fork point, so there is nothing to save.
+            Directory.Delete(staging, recursive: true);
             return;
         }
 
@@ -214,8 +218,8 @@ internal sealed class DivergedWalSaver : IDisposable
     }
 
     /// <summary>
-    /// Returns whether the path is inside the data directory or <c>pg_wal</c>. Unlike the validation of the
-    /// configuration, this check resolves symbolic links.
+    /// Returns whether the path is inside the data directory or <c>pg_wal</c>. This check resolves symbolic links,
+    /// which the validation of <c>haagent.diverged_wal.dir</c> does not do.
     /// </summary>
     private bool IsInsideDataDirectory(string path)
     {

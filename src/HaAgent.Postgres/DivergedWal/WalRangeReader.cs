@@ -6,7 +6,10 @@ using HaAgent.Postgres.Processes;
 
 namespace HaAgent.Postgres.DivergedWal;
 
-/// <summary>Runs <c>pg_waldump</c> on saved segments, and builds the command for the operator.</summary>
+/// <summary>
+/// Uses <c>pg_waldump</c> to find the last valid record in saved WAL segments. Also builds the <c>pg_waldump</c>
+/// command line with which the operator can read those segments.
+/// </summary>
 internal sealed partial class WalRangeReader(ProcessRunner runner, string waldump)
 {
     // Sizes from access/xlog_internal.h.
@@ -36,10 +39,13 @@ internal sealed partial class WalRangeReader(ProcessRunner runner, string waldum
     public string BuildCommandLine(string directory, WalRange range) =>
         string.Join(' ', BuildArguments(directory, range).Prepend(waldump).Select(ShellArguments.Quote));
 
-    /// <summary>Cuts a range off after its last valid record, so that <c>pg_waldump</c> reports no error.</summary>
+    /// <summary>
+    /// Shortens a range so that it ends after its last valid record. <c>pg_waldump</c> can then read the range without
+    /// an error.
+    /// </summary>
     /// <returns>
-    /// The trimmed range, or null if the range has no record. The range is unchanged if the tool fails for another
-    /// reason.
+    /// The trimmed range, or null if the range has no record. The range is returned unchanged if the tool reads all of
+    /// it, or if the tool's output does not identify the last record.
     /// </returns>
     public async Task<WalRange?> TrimAsync(
         string directory,
@@ -54,7 +60,7 @@ internal sealed partial class WalRangeReader(ProcessRunner runner, string waldum
             return null;
         }
 
-        // The error names the last record that could be read.
+        // If the range has invalid WAL at its end, the error message names the last record that could be read.
         if (!Lsn.TryParse(LastRecordPattern().Match(all.Error).Groups["lsn"].Value, out var last) || last < range.Start)
         {
             return range;

@@ -61,8 +61,9 @@ internal static class AtomicFile
 
     /// <summary>Writes a configuration file if its content or mode differs.</summary>
     /// <remarks>
-    /// A file outside the data directory keeps its mode, because other users may need to read it. For example, Debian's
-    /// <c>psql</c> wrapper reads <c>postgresql.conf</c> as the calling user.
+    /// A file inside the data directory gets the default mode. A file outside gets mode 0600 if the content has a
+    /// password. Otherwise a file outside keeps its mode, because other users may need to read it. For example,
+    /// Debian's <c>psql</c> wrapper reads <c>postgresql.conf</c> as the calling user.
     /// </remarks>
     /// <param name="modeTemplate">The file whose mode is used if <paramref name="path"/> does not exist yet.</param>
     /// <returns>True if the file was written.</returns>
@@ -83,7 +84,8 @@ internal static class AtomicFile
             return WriteThroughLink(path, content, OwnerOnly);
         }
 
-        // Ignore the mode of a file that contains a password: the mode was restricted only for that reason.
+        // The new content has no password. If the old file had one, do not keep the old file's mode, which was
+        // restricted only because of that password.
         var existingFile = Array.Find([path, modeTemplate], file =>
             File.Exists(file) && !ContainsPassword(File.ReadAllText(file))
         );
@@ -92,8 +94,9 @@ internal static class AtomicFile
     }
 
     /// <summary>
-    /// Writes to the target of a symbolic link, so that a linked configuration file remains a link. This is safe
-    /// because only users who can change the server's configuration anyway can create such a link.
+    /// Writes the file if its content or mode differs. A symbolic link is followed, so that a linked configuration file
+    /// remains a link. Following the link is safe, because a user who can create it can already change the server's
+    /// configuration.
     /// </summary>
     private static bool WriteThroughLink(string path, string content, UnixFileMode mode)
     {
@@ -121,8 +124,8 @@ internal static class AtomicFile
             : GetMode(path, dataDirectory);
 
     /// <summary>
-    /// Returns the mode for a new file. Inside the data directory it is 0600, or 0640 if the directory allows group
-    /// access. Elsewhere it follows the umask.
+    /// Returns the default mode for a file at this path, without examining the file. Inside the data directory the mode
+    /// is 0600, or 0640 if the directory allows group access. Elsewhere the mode follows the umask.
     /// </summary>
     public static UnixFileMode GetMode(string path, string dataDirectory)
     {

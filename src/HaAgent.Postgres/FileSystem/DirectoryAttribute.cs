@@ -11,9 +11,7 @@ internal static unsafe class DirectoryAttribute
 {
     private const int MaxValueBytes = 4096;
 
-    /// <summary>
-    /// Returns the value, or null if the attribute is not set or the file system does not support it.
-    /// </summary>
+    /// <summary>Returns the attribute's value, or null if the attribute is not set or cannot be read.</summary>
     public static string? Read(string directory, string name)
     {
         var buffer = stackalloc byte[MaxValueBytes];
@@ -22,7 +20,8 @@ internal static unsafe class DirectoryAttribute
     }
 
     /// <summary>
-    /// Sets the attribute. Does nothing if the directory is missing or the file system has no extended attributes.
+    /// Sets the attribute. A failure to set it is ignored, for example if the directory is missing or the file system
+    /// has no extended attributes.
     /// </summary>
     /// <exception cref="IOException">The directory could not be fsynced.</exception>
     public static void Write(string directory, string name, string text)

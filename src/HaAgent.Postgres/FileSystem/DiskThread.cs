@@ -21,7 +21,10 @@ internal sealed class DiskThread : IDisposable
     }
 
     /// <summary>Queues an operation and returns its result.</summary>
-    /// <exception cref="TimeoutException">The operation did not finish in time. It may still run later.</exception>
+    /// <exception cref="TimeoutException">
+    /// The queue is full, or the operation did not finish within the timeout. In the second case, the operation may
+    /// still run later.
+    /// </exception>
     /// <exception cref="IOException">The operation threw this exception.</exception>
     public async Task<T> RunAsync<T>(Func<T> operation, TimeSpan timeout)
     {
@@ -41,7 +44,9 @@ internal sealed class DiskThread : IDisposable
         return await completion.Task.WaitAsync(timeout, _clock).ConfigureAwait(false);
     }
 
-    /// <summary>Lets the thread exit after the queued work. Does not wait for it, because the disk may hang.</summary>
+    /// <summary>
+    /// Lets the thread exit after the queued work. Does not wait for the thread, because the disk may hang.
+    /// </summary>
     public void Dispose()
     {
         lock (_work)

@@ -19,6 +19,9 @@ internal static class AuthFileReader
     ];
     private static readonly string[] IncludeDirectives = ["include", "include_if_exists", "include_dir"];
 
+    /// <summary>
+    /// Returns the lines that begin with a connection type or, since PostgreSQL 16, an include directive.
+    /// </summary>
     /// <exception cref="ConfigurationException">The file cannot be read.</exception>
     public static List<string> ReadHbaRules(string path, PostgresVersion version) =>
         [
@@ -44,7 +47,7 @@ internal static class AuthFileReader
             throw new ConfigurationException($"Failed to read {Path.GetFileName(path)}: {e.Message}");
         }
 
-        // A backslash at the end of a line joins it with the next one.
+        // A backslash at the end of a line joins that line with the next one.
         return
         [
             .. text.Replace("\r\n", "\n", StringComparison.Ordinal)

@@ -11,10 +11,11 @@ using Npgsql;
 namespace HaAgent.Postgres.Introspection;
 
 /// <summary>
-/// The properties of a running local server that are needed to generate an agent configuration for it.
+/// The properties of a running local server that are needed to generate an agent configuration for that server.
 /// </summary>
 /// <param name="Settings">
-/// The parameters from the server's files, command line and environment, and those that must be equal on all members.
+/// The parameters that are set in the server's files, command line or environment, plus the parameters that must be
+/// equal on all members.
 /// </param>
 /// <param name="ReplicationUser">
 /// The only replication role that is not a superuser. Null if there is none or more than one.
@@ -31,7 +32,10 @@ public sealed record RunningServer(
 
     public string DataDirectory => Settings["data_directory"];
 
-    /// <summary>The <c>cluster_name</c> that the operator chose, or null if there is none.</summary>
+    /// <summary>
+    /// The value for the agent's <c>scope</c> setting: the <c>cluster_name</c> that the operator chose, or null if
+    /// there is none.
+    /// </summary>
     /// <remarks>
     /// Debian's default name, such as <c>15/main</c>, is ignored because it is the same on every host. With that name
     /// as the scope, two independent servers would be treated as one cluster, and the agent that joined second would

@@ -11,8 +11,8 @@ namespace HaAgent.Postgres.Introspection;
 public static class ServerSection
 {
     /// <summary>
-    /// Parameters that hold commands, which may contain secrets, or paths on this host. They are never written to the
-    /// DCS, which other users may be able to read.
+    /// Parameters that hold either a path on this host or a command, which may contain secrets. These parameters are
+    /// never written to the DCS, because other users may be able to read the DCS.
     /// </summary>
     private static readonly HashSet<string> LocalParameters = new(StringComparer.OrdinalIgnoreCase)
     {
@@ -66,9 +66,9 @@ public static class ServerSection
         return parameters;
     }
 
-    /// <summary>Fills both configuration sections from the running server.</summary>
+    /// <summary>Fills the local and the shared configuration section from the running server.</summary>
     /// <param name="postgresql">The local <c>postgresql</c> section.</param>
-    /// <param name="shared"><c>bootstrap.dcs.postgresql</c>. Its parameters are replaced.</param>
+    /// <param name="shared">The <c>bootstrap.dcs.postgresql</c> section. Its parameters are replaced.</param>
     /// <exception cref="ConfigurationException">A configuration file of the server cannot be read.</exception>
     public static void FillFromServer(RunningServer server, JsonObject postgresql, JsonObject shared)
     {
@@ -102,8 +102,9 @@ public static class ServerSection
     }
 
     /// <summary>
-    /// Copies authentication rules into the configuration if the agent would overwrite their file. A file in another
-    /// location is only referenced.
+    /// Adds the settings that locate the server's configuration files. If <c>pg_hba.conf</c> or <c>pg_ident.conf</c> is
+    /// in the default location, the agent would overwrite that file, so its rules are copied into the agent
+    /// configuration. For a file in another location, only the path is added.
     /// </summary>
     private static void AddFileSettings(RunningServer server, JsonObject postgresql, JsonObject parameters)
     {

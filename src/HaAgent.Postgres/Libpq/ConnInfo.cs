@@ -39,8 +39,8 @@ internal static class ConnInfo
     ];
 
     /// <summary>
-    /// Returns the keywords for connecting to <paramref name="target"/> as <paramref name="user"/>. The password is
-    /// never included, because it is in the password file.
+    /// Returns the connection options for connecting to <paramref name="target"/> as <paramref name="user"/>. The
+    /// user's password is never included, because libpq reads it from the password file.
     /// </summary>
     public static Dictionary<string, string> Build(
         UpstreamAddress target,
@@ -88,10 +88,13 @@ internal static class ConnInfo
     }
 
     /// <summary>
-    /// Splits the keywords into a connection string for the command line, which all users can see, and environment
-    /// variables that point to the secrets.
+    /// Converts connection options for use by a command-line tool. All users can see a command line, so secrets stay in
+    /// files, and environment variables point to those files. Also adds TCP keepalive options.
     /// </summary>
-    /// <param name="passFile">The password file. <c>sslpassword</c> is written to a service file next to it.</param>
+    /// <param name="passFile">
+    /// The password file. <c>sslpassword</c> is written to a service file next to the password file.
+    /// </param>
+    /// <returns>The connection string, and the environment variables for the tool.</returns>
     public static (string Text, Dictionary<string, string> Environment) PrepareForTool(
         Dictionary<string, string> keys,
         string passFile
@@ -179,7 +182,7 @@ internal sealed record UpstreamAddress(string Host, int Port, string? Database)
             return false;
         }
 
-        // The password file has no way to escape a line feed, and libpq ends a value at a NUL.
+        // Reject control characters: the password file cannot escape a line feed, and libpq ends a value at a NUL.
         host = Uri.UnescapeDataString(host);
         if (!PrintableText.IsPrintable(host) || !PrintableText.IsPrintable(database))
         {

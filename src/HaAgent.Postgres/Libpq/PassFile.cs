@@ -8,8 +8,8 @@ namespace HaAgent.Postgres.Libpq;
 internal static class PassFile
 {
     /// <summary>
-    /// Returns one line for each user that has a password. A socket directory gets a second line for <c>localhost</c>,
-    /// which is the name that libpq looks up.
+    /// Returns the file's content, with one line for each user that has a password. If the host is a socket directory,
+    /// each user gets a second line for <c>localhost</c>, which is the name that libpq looks up for a socket.
     /// </summary>
     public static string Render(UpstreamAddress target, params UserCredentials[] users)
     {
@@ -32,7 +32,8 @@ internal static class PassFile
     }
 
     /// <summary>
-    /// Writes the file with mode 0600, because libpq ignores it otherwise. Does nothing if no password is configured.
+    /// Writes the file with mode 0600, because libpq ignores a file that other users can access. Does nothing if no
+    /// password is configured.
     /// </summary>
     public static void Write(string path, UpstreamAddress target, params UserCredentials[] users) =>
         Write(path, Render(target, users));

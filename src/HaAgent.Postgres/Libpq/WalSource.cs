@@ -8,8 +8,8 @@ namespace HaAgent.Postgres.Libpq;
 
 /// <summary>The upstream servers from which a standby receives WAL.</summary>
 /// <param name="Hosts">
-/// One member, or all hosts that may be the remote primary of a standby cluster. Empty if WAL comes only from an
-/// archive.
+/// The address of the upstream member. In a standby cluster, the addresses of all hosts that may be the remote primary.
+/// Empty if WAL comes only from an archive.
 /// </param>
 /// <param name="Remote">
 /// The <c>standby_cluster</c> settings, or null if the upstream is a member of this cluster.
@@ -18,7 +18,7 @@ internal sealed record WalSource(ImmutableArray<UpstreamAddress> Hosts, StandbyC
 {
     private const string Scheme = "postgres://";
 
-    /// <summary>Returns null if <paramref name="upstream"/> is null.</summary>
+    /// <summary>Parses the upstream's addresses. Returns null if <paramref name="upstream"/> is null.</summary>
     /// <exception cref="FormatException">The upstream's <c>conn_url</c> is invalid.</exception>
     public static WalSource? FromUpstream(Upstream? upstream) =>
         upstream is null
@@ -38,6 +38,9 @@ internal sealed record WalSource(ImmutableArray<UpstreamAddress> Hosts, StandbyC
             : [];
     }
 
+    /// <summary>
+    /// Returns the replication slot to use on the upstream, or null if a standby cluster has no slot configured.
+    /// </summary>
     /// <param name="memberSlot">The slot to use if the upstream is a member of this cluster.</param>
     public string? GetSlotName(string memberSlot) => Remote is null ? memberSlot : Remote.Slot;
 
@@ -56,7 +59,7 @@ internal sealed record WalSource(ImmutableArray<UpstreamAddress> Hosts, StandbyC
             keys["port"] = string.Join(',', Hosts.Select(host => host.Port));
             if (Remote?.Slot is not null)
             {
-                keys["target_session_attrs"] = "read-write"; // the slot is on the primary
+                keys["target_session_attrs"] = "read-write"; // Only the remote primary has the slot.
             }
         }
 

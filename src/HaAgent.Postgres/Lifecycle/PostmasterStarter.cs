@@ -31,6 +31,9 @@ internal sealed class PostmasterStarter(
     private static readonly TimeSpan PollIntervalWithoutWatch = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan PollIntervalWithWatch = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>Starts the server unless it is already running, and waits until it is ready.</summary>
+    /// <param name="deadline">The latest time at which the postmaster may be spawned.</param>
+    /// <param name="timeout">How long to wait for the server to become ready.</param>
     public async Task<StartResult> RunAsync(
         StartPlan plan,
         Instant deadline,
@@ -79,7 +82,7 @@ internal sealed class PostmasterStarter(
         if (await context.Binary.GetInfoAsync(cancellationToken) is not { } binary)
         {
             return Failed(
-                $"{context.Configuration.GetToolPath("postgres")} --version printed no version: check postgresql.bin_dir"
+                $"{context.Configuration.GetToolPath("postgres")} --version printed no version. Check postgresql.bin_dir"
             );
         }
 
@@ -130,21 +133,23 @@ internal sealed class PostmasterStarter(
             planner.BuildPlanAsync(binary, catalog, plan.AsPrimary, source, cancellationToken);
     }
 
-    /// <summary>Returns why no server may be started from the data directory, or null.</summary>
+    /// <summary>
+    /// Returns why a server must not be started from the data directory, or null if the start is safe.
+    /// </summary>
     private string? ValidateDataDirectory()
     {
         if (context.RewindMarker.Exists)
         {
             return $"a rewind or a removal of {context.DataDirectory} was interrupted "
-                + $"({context.RewindMarker.Location}): the member must be reinitialized";
+                + $"({context.RewindMarker.Location}). The member must be reinitialized";
         }
 
         foreach (var linked in LinkedDirectory.FindAll(context.DataDirectory))
         {
             if (linked.FindOtherServer(context.DataDirectory) is { } other)
             {
-                return $"{linked.Link} points to {linked.Target}, which the server in {other} also uses: "
-                    + "a manually copied data directory needs its own WAL and tablespace directories";
+                return $"{linked.Link} points to {linked.Target}, which the server in {other} also uses. "
+                    + "A manually copied data directory needs its own WAL and tablespace directories";
             }
         }
 
@@ -155,7 +160,8 @@ internal sealed class PostmasterStarter(
     {
         if (!plan.AsPrimary)
         {
-            // A standby has no commits of its own, but the first commits after a promotion must wait.
+            // A standby has no commits of its own, but the first commits after a promotion must wait for a synchronous
+            // standby. The placeholder makes them wait until the agent sets the real names.
             context.SyncStandbyNames.Set(SyncStandbyNamesSyntax.Placeholder);
         }
         else if (plan.SyncStandbyNames is { } names)
@@ -168,15 +174,16 @@ internal sealed class PostmasterStarter(
     /// <summary>Returns the plan for another attempt after a failed start, or null if a retry would not help.</summary>
     private async Task<FilePlan?> PlanRetryAsync(FilePlan failed, Func<Task<FilePlan>> buildPlan)
     {
-        // An invalid pg_hba.conf may be reported only in the server's own log, so it cannot be ruled out as the cause.
-        // If the rules have changed since the last successful start, retry with the old ones.
+        // The failure may be due to an invalid pg_hba.conf, which PostgreSQL may report only in its own log files. So
+        // if the rules have changed since the last successful start, retry with the old rules.
         if (!failed.KeepsHba && context.Backups.RestoreHba())
         {
             return failed with { KeepsHba = true };
         }
 
-        // A standby stops if the WAL shows that its primary has higher limits, such as max_connections. The control
-        // file then contains those limits, so a new plan raises the standby's values.
+        // A standby shuts down if the WAL shows that its primary has higher limits, such as max_connections. The
+        // control file then contains those limits, so a new plan raises the standby's values. Retry only if that
+        // changed the command line.
         var next = failed.IsPrimary ? failed : await buildPlan() with { KeepsHba = failed.KeepsHba };
         return next.Parameters.BuildCommandLine().SequenceEqual(failed.Parameters.BuildCommandLine()) ? null : next;
     }
@@ -195,7 +202,8 @@ internal sealed class PostmasterStarter(
         }
 
         context.Files.Write(plan, context.Warn);
-        // The files are now up to date, so a later check need not log that there is nothing to reload.
+        // The files were just written. Record that, so that the first configuration check does not log that there is
+        // nothing to reload.
         _ = context.TryRecordFirstComparison();
         StatsTempDirectory.Prepare(
             context.Files.GetConfPath(plan.Configuration),
@@ -237,7 +245,8 @@ internal sealed class PostmasterStarter(
 
         if (context.Postmaster.KillCount != killCount)
         {
-            // Fencing began during this start, and may have searched for processes before the postmaster existed.
+            // Fencing began during this start, and may have searched for processes before the postmaster existed. Kill
+            // the new postmaster, which fencing may have missed.
             context.Postmaster.Kill();
             return new StartResult(StartOutcome.DeadlinePassed, "the node was fenced during the start");
         }
@@ -245,7 +254,10 @@ internal sealed class PostmasterStarter(
         return await WaitUntilReadyAsync(readyDeadline, log.Read, cancellationToken);
     }
 
-    /// <returns>False if the postmaster exited before it could be tracked.</returns>
+    /// <summary>Spawns the postmaster and tracks it.</summary>
+    /// <returns>
+    /// False if the postmaster exited before it could be tracked, or if another server is already tracked.
+    /// </returns>
     private bool Spawn(string setsid, List<string> commandLine, Dictionary<string, string> environment)
     {
         lock (context.SpawnGate)
@@ -303,8 +315,9 @@ internal sealed class PostmasterStarter(
     }
 
     /// <summary>
-    /// Refreshes <see cref="ReadingCache.Latest"/>, caches the server's parameter catalog, and backs up the
-    /// configuration files that the server accepted.
+    /// Notes in the creation marker, if there is one, that the server has accepted connections. Then refreshes
+    /// <see cref="ReadingCache.Latest"/>, caches the server's parameter catalog, and backs up the configuration files
+    /// that the server accepted.
     /// </summary>
     private async Task RecordSuccessfulStartAsync(CancellationToken cancellationToken)
     {

@@ -23,8 +23,8 @@ internal sealed class ServerCommands(ServerContext context)
     private static readonly TimeSpan LogicalSlotTimeout = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// Runs a checkpoint on a separate connection without a statement timeout, because its duration depends on the
-    /// number of dirty pages.
+    /// Runs a checkpoint on a separate connection. The connection has no statement timeout, because the duration of a
+    /// checkpoint depends on the number of dirty pages.
     /// </summary>
     public Task<StepResult> CheckpointAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
         StepRunner.RunAsync(context, "checkpoint", async () =>
@@ -100,12 +100,12 @@ internal sealed class ServerCommands(ServerContext context)
             );
 
     /// <summary>
-    /// Applies the changes per database, because logical decoding runs in the slot's database. An unreachable database
-    /// does not block the others.
+    /// Applies the slot changes over one connection per database, because logical decoding runs in the slot's database.
+    /// An unreachable database does not block the changes in the other databases.
     /// </summary>
     /// <remarks>
-    /// Failures are not logged here. They can persist for days, as with a missing plugin, and the caller reports them
-    /// once.
+    /// Failures are only returned, not logged. A failure such as a missing plugin can persist for days, so the caller
+    /// logs it once instead of at every attempt.
     /// </remarks>
     private async Task<StepResult> ChangeLogicalSlotsAsync(
         ImmutableArray<SlotChange> changes,

@@ -25,8 +25,8 @@ internal sealed class ServerWaiter(ServerContext context)
     private static readonly TimeSpan WakeUpInterval = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
-    /// How long the startup process is woken repeatedly. After this time, a promotion has either begun or is blocked by
-    /// something that a signal cannot resolve.
+    /// How long the agent keeps waking the startup process. After this time, a promotion has either begun or is blocked
+    /// by something that a signal cannot resolve.
     /// </summary>
     private static readonly TimeSpan PromotionTimeout = TimeSpan.FromSeconds(2);
 
@@ -48,8 +48,10 @@ internal sealed class ServerWaiter(ServerContext context)
         return true;
     }
 
+    /// <summary>Waits until no client backend remains. Returns false if the deadline passes first.</summary>
     /// <remarks>
-    /// Polls, because there is no notification when a process that is not a child exits. Used only during a shutdown.
+    /// This method polls, because the backends are not children of the agent, so the agent is not notified when they
+    /// exit. Frequent polling is acceptable, because the method is used only during a shutdown.
     /// </remarks>
     public async Task<bool> WaitForNoClientsAsync(Instant deadline, CancellationToken cancellationToken)
     {
@@ -95,7 +97,8 @@ internal sealed class ServerWaiter(ServerContext context)
     /// <summary>Returns a description of what the shutdown is waiting for.</summary>
     /// <remarks>
     /// PostgreSQL waits first for its clients, then for each walsender to send all WAL, then for the shutdown
-    /// checkpoint. The description changes whenever there is progress, even with <c>update_process_title = off</c>.
+    /// checkpoint. The description changes whenever there is progress, even with <c>update_process_title = off</c>, so
+    /// the caller can compare descriptions to detect a stall.
     /// </remarks>
     public async Task<string> DescribeShutdownBlockerAsync(Instant deadline)
     {
@@ -168,11 +171,14 @@ internal sealed class ServerWaiter(ServerContext context)
         return Directory.Exists(archiveStatus) ? Directory.EnumerateFiles(archiveStatus, "*.ready").Count() : 0;
     }
 
-    /// <summary>Wakes the startup process until a requested promotion has begun.</summary>
+    /// <summary>
+    /// Wakes the startup process repeatedly until a requested promotion has taken effect, the server has exited, or
+    /// <see cref="PromotionTimeout"/> has passed.
+    /// </summary>
     /// <remarks>
-    /// In a fast switchover, the request may arrive just as PostgreSQL tries to reconnect to the old primary. The
-    /// startup process then sleeps for <c>wal_retrieve_retry_interval</c> (5 s by default) before it acts. Repeating
-    /// the promotion signal wakes it and has no other effect.
+    /// In a fast switchover, the promotion request may arrive just as PostgreSQL tries to reconnect to the old primary.
+    /// The startup process then sleeps for <c>wal_retrieve_retry_interval</c> (5 s by default) before it acts.
+    /// Repeating the promotion signal wakes the process and has no other effect.
     /// </remarks>
     public async Task WaitForPromotionAsync()
     {
@@ -211,7 +217,7 @@ internal sealed class ServerWaiter(ServerContext context)
     {
         while (true)
         {
-            // Get both tasks before reading the file, so that no change is missed.
+            // Get both tasks before reading the control file, so that no change is missed.
             var changed = watch?.Changed;
             var exited = context.Postmaster.Exited;
             var hasExited = exited.IsCompleted || context.Postmaster.Process is ServerProcess.SingleUser;

@@ -5,17 +5,18 @@ using HaAgent.Postgres.FileSystem;
 namespace HaAgent.Postgres.Parameters;
 
 /// <summary>One assignment in a PostgreSQL configuration file, with its file name and line number.</summary>
-/// <param name="Name">The parameter name, converted to lower case as PostgreSQL does.</param>
+/// <param name="Name">The parameter name in lower case. Only <c>data_directory</c> keeps its spelling.</param>
 internal sealed record ConfSetting(string Name, string Value, string File, int Line)
 {
-    /// <summary>The file and line as the start of a message, for example <c>postgresql.conf, line 3,</c>.</summary>
+    /// <summary>The file and line, formatted to begin a message, for example <c>postgresql.conf, line 3,</c>.</summary>
     public string Location => string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{File}, line {Line},");
 }
 
 /// <summary>Parses <c>postgresql.conf</c> and its included files as PostgreSQL does (<c>guc-file.l</c>).</summary>
 /// <remarks>
-/// The agent needs the settings quickly, and before the server starts. <c>pg_file_settings</c> requires a running
-/// server, and <c>postgres -C</c> returns only one value per call, without file and line.
+/// The agent parses the files itself, because it needs the settings quickly and before the server starts.
+/// <c>pg_file_settings</c> requires a running server, and <c>postgres -C</c> returns only one value per call, without
+/// file and line.
 /// </remarks>
 internal static partial class ConfReader
 {
@@ -24,9 +25,8 @@ internal static partial class ConfReader
 
     /// <summary>
     /// Returns all settings, including the include directives, in the order in which PostgreSQL reads them. The last
-    /// assignment to a name takes effect.
+    /// assignment to a name takes effect. A file that does not exist counts as empty.
     /// </summary>
-    /// <returns>An empty list if the file does not exist.</returns>
     /// <exception cref="IOException">A file cannot be read.</exception>
     /// <exception cref="UnauthorizedAccessException">Permission to read a file was denied.</exception>
     public static List<ConfSetting> Read(string path)
@@ -41,7 +41,8 @@ internal static partial class ConfReader
         settings.LastOrDefault(setting => setting.Name == name);
 
     /// <summary>
-    /// Whether the setting includes a missing file or directory, which prevents PostgreSQL from starting.
+    /// Whether the setting is an include directive for a missing file or directory. Such a directive prevents
+    /// PostgreSQL from starting.
     /// </summary>
     public static bool IsBrokenInclude(this ConfSetting setting) =>
         setting.Name switch
@@ -69,8 +70,9 @@ internal static partial class ConfReader
             ));
 
     /// <summary>
-    /// Parameter names are case-insensitive, except for <c>data_directory</c>: PostgreSQL searches for that exact
-    /// spelling before it processes the other parameters.
+    /// Converts a parameter name to lower case, because names are case-insensitive. <c>data_directory</c> keeps its
+    /// spelling: PostgreSQL searches for the exact lower-case name before it processes the other parameters, so another
+    /// spelling must not match.
     /// </summary>
     private static string NormalizeName(string written) =>
         written.ToLowerInvariant() is var name && name == "data_directory" ? written : name;

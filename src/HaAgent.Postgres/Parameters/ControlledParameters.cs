@@ -5,7 +5,8 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Postgres.Parameters;
 
 /// <summary>
-/// The parameters that must be equal on all members. They come only from the dynamic configuration and its defaults.
+/// The PostgreSQL parameters that must be equal on all members. Their values come from the dynamic configuration in the
+/// DCS or from the defaults below, never from a member's local configuration.
 /// </summary>
 internal static class ControlledParameters
 {
@@ -45,10 +46,10 @@ internal static class ControlledParameters
         name is "listen_addresses" or "port" or "cluster_name" || Find(name) is { IsPassedOnCommandLine: true };
 
     /// <summary>
-    /// Returns the agent setting that must be used instead of a PostgreSQL parameter. Such parameters select which
-    /// server is started, so setting them directly could start the wrong one.
+    /// Returns the agent setting that must be used instead of a PostgreSQL parameter, or null if the operator may set
+    /// the parameter. The replaced parameters select which server is started, so setting them directly could start the
+    /// wrong server.
     /// </summary>
-    /// <returns>Null if the operator may set the parameter.</returns>
     public static string? GetReplacementSetting(string parameter) =>
         parameter.ToLowerInvariant() switch
         {

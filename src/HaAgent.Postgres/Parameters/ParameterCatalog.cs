@@ -20,12 +20,12 @@ internal sealed record ParameterRow(
 );
 
 /// <summary>
-/// The parameter definitions of the local server, used to keep invalid values out of its configuration files.
+/// The parameter definitions of the local server, used to keep invalid values out of the server's configuration files.
 /// </summary>
 /// <remarks>
 /// A complete catalog comes from <c>pg_settings</c> and is cached in a file. Until a server has run, the catalog comes
 /// from <c>postgres --describe-config</c>, which omits units, enum values and some parameters. Such an incomplete
-/// catalog checks only what it can check safely.
+/// catalog does not check numbers or enum values.
 /// </remarks>
 internal sealed class ParameterCatalog : IParameterCatalog
 {
@@ -68,8 +68,8 @@ internal sealed class ParameterCatalog : IParameterCatalog
     /// <returns>The reason why the value is invalid, or null if it is valid.</returns>
     public string? Check(string name, JsonNode value)
     {
-        // For controlled parameters, the agent applies its own stricter limits, and translates obsolete names and
-        // values.
+        // Controlled parameters, which must be equal on all members, are validated separately. For them, the agent
+        // applies its own stricter limits, and translates obsolete names and values.
         if (ControlledParameters.IsControlled(name))
         {
             return null;
@@ -119,8 +119,11 @@ internal sealed class ParameterCatalog : IParameterCatalog
         return index.IsEmpty ? Empty : new ParameterCatalog(index, isComplete: false);
     }
 
-    /// <summary>Returns the parameters with invalid entries removed and out-of-range numbers clamped.</summary>
-    /// <param name="warn">Receives a message for each change, worded as in Patroni.</param>
+    /// <summary>
+    /// Returns the parameters with invalid entries removed and out-of-range numbers clamped. Recovery settings are
+    /// removed without a warning.
+    /// </summary>
+    /// <param name="warn">Receives a message for each invalid entry, worded as in Patroni.</param>
     public SortedDictionary<string, string> SanitizeAll(
         IReadOnlyDictionary<string, string> parameters,
         Action<string> warn
@@ -173,7 +176,7 @@ internal sealed class ParameterCatalog : IParameterCatalog
 
     /// <summary>Parses the cache file.</summary>
     /// <param name="serverVersion">The required server version, or null to accept any version.</param>
-    /// <returns>Null if the file is corrupt or belongs to another version.</returns>
+    /// <returns>The catalog, or null if the file is corrupt or belongs to another version.</returns>
     public static ParameterCatalog? FromJson(string json, string? serverVersion)
     {
         if (
@@ -215,7 +218,8 @@ internal sealed class ParameterCatalog : IParameterCatalog
                 return value;
             }
 
-            // The parameter may be a misspelled archive_command, so mask the value as a command.
+            // The unknown name may be a misspelling of archive_command, whose value can hold secrets. So mask the value
+            // in the same way as a command.
             var maskedValue = SecretMask.MaskCommand(SecretMask.MaskParameter(name, value));
             warn($"Removing unexpected parameter={name} value={maskedValue} from the config");
             return null;
@@ -240,7 +244,7 @@ internal sealed class ParameterCatalog : IParameterCatalog
     {
         var acceptsBooleans = row.Values.Contains("on") && row.Values.Contains("off");
 
-        // pg_settings does not list this alias of a log level.
+        // "debug" is an alias of the log level "debug2", but pg_settings does not list it.
         var isDebug = row.Values.Contains("debug2") && value.Equals("debug", StringComparison.OrdinalIgnoreCase);
         return isDebug
             || row.Values.Contains(value, StringComparer.OrdinalIgnoreCase)

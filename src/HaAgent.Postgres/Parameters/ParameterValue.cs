@@ -38,7 +38,8 @@ internal static class ParameterValue
         };
 
     /// <summary>
-    /// Returns the value in the parameter's base unit, or null if it is not a number or has an incompatible unit.
+    /// Returns the value in the parameter's base unit, or null if the value is not a number or has an incompatible
+    /// unit.
     /// </summary>
     public static double? ParseNumber(string value, ParameterRow row)
     {

@@ -3,8 +3,9 @@ using HaAgent.Postgres.Versions;
 namespace HaAgent.Postgres.Parameters;
 
 /// <summary>
-/// Identifies and builds recovery settings. The list of names includes obsolete ones and is the same for all versions.
-/// A listed setting is never written to the main section of the configuration file.
+/// Identifies and builds recovery settings. The list of names includes obsolete ones and is the same for all PostgreSQL
+/// versions. A listed setting is written only to the recovery section of the generated <c>postgresql.conf</c>, which
+/// only a standby has.
 /// </summary>
 internal static class RecoveryParameters
 {
@@ -69,8 +70,8 @@ internal static class RecoveryParameters
 
         settings["recovery_target_timeline"] = "latest";
 
-        // Set these to empty explicitly, so that old values in another file can neither end recovery nor name another
-        // primary.
+        // Set the recovery targets and the upstream settings even if they are empty. Otherwise old values in another
+        // file could end recovery or name another primary.
         foreach (var target in (string[])["", "_name", "_time", "_xid", "_lsn"])
         {
             settings["recovery_target" + target] = "";

@@ -8,8 +8,8 @@ namespace HaAgent.Postgres.Parameters;
 /// <param name="Values">All parameters except the recovery settings, with invalid values removed or corrected.</param>
 /// <param name="Recovery">The valid settings of <c>postgresql.recovery_conf</c>.</param>
 /// <param name="DeferredValues">
-/// The configured values that cannot be used yet, because a standby must not have lower limits than its primary.
-/// <see cref="Values"/> contains the primary's higher values instead.
+/// The configured values that cannot be used yet, because a standby must not have lower limits than its primary. For
+/// these parameters, <see cref="Values"/> contains the primary's higher values.
 /// </param>
 internal sealed record ServerParameters(
     ImmutableSortedDictionary<string, string> Values,
@@ -52,8 +52,8 @@ internal sealed record ServerParameters(
         var values = RemoveRejected(configured, rejected, warn);
         foreach (var (name, value) in ControlledParameters.Defaults)
         {
-            // If a controlled parameter was rejected, write its default, so that the value cannot come from another
-            // file.
+            // Controlled parameters must be equal on all members. If one was rejected, write its default, so that its
+            // value cannot come from another configuration file.
             values.TryAdd(name, value);
         }
 
@@ -75,9 +75,7 @@ internal sealed record ServerParameters(
         );
     }
 
-    /// <summary>
-    /// Returns the parameters that are passed as arguments, so that no configuration file can override them.
-    /// </summary>
+    /// <summary>Returns the postmaster arguments for the parameters that no configuration file may override.</summary>
     public IEnumerable<string> BuildCommandLine() =>
         Values
             .Where(pair => ControlledParameters.IsOnCommandLine(pair.Key))

@@ -16,9 +16,9 @@ namespace HaAgent.Postgres.Persistence;
 /// the data directory.
 /// </summary>
 /// <remarks>
-/// All I/O on the file runs on a dedicated thread. As a result, saves happen in the order of the calls, and a slow
-/// <c>fsync</c> does not delay the probes of the data directory. A hung disk blocks neither the caller nor the exit of
-/// the agent.
+/// All I/O on the file runs on a thread that only this class uses. Saves therefore happen in the order of the calls,
+/// and a slow <c>fsync</c> does not delay the agent's polls of the data directory. A hung disk blocks neither the
+/// caller nor the exit of the agent.
 /// </remarks>
 public sealed class NodeRecordFile : INodeRecordFile, IDisposable
 {
@@ -36,7 +36,10 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
         _clock = clock;
     }
 
-    /// <summary>Loads the record for <see cref="Read"/>. A corrupt or unreadable file is logged, not thrown.</summary>
+    /// <summary>
+    /// Creates the instance and loads the record that <see cref="Read"/> returns. If the file is corrupt or unreadable,
+    /// the error is logged, and the record counts as absent.
+    /// </summary>
     public static async Task<NodeRecordFile> OpenAsync(PostgresOptions options, TimeProvider clock, ILogger log)
     {
         var file = new NodeRecordFile(options, clock);

@@ -11,18 +11,21 @@ namespace HaAgent.Postgres.Persistence;
 /// kept in a file next to the data directory, so that it still applies after the agent restarts.
 /// </summary>
 /// <remarks>
-/// The file has one line: the boot ID, the promise's expiry on that boot's clock, the promise's duration, and the
-/// leader's name. Times are in ticks of 100 ns. After a reboot the elapsed time is unknown, so the full duration
-/// applies again.
+/// The file has one line: the boot ID, the promise's expiry on the monotonic clock of that boot, the promise's
+/// duration, and the leader's name. Times are in ticks of 100 ns. After a reboot the elapsed time is unknown, so the
+/// full duration applies again.
 /// </remarks>
 public sealed class PromiseFile(PostgresOptions options, TimeProvider clock) : IPromiseFile
 {
-    /// <summary>The duration assumed if the file cannot be read. It is longer than any usual <c>ttl</c>.</summary>
+    /// <summary>
+    /// The duration of the promise that is assumed if the file is unreadable or corrupt. This duration is longer than
+    /// any usual <c>ttl</c>.
+    /// </summary>
     private static readonly TimeSpan FallbackDuration = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// A promise with more time remaining is treated as corrupt. The limit is longer than any valid <c>ttl</c>, and
-    /// short enough for a timer.
+    /// If a stored promise has more than this time remaining, the file is treated as corrupt. The limit is longer than
+    /// any valid <c>ttl</c>, and within the range that timers accept.
     /// </summary>
     private static readonly TimeSpan MaxDuration = TimeSpan.FromDays(7);
 

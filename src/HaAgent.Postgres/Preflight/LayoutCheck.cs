@@ -9,7 +9,8 @@ using HaAgent.Postgres.Settings;
 namespace HaAgent.Postgres.Preflight;
 
 /// <summary>
-/// Checks at startup whether PostgreSQL's configuration files belong to the data directory. Changes nothing.
+/// Checks at startup whether PostgreSQL's configuration files would start the server in the configured data directory.
+/// Changes nothing.
 /// </summary>
 internal static class LayoutCheck
 {
@@ -18,12 +19,12 @@ internal static class LayoutCheck
     /// </summary>
     private const string DebianConfigRoot = "/etc/postgresql";
 
-    /// <summary>Checks the configuration files and describes the first problem.</summary>
+    /// <summary>Checks the configuration files.</summary>
     /// <param name="dynamicConfig">The dynamic configuration known so far, which may set <c>custom_conf</c>.</param>
     /// <param name="debianConfigRoot">Overrides Debian's directory in tests.</param>
     /// <returns>
-    /// Null if there is no problem. Also null if a server is already running, because the agent must then start in
-    /// order to manage that server.
+    /// A description of the first problem, or null if there is none. Also null if a server is already running, because
+    /// the agent must then start in order to manage that server.
     /// </returns>
     public static string? FindProblem(
         PostgresOptions options,
@@ -77,7 +78,8 @@ internal static class LayoutCheck
     }
 
     /// <summary>
-    /// For a data directory without configuration files, checks whether Debian keeps them in a separate directory.
+    /// For a data directory without configuration files, checks whether Debian keeps those files in a separate
+    /// directory. Returns a message that names that directory, or null if there is none.
     /// </summary>
     private static string? CheckDebianConfigDirectory(PostgresOptions options, string debianConfigRoot)
     {
@@ -93,8 +95,8 @@ internal static class LayoutCheck
                 && ConfigLayoutValidator.IsSameDirectory(dataDirectory, options.DataDirectory)
             )
                 is { } found
-            ? $"postgresql.config_dir = '{options.ConfigDirectory}': contains no PostgreSQL configuration. The configuration of '{options.DataDirectory}' is in "
-                + $"{found}: set postgresql.config_dir to it"
+            ? $"postgresql.config_dir = '{options.ConfigDirectory}': contains no PostgreSQL configuration. "
+                + $"The configuration of '{options.DataDirectory}' is in {found}. Set postgresql.config_dir to that directory"
             : null;
     }
 

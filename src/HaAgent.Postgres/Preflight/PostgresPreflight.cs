@@ -36,7 +36,7 @@ public static class PostgresPreflight
         {
             problems.Add(
                 new ConfigurationException(
-                    "The agent runs as root, which PostgreSQL refuses: run it as the user that owns the data directory, usually postgres."
+                    "The agent runs as root, which PostgreSQL refuses. Run the agent as the user that owns the data directory, usually postgres."
                 )
             );
             return problems; // Permission checks are meaningless for root.
@@ -154,8 +154,8 @@ public static class PostgresPreflight
     }
 
     /// <summary>
-    /// Returns whether the sticky bit prevents replacing the file. In a sticky directory, only the directory's owner
-    /// can replace the files of other users.
+    /// Returns whether the sticky bit prevents this user from replacing the file. In a sticky directory, only the
+    /// directory's owner can replace the files of other users.
     /// </summary>
     private static bool IsProtectedByStickyBit(string file, string directory) =>
         OwnedFile.HasAnotherOwner(file)
@@ -164,8 +164,9 @@ public static class PostgresPreflight
         && owner != UnixFileSystem.CurrentUser;
 
     /// <summary>
-    /// Returns true if there is no <c>postmaster.pid</c>. If a server may be running, the sticky bit is not reported:
-    /// another user's file in /tmp must not prevent the agent of a running primary from starting.
+    /// Returns true if there is no <c>postmaster.pid</c>. If there is one, a server may be running, and the caller does
+    /// not report a password file that belongs to another user. Otherwise any user could create that file in /tmp and
+    /// so prevent the agent of a running primary from starting.
     /// </summary>
     private static bool IsPidFileAbsent(PostgresOptions options) =>
         !File.Exists(Path.Combine(options.DataDirectory, "postmaster.pid"));
@@ -207,7 +208,7 @@ public static class PostgresPreflight
         {
             problems.Add(
                 new ConfigurationException(
-                    "setsid was not found in $PATH, /usr/bin or /bin: install the package util-linux."
+                    "setsid was not found in $PATH, /usr/bin or /bin. Install the package util-linux."
                 )
             );
         }
@@ -260,7 +261,7 @@ public static class PostgresPreflight
                 new ConfigurationException(
                     "postgresql.data_dir",
                     options.DataDirectory,
-                    $"contains a cluster of PostgreSQL {dataVersion.Major}, but the executables are version {version.Major}. Correct postgresql.bin_dir, or upgrade."
+                    $"contains a cluster of PostgreSQL {dataVersion.Major}, but the executables are version {version.Major}. Correct postgresql.bin_dir, or upgrade the cluster."
                 )
             );
         }

@@ -34,7 +34,8 @@ public static class ServerDryRun
         }
         else
         {
-            // Validating as root is allowed, because the agent itself will run as another user.
+            // The preflight checks refuse root, but root may validate the configuration for an agent that will run as
+            // another user. Run only the checks that do not depend on the current user.
             CheckCanBeCreated("postgresql.data_dir", options.DataDirectory, problems);
             if (LayoutCheck.FindError(options, dynamicConfig) is { } layout)
             {
@@ -170,7 +171,8 @@ public static class ServerDryRun
             }
         }
 
-        // Relative paths are skipped, because they refer to directories that may be created later.
+        // A relative path is skipped, because its base directory may not exist yet. A file directly in config_dir is
+        // skipped, because it may be created together with the cluster.
         void RequireFile(string setting, string? path)
         {
             if (
@@ -184,7 +186,7 @@ public static class ServerDryRun
         }
     }
 
-    /// <summary>Adds a problem unless the preflight checks have already reported it.</summary>
+    /// <summary>Adds a problem unless one with the same setting and path has already been reported.</summary>
     private static void AddIfNew(List<ConfigurationException> problems, string setting, string path, string remedy)
     {
         if (!problems.Exists(problem => problem.Message.StartsWith($"{setting} = '{path}'", StringComparison.Ordinal)))

@@ -3,7 +3,8 @@ using System.Collections;
 namespace HaAgent.Postgres.Processes;
 
 /// <summary>
-/// Builds the environment for PostgreSQL and its tools, without the agent's own variables, which may contain secrets.
+/// Builds the environment for PostgreSQL and its tools from the agent's environment. The variables that configure the
+/// agent are dropped, because they may contain secrets.
 /// </summary>
 internal static class CleanEnvironment
 {

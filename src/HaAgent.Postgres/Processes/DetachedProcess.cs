@@ -6,17 +6,19 @@ namespace HaAgent.Postgres.Processes;
 
 /// <summary>Starts a command in a new session, detached from the agent, with its output redirected to a file.</summary>
 /// <remarks>
-/// A managed process cannot fork, because only async-signal-safe code may run between fork and exec. Instead,
+/// A .NET process cannot fork, because only async-signal-safe code may run between fork and exec. Instead,
 /// <c>posix_spawn</c> starts util-linux's <c>setsid --fork --wait</c>, whose child creates a session and executes the
 /// command. As soon as the agent has a pidfd for the child, the agent kills setsid. The child is then reparented to
 /// init and survives the agent.
 /// <para>
-/// Fencing must be able to signal a postmaster from its start, long before the postmaster writes its PID file.
-/// <c>--wait</c> makes this safe: the PID cannot be reused while the process is a child of the running setsid.
+/// The agent needs that pidfd because fencing must be able to signal a postmaster long before the postmaster writes its
+/// PID file. <c>--wait</c> keeps setsid running, so the agent can find the child and verify that the child's PID has
+/// not been reused.
 /// </para>
 /// <para>
 /// <see cref="System.Diagnostics.Process"/> is unsuitable. It cannot redirect output to a file, and PostgreSQL's
-/// children would inherit the runtime's ignored SIGPIPE. This class resets all signal dispositions and the signal mask.
+/// children would inherit the runtime's ignored SIGPIPE. In contrast, this class resets all signal dispositions and the
+/// signal mask.
 /// </para>
 /// </remarks>
 internal static unsafe class DetachedProcess
@@ -76,7 +78,7 @@ internal static unsafe class DetachedProcess
     private static void Kill(int setsidPid)
     {
         int status;
-        // The PID cannot have been reused, because this child has not been reaped yet.
+        // The PID cannot have been reused, because setsid has not been reaped yet.
         _ = Libc.kill(setsidPid, Libc.SIGKILL);
         _ = Libc.waitpid(setsidPid, &status, 0);
     }

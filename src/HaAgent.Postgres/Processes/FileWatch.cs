@@ -20,7 +20,8 @@ internal sealed class FileWatch : IDisposable
     }
 
     /// <summary>
-    /// Returns null if the path does not exist or the inotify limits are reached. The caller must then poll.
+    /// Creates a watch. Returns null if the path does not exist or the inotify limits are reached, in which case the
+    /// caller must poll.
     /// </summary>
     public static FileWatch? TryCreate(string path, KernelEvents events)
     {

@@ -28,9 +28,12 @@ internal sealed class KernelEvents : IDisposable
         _thread.Start();
     }
 
-    /// <summary>Invokes the callback whenever the descriptor is readable, until the result is disposed.</summary>
+    /// <summary>
+    /// Invokes the callback whenever the descriptor is readable, until the returned registration is disposed.
+    /// </summary>
     /// <param name="once">
-    /// Whether to stop after the first event. Needed for a pidfd, which stays readable after the exit.
+    /// Whether to stop after the first event. A pidfd needs this, because it stays readable after its process has
+    /// exited.
     /// </param>
     public IDisposable OnReadable(SafeHandle descriptor, bool once, Action callback)
     {

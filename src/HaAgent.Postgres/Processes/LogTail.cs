@@ -19,8 +19,8 @@ internal sealed class LogTail
     }
 
     /// <summary>
-    /// Records the current end of the file. A large file is rotated first, and one old file is kept. A symbolic link, a
-    /// FIFO or another user's file is removed, and a missing file is created.
+    /// Records the current end of the file, first creating the file if it is missing. A large file is renamed to
+    /// <c>NAME.1</c> and replaced with an empty file. A symbolic link, a FIFO or another user's file is also replaced.
     /// </summary>
     /// <exception cref="IOException">The file cannot be created.</exception>
     /// <exception cref="UnauthorizedAccessException">The existing entry at the path cannot be removed.</exception>
@@ -42,7 +42,9 @@ internal sealed class LogTail
         return new LogTail(path, length);
     }
 
-    /// <summary>Returns the end of a file, or an empty string unless it is a regular file of this user.</summary>
+    /// <summary>
+    /// Returns the last part of a file. Returns an empty string if the path is not a regular file that this user owns.
+    /// </summary>
     public static string ReadEnd(string path) => OwnedFile.IsOwnedRegularFile(path) ? new LogTail(path, 0).Read() : "";
 
     public string Read()

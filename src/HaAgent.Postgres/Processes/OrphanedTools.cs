@@ -10,8 +10,9 @@ namespace HaAgent.Postgres.Processes;
 /// corrupt the directory.
 /// </summary>
 /// <remarks>
-/// A killed agent may leave pg_basebackup, pg_rewind or a custom command running. Only one agent can hold the lock on
-/// the data directory, so no other agent can be using these tools. They are killed before any other work starts.
+/// A killed agent may leave initdb, pg_basebackup, pg_rewind or a custom command running. Only one agent at a time can
+/// hold the lock on the data directory, so these tools cannot belong to another running agent. The agent kills them at
+/// startup, before any other work, and after each custom command.
 /// </remarks>
 internal static class OrphanedTools
 {

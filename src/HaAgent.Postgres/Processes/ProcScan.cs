@@ -7,8 +7,8 @@ namespace HaAgent.Postgres.Processes;
 
 /// <summary>A PostgreSQL process, as found in <c>/proc</c>.</summary>
 /// <param name="Title">
-/// The command line, with spaces between arguments. The postmaster's children replace it with a description of their
-/// role.
+/// The command line, with spaces between arguments. Each child of the postmaster replaces its command line with a
+/// description of its role.
 /// </param>
 /// <param name="IsSingleUser">Whether the process was started with <c>--single</c>.</param>
 internal readonly record struct ProcEntry(int Pid, int ParentPid, string Title, bool IsSingleUser = false)
@@ -20,11 +20,11 @@ internal readonly record struct ProcEntry(int Pid, int ParentPid, string Title, 
     public bool IsChild => Title.StartsWith("postgres: ", StringComparison.Ordinal);
 }
 
-/// <summary>Finds the processes of a data directory through <c>/proc</c> only.</summary>
+/// <summary>Finds the processes of a data directory by reading only <c>/proc</c>.</summary>
 /// <remarks>
-/// The kernel resolves <c>/proc/PID/cwd</c> from memory, so these methods work while the disk hangs. All PostgreSQL
-/// processes use the data directory as their working directory. Archive commands do so too, but they are not named
-/// postgres and are not reported here.
+/// All PostgreSQL processes use the data directory as their working directory. Archive commands do so too, but they are
+/// not named postgres and are not reported here. The kernel resolves <c>/proc/PID/cwd</c> from memory, so these methods
+/// work while the disk hangs.
 /// </remarks>
 internal static class ProcScan
 {
@@ -34,7 +34,9 @@ internal static class ProcScan
     /// Returns the PostgreSQL processes whose working directory is one of <paramref name="directories"/> (canonical
     /// paths).
     /// </summary>
-    /// <param name="knownDirectory">See <see cref="DirectoryMatch.IsServerIn"/>.</param>
+    /// <param name="knownDirectory">
+    /// The device and inode of the data directory, which identify it even after a rename. Zeros if unknown.
+    /// </param>
     public static List<ProcEntry> FindServerProcesses(
         IReadOnlyCollection<string> directories,
         (long, long) knownDirectory = default
@@ -94,7 +96,8 @@ internal static class ProcScan
     public static List<int> FindChildren(int parent) => [.. EnumeratePids().Where(pid => GetParentPid(pid) == parent)];
 
     /// <summary>
-    /// Returns the titles of a process's children. This is much cheaper than a scan of all processes.
+    /// Returns the titles of a process's children. Reads the kernel's list of children, which is much cheaper than a
+    /// scan of all processes.
     /// </summary>
     public static List<string> GetChildTitles(int pid)
     {
@@ -117,8 +120,8 @@ internal static class ProcScan
     }
 
     /// <summary>
-    /// Returns the start time in seconds since the epoch, relative to the current wall clock, or null if the process
-    /// has exited.
+    /// Returns the process's start time in seconds since the epoch, or null if the process has exited. The time is
+    /// computed from the current wall clock, so it shifts when that clock is changed.
     /// </summary>
     public static double? GetStartTime(int pid)
     {
@@ -150,7 +153,7 @@ internal static class ProcScan
     /// <summary>Whether the process was forked without a following exec, as the children of a postmaster are.</summary>
     public static bool IsFork(int pid)
     {
-        const int ForkedWithoutExec = 0x40; // PF_FORKNOEXEC, in field 9
+        const int ForkedWithoutExec = 0x40; // PF_FORKNOEXEC, in field 9 of /proc/PID/stat
         return ReadStatFields(pid) is { Length: > 6 } fields
             && long.TryParse(fields[6], NumberStyles.None, CultureInfo.InvariantCulture, out var flags)
             && (flags & ForkedWithoutExec) != 0;
@@ -214,8 +217,8 @@ internal static class ProcScan
             : 0;
 
     /// <summary>
-    /// Returns the CPU time in clock ticks, including exited children (fields 14 to 17 in proc(5)), or 0 if the process
-    /// has exited.
+    /// Returns the process's CPU time in clock ticks, including that of its exited children (fields 14 to 17 of
+    /// <c>/proc/PID/stat</c>). Returns 0 if the process has exited.
     /// </summary>
     public static long GetCpuTicks(int pid) =>
         ReadStatFields(pid).Skip(11).Take(4).Sum(field => long.Parse(field, CultureInfo.InvariantCulture));
@@ -244,7 +247,9 @@ internal static class ProcScan
         }
     }
 
-    /// <summary>Returns an empty array if the process has exited or belongs to another user.</summary>
+    /// <summary>
+    /// Returns the content of <c>/proc/PID/NAME</c>, or an empty array if the process has exited or access is denied.
+    /// </summary>
     private static byte[] ReadProcFile(int pid, string name)
     {
         try

@@ -37,12 +37,15 @@ internal sealed record ProcessResult(int? ExitCode, string Output, string Error)
     public bool Succeeded => ExitCode == 0;
 
     /// <summary>
-    /// The maximum length of the summary in characters: enough for the last lines of output, and short enough for a log
-    /// entry or a REST response.
+    /// The maximum number of output characters in <see cref="ErrorSummary"/>: enough for the last lines of output, and
+    /// short enough for a log entry or a REST response.
     /// </summary>
     private const int MaxErrorSummaryLength = 2000;
 
-    /// <summary>The exit code and the last output, for error messages.</summary>
+    /// <summary>
+    /// The exit code and the end of standard error, for error messages. Standard output is used if standard error is
+    /// empty.
+    /// </summary>
     public string ErrorSummary
     {
         get
@@ -136,7 +139,8 @@ internal sealed class ProcessRunner(TimeProvider clock)
     }
 
     /// <summary>
-    /// Waits briefly for the end of a stream. A daemon started by a script may keep the stream open indefinitely.
+    /// Returns the output of a stream, or an empty string if the stream does not end within
+    /// <see cref="StreamCloseTimeout"/>. A daemon that the command started may keep the stream open indefinitely.
     /// </summary>
     private async Task<string> WaitForOutputAsync(Task<string> tail)
     {

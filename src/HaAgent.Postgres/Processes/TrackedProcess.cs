@@ -3,8 +3,8 @@ using HaAgent.Guard.Linux;
 namespace HaAgent.Postgres.Processes;
 
 /// <summary>
-/// A process referenced by a pidfd. Signals cannot reach another process that reuses the PID, and the exit is detected
-/// immediately.
+/// A process referenced by a pidfd. With a pidfd, signals cannot reach another process that reuses the PID, and the
+/// exit of the process is detected immediately.
 /// </summary>
 internal sealed class TrackedProcess : IDisposable
 {

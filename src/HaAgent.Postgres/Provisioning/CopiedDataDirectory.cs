@@ -4,8 +4,8 @@ using HaAgent.Postgres.Runtime;
 namespace HaAgent.Postgres.Provisioning;
 
 /// <summary>
-/// Prepares a data directory that was copied from another server for its first start. The caller removes the creation
-/// marker.
+/// Prepares a data directory for its first start after the directory was copied from another server. Removes the
+/// settings and files that apply only to that server.
 /// </summary>
 internal static class CopiedDataDirectory
 {

@@ -24,16 +24,18 @@ internal sealed class CopyProgressMonitor(ServerContext context, TimeSpan pollIn
         AttributesToSkip = FileAttributes.ReparsePoint,
     };
 
+    /// <summary>Creates a monitor with the default intervals.</summary>
     /// <remarks>
     /// The stall timeout is long because a base backup may wait for two spread checkpoints before it writes anything,
-    /// and each can take an hour.
+    /// and each checkpoint can take an hour.
     /// </remarks>
     public CopyProgressMonitor(ServerContext context)
         : this(context, TimeSpan.FromSeconds(30), TimeSpan.FromHours(3)) { }
 
-    /// <summary>Runs <paramref name="copy"/> and monitors it.</summary>
+    /// <summary>Runs <paramref name="copy"/> and monitors its progress.</summary>
     /// <param name="hasExistingFiles">
-    /// Whether files of an older copy exist, so that the directory size does not indicate progress.
+    /// Whether the directory already holds files of an older copy. The directory size then differs from the amount
+    /// copied, so the size is not reported.
     /// </param>
     /// <returns>An error message, or null on success.</returns>
     public async Task<string?> RunAsync(
@@ -106,7 +108,10 @@ internal sealed class CopyProgressMonitor(ServerContext context, TimeSpan pollIn
         }
     }
 
-    /// <returns>The size without tablespaces, or null if the directory is missing or changed during the scan.</returns>
+    /// <summary>
+    /// Returns the size of the data directory without tablespaces, or null if the directory is missing or changed
+    /// during the scan.
+    /// </summary>
     private ByteCount? MeasureSize()
     {
         try

@@ -14,7 +14,8 @@ namespace HaAgent.Postgres.Provisioning;
 internal sealed class DataDirectoryCommand(ServerContext context, DataDirectoryManager directoryManager)
 {
     /// <summary>
-    /// Effectively unlimited, because the size of the cluster is unknown. Canceling the job kills the command.
+    /// Effectively unlimited, because the size of the cluster is unknown. The command is killed if the call is
+    /// canceled.
     /// </summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromDays(7);
 
@@ -38,8 +39,8 @@ internal sealed class DataDirectoryCommand(ServerContext context, DataDirectoryM
         // pgBackRest does not restore into a missing directory.
         UnixFileSystem.CreatePrivateDirectories(context.DataDirectory);
 
-        // Let a shell find and execute the command. The lookup can hang on a dead mount, and a hang inside this process
-        // would block the start of every other child process.
+        // Let a shell find and execute the command. Searching for the executable can hang on a dead mount, and such a
+        // hang inside the agent's process would block the start of every other child process.
         var command = new Command("/bin/sh", ["-c", "exec \"$@\"", "sh", executable, .. arguments])
         {
             Environment = environment,
@@ -78,7 +79,7 @@ internal sealed class DataDirectoryCommand(ServerContext context, DataDirectoryM
             {
                 return string.Create(
                     CultureInfo.InvariantCulture,
-                    $"{setting}: the command restored another cluster (system identifier {actual}; this cluster has {systemIdentifier}): check which backup it uses"
+                    $"{setting}: the command restored another cluster (system identifier {actual}; this cluster has {systemIdentifier}). Check which backup the command uses"
                 );
             }
         }

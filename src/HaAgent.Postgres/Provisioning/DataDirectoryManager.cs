@@ -6,15 +6,19 @@ using HaAgent.Postgres.Runtime;
 namespace HaAgent.Postgres.Provisioning;
 
 /// <summary>
-/// Prepares the data directory for creation, and removes it or moves it aside. No other class does either.
+/// Prepares the data directory for creation, removes it, or moves it aside. All such changes go through this class.
 /// </summary>
+/// <remarks>
+/// Two marker files next to the directory record unfinished work. The creation marker shows that the directory is being
+/// created. The rewind marker shows that the directory is being rewound or removed.
+/// </remarks>
 internal sealed class DataDirectoryManager(ServerContext context)
 {
     private readonly DataDirectoryReader _reader = new(context.Options, context.CreationMarker, context.RewindMarker);
 
     /// <summary>
-    /// Removes the leftovers of a failed creation and writes the creation marker. Fails if the directory contains
-    /// anything else.
+    /// Removes the leftovers of a failed creation and writes the creation marker. Fails if a server is running, or if
+    /// the directory contains anything other than such leftovers.
     /// </summary>
     /// <param name="tablespaces">Further directories that the creation method will write to.</param>
     /// <returns>An error message, or null if the directory is now marked and is empty or missing.</returns>
@@ -53,8 +57,8 @@ internal sealed class DataDirectoryManager(ServerContext context)
     }
 
     /// <summary>
-    /// Writes the creation marker but keeps existing files, for a method that can reuse them. See
-    /// <see cref="KeepForUpdate"/>.
+    /// Writes the creation marker but leaves existing files in place, for a replica creation method that can reuse
+    /// them. Fails if the directory still has a control file, which <see cref="KeepForUpdate"/> deletes.
     /// </summary>
     /// <returns>An error message, or null if no server is running and the directory is now marked.</returns>
     public string? PrepareForUpdate(string method)
@@ -95,8 +99,8 @@ internal sealed class DataDirectoryManager(ServerContext context)
     }
 
     /// <summary>
-    /// Sets mode 0700 if the current mode is one that PostgreSQL rejects. initdb corrects the mode of an existing
-    /// directory, but pg_basebackup does not.
+    /// Sets the data directory's mode to 0700 if PostgreSQL would reject the current mode. initdb corrects the mode of
+    /// an existing directory, but pg_basebackup does not.
     /// </summary>
     public void RestrictPermissions()
     {
@@ -139,7 +143,7 @@ internal sealed class DataDirectoryManager(ServerContext context)
 
         if (reason != DiscardReason.CreationFailed)
         {
-            // Keep the old data if a new replica could not be created afterward.
+            // First check that a new replica can be created. If it cannot, keep the old data.
             if (
                 (context.Layout.ValidateForCreation(context.Configuration) ?? ValidateTablespaceDirectories()) is
                 { } problem
@@ -148,7 +152,8 @@ internal sealed class DataDirectoryManager(ServerContext context)
                 return $"the replica could not be recreated: {problem}";
             }
 
-            // Write the marker first, or the next agent could mistake a partly removed directory for a valid one.
+            // Write the rewind marker first. If the agent dies during the removal, the marker keeps the next agent
+            // process from using the partly removed directory.
             context.RewindMarker.Write();
             if (context.Configuration.ReplicaMethods[0] is { KeepsData: true } method)
             {
@@ -193,8 +198,9 @@ internal sealed class DataDirectoryManager(ServerContext context)
     }
 
     /// <summary>
-    /// Checks for files of other major versions in the tablespace directories. The agent does not remove such files,
-    /// and pg_basebackup rejects a non-empty directory.
+    /// Returns an error message if a tablespace directory contains files that do not belong to this server, such as
+    /// those of another major version. The agent does not remove such files, and pg_basebackup rejects a non-empty
+    /// directory.
     /// </summary>
     private string? ValidateTablespaceDirectories()
     {
@@ -213,14 +219,14 @@ internal sealed class DataDirectoryManager(ServerContext context)
                 .SelectMany(linked => linked.GetForeignEntries())
                 .FirstOrDefault()
                 is { } foreignEntry
-            ? $"{foreignEntry} does not belong to this server, and pg_basebackup needs an empty directory for a tablespace. Remove it if it is unused, or set "
-                + "another directory with tablespace-mapping in postgresql.basebackup"
+            ? $"{foreignEntry} does not belong to this server, and pg_basebackup needs an empty directory for a tablespace. "
+                + "Remove the entry if it is unused, or set another directory with tablespace-mapping in postgresql.basebackup"
             : null;
     }
 
     /// <summary>
-    /// Removes all contents, including those of linked <c>pg_wal</c> and tablespace directories. If that fails, the
-    /// remainder is moved aside.
+    /// Removes the contents of the data directory, and this server's files in the linked <c>pg_wal</c> and tablespace
+    /// directories. If the removal fails, the remaining files are moved aside.
     /// </summary>
     private void Remove(string reason)
     {

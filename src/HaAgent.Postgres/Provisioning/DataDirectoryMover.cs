@@ -5,16 +5,17 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Postgres.Provisioning;
 
 /// <summary>
-/// Renames a data directory, and the contents of its linked directories, to sibling directories with the suffix
-/// <c>.failed</c>. If one move fails, all are undone.
+/// Moves a data directory aside by renaming it to <c>NAME.failed</c>. This server's files in each linked <c>pg_wal</c>
+/// or tablespace directory are moved to a <c>.failed</c> sibling of that directory. If one move fails, all moves are
+/// undone.
 /// </summary>
 internal sealed class DataDirectoryMover(ILogger log)
 {
     private readonly Stack<Action> _undo = new();
 
-    /// <summary>Moves the data.</summary>
+    /// <summary>Moves the data directory and the linked files aside. Replaces the result of an earlier move.</summary>
     /// <param name="linkedDirectories">
-    /// The linked directories. They keep their owner and mode, and only their contents are moved.
+    /// The linked directories. Only their contents are moved, so the directories keep their owner and mode.
     /// </param>
     /// <exception cref="IOException">A move failed, and all earlier moves were undone.</exception>
     public void MoveAside(string dataDirectory, List<LinkedDirectory> linkedDirectories)
@@ -28,7 +29,8 @@ internal sealed class DataDirectoryMover(ILogger log)
             }
 
             DeleteIfExists(target);
-            // Move the data directory last: a linked directory is more likely to fail, because it may be a mount point.
+            // Move the data directory last. Moving the files of a linked directory is more likely to fail, because that
+            // directory may be a mount point.
             Move(dataDirectory, target);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -39,7 +41,7 @@ internal sealed class DataDirectoryMover(ILogger log)
             }
 
             throw new IOException(
-                $"{e.Message}. Everything was left where it is: move or remove {dataDirectory} manually, including the targets of its links",
+                $"{e.Message}. Nothing was moved. Move or remove {dataDirectory} manually, including the targets of its links",
                 e
             );
         }
@@ -82,7 +84,8 @@ internal sealed class DataDirectoryMover(ILogger log)
         try
         {
             // If an agent was killed during this move, the target already contains part of the data and must be kept.
-            // But if a name exists on both sides, the target is left over from an older move and is deleted.
+            // But if an entry exists in both the source and the target, the target is left over from an older move and
+            // is deleted.
             if (entries.Exists(entry => Path.Exists(Path.Combine(target, entry.Name))))
             {
                 DeleteIfExists(target);

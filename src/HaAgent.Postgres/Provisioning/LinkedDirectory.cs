@@ -67,11 +67,12 @@ internal readonly record struct LinkedDirectory(string Link, string Target, stri
             : Directory.EnumerateFileSystemEntries(Target).Except(GetOwnEntries().Select(entry => entry.FullName));
 
     /// <summary>
-    /// Returns the data directory of another running server on this host that uses the same files, or null.
+    /// Returns the data directory of another running server on this host that uses the same files, or null if there is
+    /// no such server.
     /// </summary>
     /// <remarks>
-    /// A copied data directory has the same links as the original. PostgreSQL does not detect this, and the two servers
-    /// would corrupt each other's files.
+    /// A copied data directory has the same links as the original. PostgreSQL does not detect the shared targets, so
+    /// the two servers would corrupt each other's files.
     /// </remarks>
     public string? FindOtherServer(string ownDataDirectory)
     {

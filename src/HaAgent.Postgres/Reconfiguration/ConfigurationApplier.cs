@@ -11,7 +11,8 @@ using Npgsql;
 namespace HaAgent.Postgres.Reconfiguration;
 
 /// <summary>
-/// Applies a server's configuration: writes the files, reloads, and reports what needs a restart.
+/// Applies the configuration to the local server: writes the configuration files, reloads the server, and reports the
+/// parameters that need a restart.
 /// </summary>
 internal sealed class ConfigurationApplier(ServerContext context, ParameterCatalogCache catalogs, FilePlanner planner)
 {
@@ -20,8 +21,8 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
     /// <summary>
-    /// Applies the configuration. Once a file has changed, the server is reloaded even if a later step fails or the
-    /// call is canceled.
+    /// Applies the configuration. Once the files have been changed, a running server is reloaded even if a later step
+    /// fails or the call is canceled.
     /// </summary>
     public async Task<ApplyResult> RunAsync(ApplyPlan plan, CancellationToken cancellationToken)
     {
@@ -96,7 +97,8 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
         {
             if (isReloadPending)
             {
-                // The next call will find the files unchanged, so the server must be reloaded now.
+                // A step failed after the files were written. The next call will find the files unchanged and will not
+                // reload, so reload the server now.
                 Reload();
             }
 
@@ -128,8 +130,8 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
     }
 
     /// <summary>
-    /// Opens a session and reads the parameter catalog. A failure is returned instead of thrown, because the files must
-    /// be written in either case.
+    /// Opens an SQL session and reads the parameter catalog. A failure is returned instead of thrown, because the
+    /// configuration files must be written even if the server is unreachable.
     /// </summary>
     private async Task<(SqlSession? Session, ParameterCatalog? Catalog, string ConnectionError)> TryConnectAsync(
         CancellationToken cancellationToken
@@ -160,8 +162,8 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
     }
 
     /// <summary>
-    /// Returns whether a postmaster is running. Waits for a spawn in progress, because that postmaster may have read
-    /// the old files and then needs a SIGHUP.
+    /// Returns whether a postmaster is running. If a postmaster is just being spawned, waits for the spawn to finish,
+    /// because that postmaster may have read the old files and then needs a SIGHUP.
     /// </summary>
     private bool HasPostmaster()
     {
@@ -184,8 +186,9 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
 
     /// <summary>
     /// Sends SIGHUP and waits until the session's backend has reread the files, so that <c>pg_settings</c> is up to
-    /// date.
+    /// date. The wait ends after <see cref="ReloadTimeout"/>.
     /// </summary>
+    /// <returns>False if there was no postmaster to signal.</returns>
     private async Task<bool> ReloadAsync(SqlSession session, CancellationToken cancellationToken)
     {
         var before = await GetConfigLoadTimeAsync(session);

@@ -18,7 +18,8 @@ internal sealed class FilePlanner(ServerContext context)
     private readonly ParameterDryRun _dryRun = new(context.Runner, () => context.Configuration, context.Warn);
 
     /// <summary>
-    /// Makes the next plan validate rejected settings again. Called when the operator requests a reload.
+    /// Discards the cached validation result, so that the next plan checks previously rejected settings again. Called
+    /// when the operator requests a reload.
     /// </summary>
     public void ClearValidationCache() => _dryRun.ClearCache();
 
@@ -48,7 +49,8 @@ internal sealed class FilePlanner(ServerContext context)
                 cancellationToken
             );
 
-        // Read the limits each time, because they change as a standby replays its primary's WAL.
+        // A standby's limits, such as max_connections, must not be lower than its primary's. Read the primary's limits
+        // from the control file each time, because they change as the standby replays WAL.
         var primaryLimits = isPrimary
             ? new Dictionary<string, long>()
             : await context.ControlData.ReadPrimaryLimitsAsync(cancellationToken);

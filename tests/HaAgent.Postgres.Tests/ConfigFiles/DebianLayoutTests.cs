@@ -242,7 +242,7 @@ public sealed class DebianLayoutTests : IAsyncDisposable
 
         Directory.Delete(unreadableDirectory); // The recursive cleanup could not open this directory.
         Assert.EndsWith(
-            $"is in {a.Options.ConfigDirectory}: set postgresql.config_dir to it",
+            $"is in {a.Options.ConfigDirectory}. Set postgresql.config_dir to that directory",
             found,
             StringComparison.Ordinal
         );
