@@ -26,15 +26,14 @@ namespace HaAgent;
 
 /// <summary>The composition root: creates, connects, runs and disposes the components of the agent.</summary>
 /// <remarks>
+/// The agent's life has four phases. <see cref="OpenAsync"/> takes the instance lock and creates the components.
+/// <see cref="RunAsync"/> checks that the node may join its cluster, and then runs the HA loop and the REST API.
+/// <see cref="Stop"/> asks the HA loop to shut down; the loop then stops PostgreSQL and releases the leader lock.
+/// <see cref="DisposeAsync"/> closes the components, and releases the instance lock last.
 /// <para>
-/// The methods are in the order of the agent's life. <see cref="OpenAsync"/> takes the instance lock and creates the
-/// components. <see cref="RunAsync"/> checks that the node may join its cluster, and then runs the HA loop and the
-/// REST API. <see cref="Stop"/> asks the HA loop to shut down, which is where PostgreSQL is stopped and the leader lock
-/// is released. <see cref="DisposeAsync"/> closes the components, and releases the instance lock last.
-/// </para>
-/// <para>
-/// The host's container does not own the components. It would create them on first use and dispose them in reverse
-/// order, but both orders matter for safety, and one is not the reverse of the other.
+/// The .NET host's dependency injection container does not own the components. It would create them on first use and
+/// dispose them in reverse order. Safety depends on both the creation order and the disposal order, and one is not the
+/// reverse of the other.
 /// </para>
 /// </remarks>
 internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
@@ -50,7 +49,8 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     private readonly Random _random;
     private readonly SettingsSource _settings;
 
-    // Safety: one agent per data directory, and the guard process and watchdog that fence PostgreSQL if this one hangs.
+    // The instance lock allows only one agent per data directory. The lease guard and its watchdog fence PostgreSQL if
+    // this agent hangs.
     private readonly InstanceLock _instanceLock;
     private readonly LeaseGuard _guard;
 
@@ -77,7 +77,8 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     {
         var settings = new SettingsSource(options, log.CreateLogger("HaAgent.Settings"));
 
-        // The lock comes first, because opening PostgreSQL kills the processes that a previous agent left behind.
+        // Take the instance lock first. Opening LocalPostgresServer kills the processes that a previous agent left
+        // behind, which is safe only if that agent has exited.
         var instanceLock = InstanceLock.Acquire(options.RunDirectory, options.Postgres.DataDirectory);
         LocalPostgresServer postgres;
         try
@@ -121,7 +122,8 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         _settings.Listener = this;
         _settings.Catalog = () => postgres.Catalog;
 
-        // The guard is opened before the DCS client, because it must record each lease that the member key uses.
+        // Open the guard before the DCS client starts, because the guard must record each lease that the member key
+        // uses.
         _guard = LeaseGuard.Open(options, () => _settings.Current.Ttl, Clock, log.CreateLogger("HaAgent.Guard"));
         _dcs = StartDcsClient();
         _dcs.WritingMemberKey += _guard.RecordMemberLease;
@@ -171,8 +173,8 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         loop.CycleCompleted += OnCycleCompleted;
         _shutdown.ForwardTo(loop.RequestShutdown);
 
-        // Without a running server, the agent refuses to start if the REST API cannot listen. With a running server,
-        // the HA loop must start first.
+        // If PostgreSQL is not running, start the REST API first, so that the agent refuses to start if the API cannot
+        // listen. A running PostgreSQL must be managed even without the API, so in that case the HA loop starts first.
         var isServerRunning = _postgres.Latest.IsRunning;
         if (!isServerRunning)
         {
@@ -251,7 +253,9 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         }
     }
 
-    /// <summary>Closes the components. The HA loop has exited, or was never started.</summary>
+    /// <summary>
+    /// Closes the components. Call this method only after the HA loop has exited, or if the loop was never started.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         // The REST API closes first, because its requests use the DCS client and PostgreSQL.
@@ -262,7 +266,8 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         _peers.Dispose();
         Status.Dispose();
 
-        // The next agent must not open the deadline record or the watchdog while this one still has them open.
+        // Release the instance lock after closing the guard. The next agent must not open the guard's deadline record
+        // or the watchdog while this agent still has them open.
         _guard.Dispose();
         _instanceLock.Dispose();
         _shutdown.Dispose();

@@ -20,7 +20,7 @@ internal sealed class AgentProcessService(AgentComposition agent, IHostApplicati
         // Disable the host's default configuration sources and file watchers. The YAML configuration was already read.
         var builder = Host.CreateApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
         builder.Services.AddSingleton(log);
-        // The shutdown checkpoint of PostgreSQL can take a long time.
+        // Do not limit the shutdown time, because the shutdown checkpoint of PostgreSQL can take long.
         builder.Services.Configure<HostOptions>(options => options.ShutdownTimeout = Timeout.InfiniteTimeSpan);
         if (agent.Status.IsEnabled)
         {
@@ -28,7 +28,8 @@ internal sealed class AgentProcessService(AgentComposition agent, IHostApplicati
             builder.Services.AddSingleton<IHostLifetime, SystemdLifetime>();
         }
 
-        // The container does not dispose an instance that it did not create, so the agent keeps its order of disposal.
+        // Register the existing instance. The container does not dispose an instance that it did not create, so the
+        // caller still controls when the agent is disposed.
         builder.Services.AddSingleton(agent);
         builder.Services.AddSingleton<AgentProcessService>();
         builder.Services.AddHostedService(services => services.GetRequiredService<AgentProcessService>());
@@ -53,7 +54,8 @@ internal sealed class AgentProcessService(AgentComposition agent, IHostApplicati
     }
 
     /// <summary>
-    /// Ignores cancellation, so that the agent always runs its normal shutdown and returns an exit code.
+    /// Starts the service and ignores cancellation, so that the agent always runs its normal shutdown and returns an
+    /// exit code.
     /// </summary>
     public override Task StartAsync(CancellationToken cancellationToken) => base.StartAsync(CancellationToken.None);
 
@@ -63,7 +65,7 @@ internal sealed class AgentProcessService(AgentComposition agent, IHostApplicati
         {
             _exitCode.SetResult(await RunUntilStoppedAsync());
         }
-#pragma warning disable CA1031 // RunAsync rethrows it. The host would log a configuration error with a stack trace.
+#pragma warning disable CA1031 // Pass the exception to RunAsync. The host would log it with a stack trace.
         catch (Exception e)
 #pragma warning restore CA1031
         {

@@ -18,7 +18,7 @@ internal sealed class ReloadReporter(SqlSession session, ServerContext context)
     /// <summary>Records the settings in effect before a reload.</summary>
     public async Task CaptureSettingsAsync() => _settingsBeforeReload = await ReadSettingsAsync();
 
-    /// <summary>Logs the parameters that the reload changed.</summary>
+    /// <summary>Logs the parameters whose values have changed since <see cref="CaptureSettingsAsync"/>.</summary>
     public async Task LogChangesAsync()
     {
         var current = await ReadSettingsAsync();
@@ -32,13 +32,13 @@ internal sealed class ReloadReporter(SqlSession session, ServerContext context)
     }
 
     /// <summary>
-    /// Backs up the configuration files if the server accepts the current <c>pg_hba.conf</c>. A later start may need to
-    /// restore them.
+    /// Backs up the configuration files if the server accepts the current <c>pg_hba.conf</c>. If a later start fails,
+    /// the agent may need to restore the backup.
     /// </summary>
     public async Task BackUpAcceptedFilesAsync()
     {
-        // Read the files before querying the server. During a start, another job may write invalid rules after the
-        // query, and those must not be backed up.
+        // Read the files before querying the server. While the server starts, another job may write invalid rules after
+        // the query, and those rules must not be backed up.
         var files = context.Backups.ReadCurrentFiles(context.Configuration);
         if (await IsHbaValidAsync())
         {
@@ -49,7 +49,8 @@ internal sealed class ReloadReporter(SqlSession session, ServerContext context)
     /// <summary>Returns the parameters that need a restart, and logs the errors in all configuration files.</summary>
     public async Task<ImmutableArray<PendingParameter>> FindPendingRestartAsync(ServerParameters parameters)
     {
-        // The order matters: the session sets pending_restart only after it has read the files.
+        // Query pg_file_settings first. That query makes the session read the configuration files, which sets the
+        // pending_restart flags that the second query selects.
         var files = await session.QueryAsync(PostgresQueries.FileSettings);
         var pendingRows = await session.QueryAsync(PostgresQueries.PendingRestart);
         var pending = ImmutableArray.CreateBuilder<PendingParameter>();
@@ -142,9 +143,13 @@ internal sealed class ReloadReporter(SqlSession session, ServerContext context)
         }
     }
 
-    /// <summary>Whether the pending change was made outside the agent, in another file or with ALTER SYSTEM.</summary>
-    /// <param name="isCurrentValueFromAgent">Whether the value in effect comes from the generated file.</param>
-    /// <param name="isNewValueFromAgent">Whether the pending value comes from the generated file.</param>
+    /// <summary>
+    /// Returns whether the pending change was made outside the agent, in another file or with ALTER SYSTEM.
+    /// </summary>
+    /// <param name="isCurrentValueFromAgent">
+    /// Whether the value in effect comes from the <c>postgresql.conf</c> that the agent generates.
+    /// </param>
+    /// <param name="isNewValueFromAgent">Whether the pending value comes from that file.</param>
     private static bool IsChangedExternally(
         string name,
         bool isCurrentValueFromAgent,
@@ -152,8 +157,8 @@ internal sealed class ReloadReporter(SqlSession session, ServerContext context)
         ServerParameters parameters
     )
     {
-        // A parameter removed from the configuration falls back to another file or to its default. That is not an
-        // external change.
+        // A parameter that was removed from the agent's postgresql.parameters falls back to another file or to its
+        // default. That is not an external change.
         var isRemovedFromConfiguration = isCurrentValueFromAgent && !parameters.Values.ContainsKey(name);
         return !isNewValueFromAgent && !isRemovedFromConfiguration && !ControlledParameters.IsOnCommandLine(name);
     }
@@ -166,16 +171,16 @@ internal sealed class ReloadReporter(SqlSession session, ServerContext context)
         foreach (var row in invalidLines)
         {
             context.Warn(
-                $"pg_hba.conf line {row[0]}: {row[1]}. PostgreSQL rejects the whole file and keeps the previous rules: "
-                    + "correct postgresql.pg_hba"
+                $"pg_hba.conf line {row[0]}: {row[1]}. PostgreSQL rejects the whole file and keeps the previous rules. "
+                    + "Fix the postgresql.pg_hba setting"
             );
         }
 
         if (lines.Count == 0)
         {
             context.Warn(
-                "pg_hba.conf contains no rules. PostgreSQL rejects such a file and keeps the previous rules: "
-                    + "correct postgresql.pg_hba"
+                "pg_hba.conf contains no rules. PostgreSQL rejects such a file and keeps the previous rules. "
+                    + "Fix the postgresql.pg_hba setting"
             );
         }
 
@@ -186,16 +191,17 @@ internal sealed class ReloadReporter(SqlSession session, ServerContext context)
     {
         foreach (var row in files)
         {
-            // Skip entries without a file. Such an entry is a removed setting that needs a restart, such as a recovery
-            // setting after a promotion.
+            // Skip a parameter that only needs a restart, which pg_file_settings also marks as an error. Skip a row
+            // without a file too: it stands for a removed setting that needs a restart, such as a recovery setting
+            // after a promotion.
             if (
                 row is [var name, _, string error, string file, var line, _]
                 && !(name is string known && pendingNames.Contains(known))
             )
             {
                 context.Warn(
-                    $"{file} line {line}: PostgreSQL rejects {name ?? "this line"} ({error}). The next start may fail: "
-                        + "correct it (ALTER SYSTEM RESET, for postgresql.auto.conf) and reload"
+                    $"{file} line {line}: PostgreSQL rejects {name ?? "this line"} ({error}). The next start may fail. "
+                        + "Fix the line and reload. For postgresql.auto.conf, use ALTER SYSTEM RESET"
                 );
             }
         }

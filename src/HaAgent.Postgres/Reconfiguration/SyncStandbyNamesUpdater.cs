@@ -10,9 +10,9 @@ namespace HaAgent.Postgres.Reconfiguration;
 
 /// <summary>Changes <c>synchronous_standby_names</c> and waits until the new value is in effect.</summary>
 /// <remarks>
-/// Commits may be waiting for the change, so this class edits one line of the file and skips the full check that
-/// <see cref="ConfigurationApplier"/> performs. It polls through the probe's open connection, because waiting clients
-/// may occupy all other connection slots.
+/// Commits may be waiting for the change, so this class edits one line of the generated <c>postgresql.conf</c> and
+/// skips the check of all settings that <see cref="ConfigurationApplier"/> performs. It polls through the monitor's
+/// persistent connection, because waiting clients may occupy all other connection slots.
 /// </remarks>
 internal sealed class SyncStandbyNamesUpdater(ServerContext context, ServerMonitor monitor)
 {
@@ -41,10 +41,13 @@ internal sealed class SyncStandbyNamesUpdater(ServerContext context, ServerMonit
     }
 
     /// <summary>
-    /// Handles a value set by ALTER SYSTEM. The value is removed on a server that is not yet a primary. On a primary it
-    /// is kept, because the operator may have set it in an emergency.
+    /// Handles a <c>synchronous_standby_names</c> value set by ALTER SYSTEM, which overrides the generated
+    /// <c>postgresql.conf</c>. The value is removed on a server that is not yet a primary. On a primary it is kept,
+    /// because the operator may have set it in an emergency.
     /// </summary>
-    /// <returns>A description of the conflict, or null if the generated file determines the value.</returns>
+    /// <returns>
+    /// An error message if a primary keeps a value other than <paramref name="names"/>; otherwise null.
+    /// </returns>
     private string? CheckAlterSystemOverride(string names)
     {
         if (PgControlFile.Read(context.DataDirectory).State != ControlState.InProduction)
@@ -59,7 +62,7 @@ internal sealed class SyncStandbyNamesUpdater(ServerContext context, ServerMonit
         }
 
         var problem =
-            $"{SyncStandbyNamesSetting.Parameter} = '{other}' was set by ALTER SYSTEM and overrides what synchronous_mode needs. To remove it: "
+            $"{SyncStandbyNamesSetting.Parameter} = '{other}' was set by ALTER SYSTEM and overrides what synchronous_mode needs. To remove the override, run "
             + $"ALTER SYSTEM RESET {SyncStandbyNamesSetting.Parameter}";
         context.Warn(problem);
         return problem;

@@ -12,11 +12,12 @@ internal sealed class PgBaseBackup(ServerContext context, DataDirectoryManager d
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Effectively unlimited, because the size of the cluster is unknown. Canceling the job kills the tool.
+    /// Effectively unlimited, because the size of the database is unknown. Canceling the job kills
+    /// <c>pg_basebackup</c>.
     /// </summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromDays(7);
 
-    /// <summary>Takes a base backup of the source, and retries once after a failure.</summary>
+    /// <summary>Takes a base backup of the source. If <c>pg_basebackup</c> fails, it is run once more.</summary>
     /// <returns>An error message, or null on success.</returns>
     public async Task<string?> CopyAsync(UpstreamAddress source, CancellationToken cancellationToken)
     {

@@ -89,7 +89,8 @@ internal sealed class ReplicaCreator(ServerContext context, DataDirectoryManager
         CancellationToken cancellationToken
     )
     {
-        // This throws if a leftover process is stuck in the kernel, so that no second writer is started.
+        // Kill the tools that an earlier method or agent left running. The call throws if one is stuck in the kernel,
+        // so that two processes never write to the data directory.
         await OrphanedTools.KillAllAsync(context.DataDirectory, context.Clock);
         return method.Invocation is { } program
             ? await RunCustomMethodAsync(method, program, source, systemIdentifier, cancellationToken)

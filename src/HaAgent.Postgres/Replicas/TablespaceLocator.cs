@@ -19,7 +19,10 @@ internal sealed partial class TablespaceLocator(ServerContext context)
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Returns the local directories for the source's tablespaces.</summary>
-    /// <returns>An empty list if the source cannot be queried. The base backup can proceed anyway.</returns>
+    /// <returns>
+    /// The directories, or an empty list if the source cannot be queried. That failure does not prevent the base
+    /// backup.
+    /// </returns>
     public async Task<List<string>> GetTargetDirectoriesAsync(
         UpstreamAddress source,
         CancellationToken cancellationToken
@@ -43,11 +46,12 @@ internal sealed partial class TablespaceLocator(ServerContext context)
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            // The base backup connects as another user, so it may still succeed.
+            // This query connects as the rewind user. The base backup connects as the replication user, so it may still
+            // succeed.
             var detail = e is NpgsqlException sqlError ? SqlErrors.Describe(sqlError) : e.Message;
             context.Warn(
                 $"Could not list the tablespaces of {source.Host} as the user of postgresql.authentication.rewind ({detail}). "
-                    + "If it has any and the base backup is interrupted, empty their directories on this host manually"
+                    + "If that server has tablespaces and the base backup is interrupted, empty their directories on this host manually"
             );
             return [];
         }

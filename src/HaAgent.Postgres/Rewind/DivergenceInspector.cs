@@ -76,7 +76,8 @@ internal sealed class DivergenceInspector(ServerContext context)
     }
 
     /// <summary>
-    /// Returns null if the server does not accept connections. The caller then uses the control file.
+    /// Returns the WAL position of the running local server, or null if the latest probe got no response. After null,
+    /// the caller reads the control file.
     /// </summary>
     private async Task<DivergenceFacts?> QueryRunningServerAsync(CancellationToken cancellationToken)
     {
@@ -128,7 +129,7 @@ internal sealed class DivergenceInspector(ServerContext context)
             {
                 LeaderSystemIdentifier = identifier,
                 Error =
-                    $"{leader.Name} belongs to another cluster: its system identifier is {identifier}, and here it is {localIdentifier}",
+                    $"{leader.Name} belongs to another cluster: its system identifier is {identifier}, and the local one is {localIdentifier}",
             };
         }
 

@@ -12,15 +12,21 @@ using Npgsql;
 namespace HaAgent.Postgres.Rewind;
 
 /// <summary>Synchronizes a diverged data directory with the leader by running <c>pg_rewind</c>.</summary>
-/// <param name="saveDivergedWal">See <see cref="IPostgresServer.SaveDivergedWalAsync"/>.</param>
+/// <param name="saveDivergedWal">
+/// Saves the WAL that the rewind will discard. See <see cref="IPostgresServer.SaveDivergedWalAsync"/>.
+/// </param>
+/// <remarks>
+/// A marker file exists while <c>pg_rewind</c> runs. If the marker is left behind, the data directory may be partly
+/// overwritten and must be reinitialized.
+/// </remarks>
 internal sealed class PgRewind(
     ServerContext context,
     Func<DivergenceFacts, CancellationToken, Task<StepResult>> saveDivergedWal
 )
 {
     /// <summary>
-    /// Generous, because the tool reads all WAL since the fork point and copies the changed blocks. Canceling the job
-    /// kills it.
+    /// The limit is generous, because <c>pg_rewind</c> reads all WAL since the fork point and copies the changed
+    /// blocks. Canceling the job kills the tool.
     /// </summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromDays(1);
     private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(5);
@@ -67,8 +73,8 @@ internal sealed class PgRewind(
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // If the rewind marker does not exist, pg_rewind has not changed anything, so an error such as a full disk
-            // has not damaged the data directory.
+            // The rewind marker is written before pg_rewind starts. If it does not exist, an error such as a full disk
+            // has not left the data directory partly overwritten, so the rewind can be retried.
             return Report(context.RewindMarker.Exists ? RewindOutcome.Failed : RewindOutcome.NotStarted, e.Message);
         }
     }
@@ -83,8 +89,8 @@ internal sealed class PgRewind(
 
         if (context.Layout.ValidateForStart(context.Configuration) is { } layoutProblem)
         {
-            // pg_rewind may start a server itself, which this problem would prevent. The data is intact and must not be
-            // removed, so report NotStarted, which makes the caller retry.
+            // pg_rewind may start a server itself, which would fail with this layout of the configuration files. The
+            // data is intact and must not be removed, so report NotStarted, which makes the caller retry.
             return Report(RewindOutcome.NotStarted, layoutProblem);
         }
 
@@ -138,7 +144,8 @@ internal sealed class PgRewind(
                 return Report(leaderFailure.Outcome, leaderFailure.Detail);
             }
 
-            // The diverged WAL is still complete, because crash recovery was run without recycling segments.
+            // Save the diverged WAL before pg_rewind discards it. That WAL is still complete, because any crash
+            // recovery above was run without recycling segments.
             var facts = await new DivergenceInspector(context).CollectFactsAsync(leader, cancellationToken);
             if (await saveDivergedWal(facts, cancellationToken) is { Succeeded: false } saveResult)
             {
@@ -182,12 +189,14 @@ internal sealed class PgRewind(
         {
             return Report(
                 RewindOutcome.Failed,
-                $"interrupted after it had begun to change files: the member must be reinitialized (pg_rewind: {result.ErrorSummary})"
+                $"pg_rewind may have changed files before it failed, so the member must be reinitialized (pg_rewind: {result.ErrorSummary})"
             );
         }
 
         context.RewindMarker.Remove();
 
+        // If the leader is unreachable or not a primary, that may be the cause of the failure, so let the caller retry.
+        // A retry cannot help if the local control file is unreadable.
         var isLeaderHealthy = await IsLeaderHealthyAsync(address, cancellationToken);
         var isControlFileReadable = await context.ControlData.ReadFactsAsync(cancellationToken) is not null;
         return Report(
@@ -211,8 +220,8 @@ internal sealed class PgRewind(
     }
 
     /// <summary>
-    /// Whether a full disk may have caused crash recovery to fail. Recovery needs space for new WAL segments, and can
-    /// be retried.
+    /// Returns whether a full disk may have caused crash recovery to fail. Recovery needs space for new WAL segments,
+    /// so it may succeed after space has been freed.
     /// </summary>
     private bool IsDiskNearlyFull()
     {
@@ -253,7 +262,7 @@ internal sealed class PgRewind(
         var tool = context.Configuration.GetToolPath("pg_rewind");
         if (!UnixFileSystem.IsExecutable(tool))
         {
-            return $"{tool} does not exist: check postgresql.bin_dir";
+            return $"{tool} does not exist. Check postgresql.bin_dir";
         }
 
         var control = await context.ControlData.ReadFactsAsync(cancellationToken);
@@ -268,8 +277,8 @@ internal sealed class PgRewind(
     }
 
     /// <summary>
-    /// Runs pg_rewind, and repeats it as long as it fails on a missing WAL segment that can be restored from the
-    /// archive.
+    /// Runs pg_rewind. If it fails because a WAL segment is missing, restores that segment from the archive and runs it
+    /// again, unless pg_rewind calls <c>restore_command</c> itself.
     /// </summary>
     private async Task<ProcessResult> RunToolAsync(UpstreamAddress leader, CancellationToken cancellationToken)
     {
@@ -320,8 +329,8 @@ internal sealed class PgRewind(
         ];
         var hasSeparateConfigDirectory = context.Options.ConfigDirectory != context.DataDirectory;
 
-        // With --restore-target-wal, pg_rewind fails unless the server's files set restore_command. The files of a
-        // former primary do not set it.
+        // With --restore-target-wal, pg_rewind fails unless it finds restore_command in postgresql.conf. A former
+        // primary does not set that parameter, so pass the option only if the parameter is there.
         usesRestoreCommand =
             (!hasSeparateConfigDirectory || version.Has(PostgresCapability.RewindConfigFile))
             && ConfReader.Read(context.Files.GetConfPath(configuration)).FindEffective("restore_command")

@@ -16,8 +16,8 @@ namespace HaAgent.Postgres.Rewind;
 internal sealed class RewindPreparation(ServerContext context)
 {
     /// <summary>
-    /// Generous, because the check opens every file on the leader. In a test, 200,000 files took 7 s, and a cold cache
-    /// takes longer.
+    /// The limit is generous, because the check opens every file that <c>pg_rewind</c> copies in full from the leader.
+    /// In a test, 200,000 files took 7 s, and a cold cache takes longer.
     /// </summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
@@ -30,11 +30,12 @@ internal sealed class RewindPreparation(ServerContext context)
     private readonly Dictionary<string, UnixFileMode> _originalModes = [];
 
     /// <summary>
-    /// Checks the leader's files, creates missing tablespace directories, and makes local files writable.
+    /// Checks that the leader can read its files, creates missing tablespace directories, and makes local files
+    /// writable.
     /// </summary>
     /// <param name="isRemote">
-    /// Whether the source is outside this cluster, and so does not publish whether it has checkpointed since its
-    /// promotion.
+    /// Whether <paramref name="leader"/> is the primary of another cluster. Such a server does not publish in the DCS
+    /// whether it has run a checkpoint since its promotion, so this method checks that too.
     /// </param>
     /// <returns>The failure, or null if no problem was found.</returns>
     public async Task<RewindResult?> CheckAndPrepareAsync(
@@ -51,7 +52,7 @@ internal sealed class RewindPreparation(ServerContext context)
                 Timeout,
                 cancellationToken
             );
-            // The session has its own deadline.
+            // Lift the default statement timeout, which is too short here. The session's deadline still applies.
             await session.ExecuteAsync("SET statement_timeout = 0");
             if (isRemote && await EnsureCheckpointAsync(session) is { } problem)
             {
@@ -98,10 +99,10 @@ internal sealed class RewindPreparation(ServerContext context)
     }
 
     /// <summary>
-    /// Requests a checkpoint if the source has none on its new timeline. Before version 16, <c>pg_rewind</c> would
-    /// otherwise find nothing to do. Only a superuser can request the checkpoint.
+    /// Requests a checkpoint if the source has none on its new timeline. Without that checkpoint, <c>pg_rewind</c>
+    /// before version 16 would find nothing to do. The request is made only if the rewind user is a superuser.
     /// </summary>
-    /// <returns>An error message, or null if the checkpoint exists.</returns>
+    /// <returns>An error message, or null if the checkpoint exists or none is needed.</returns>
     private static async Task<string?> EnsureCheckpointAsync(SqlSession source)
     {
         if (await source.QueryAsync(PostgresQueries.LacksFirstCheckpoint) is not [[true]])
@@ -112,7 +113,7 @@ internal sealed class RewindPreparation(ServerContext context)
         if (await source.QueryAsync(PostgresQueries.IsSuperuser) is not [[true]])
         {
             return "the remote primary has made no checkpoint since its promotion. "
-                + "Wait for it, or run CHECKPOINT there";
+                + "Wait for its next checkpoint, or run CHECKPOINT there";
         }
 
         try
@@ -129,12 +130,12 @@ internal sealed class RewindPreparation(ServerContext context)
     }
 
     /// <summary>
-    /// Whether PostgreSQL could not open or read a file. Some causes, such as a socket, are reported as internal
-    /// errors.
+    /// Returns whether the SQLSTATE means that PostgreSQL could not open or read a file. Internal errors are included,
+    /// because PostgreSQL reports some causes that way, such as a file that is a socket.
     /// </summary>
     /// <remarks>
     /// Any other error may be temporary, such as too many clients, a server that is starting, or a password change in
-    /// progress. It must not cause the data directory to be discarded.
+    /// progress. Such an error must not cause the data directory to be discarded.
     /// </remarks>
     private static bool IsFileAccessError(string code) =>
         code
@@ -145,9 +146,10 @@ internal sealed class RewindPreparation(ServerContext context)
 
     /// <summary>Creates the directory of a tablespace that this server lacks, as pg_basebackup would.</summary>
     /// <param name="entries">
-    /// The names in the leader's directory. pg_rewind copies all of them and fails if one already exists locally. Other
-    /// local entries are kept.
+    /// The names in the leader's tablespace directory. pg_rewind copies all of them and fails if one already exists
+    /// locally. Other local entries are kept.
     /// </param>
+    /// <returns>The failure, or null if pg_rewind can write the tablespace.</returns>
     private RewindResult? PrepareTablespace(string oid, string location, string[] entries)
     {
         if (
@@ -183,8 +185,9 @@ internal sealed class RewindPreparation(ServerContext context)
     }
 
     /// <summary>
-    /// Makes a file writable for pg_rewind. A TLS key, for example, is often read-only even for its owner.
+    /// Makes a local file writable for pg_rewind. A TLS key, for example, is often read-only even for its owner.
     /// </summary>
+    /// <returns>The failure if the file is read-only and belongs to another user; otherwise null.</returns>
     private RewindResult? MakeWritable(string name)
     {
         var path = Path.Combine(context.DataDirectory, name);
@@ -197,7 +200,7 @@ internal sealed class RewindPreparation(ServerContext context)
         {
             return new RewindResult(
                 RewindOutcome.NotPossible,
-                $"pg_rewind would have to overwrite {path}, which belongs to another user. Keep it outside of the data directory"
+                $"pg_rewind would have to overwrite {path}, which belongs to another user. Move that file out of the data directory"
             );
         }
 

@@ -35,8 +35,9 @@ internal sealed class SingleUserRecovery(ServerContext context)
             arguments.AddRange(["-c", $"{name}={value}"]);
         }
 
-        // Set the paths explicitly. If this directory was copied manually, the options of the last start refer to the
-        // original. Also, Debian's pg_ctlcluster passes the configuration file with -c, which ParseOptions ignores.
+        // Set the paths explicitly. If the data directory was copied manually, the options of the last start still name
+        // the original directory. Also, Debian's pg_ctlcluster passes the configuration file with -c, which
+        // ParseOptions ignores.
         var configurationFile = context.Files.GetConfPath(context.Configuration);
         if (File.Exists(configurationFile))
         {

@@ -13,10 +13,10 @@ namespace HaAgent.Postgres.Rewind;
 /// that are promoted independently can choose the same ID, so the WAL itself is compared.
 /// </summary>
 /// <remarks>
-/// Two places are compared. The first is the timeline's first record, which contains the time of the promotion and is
-/// therefore unique. The second is just before the end of the local WAL, or just before the leader left the timeline if
-/// that is earlier. If the leader has not written that far, the timelines differ: PostgreSQL sends only flushed WAL, so
-/// a standby is never ahead of its primary.
+/// Two ranges of WAL are compared. The first is the timeline's first record, which contains the time of the promotion
+/// and is therefore unique. The second ends at the end of the local WAL, or at the LSN where the leader left the
+/// timeline if that is earlier. If the leader has not written that far, the timelines differ: PostgreSQL sends only
+/// flushed WAL, so a standby is never ahead of its primary.
 /// </remarks>
 internal static class TimelineComparer
 {
@@ -41,16 +41,19 @@ internal static class TimelineComparer
     /// <summary>Every WAL segment size is a multiple of this.</summary>
     private const ulong MinSegmentSize = 1 << 20;
 
-    /// <summary>Compares the WAL at the start of the timeline and at its last common position.</summary>
+    /// <summary>
+    /// Compares the WAL at the start of the timeline and at the last LSN that both servers should share.
+    /// </summary>
     /// <param name="timeline">The timeline of the local server.</param>
     /// <param name="leaderTimeline">
     /// The leader's current timeline, whose history is <paramref name="leaderHistory"/>.
     /// </param>
     /// <param name="localEnd">
-    /// The LSN up to which the local WAL is complete. If it is unknown, only the start is compared.
+    /// The LSN up to which the local WAL is complete. If it is unknown, only the start of the timeline is compared.
     /// </param>
     /// <returns>
-    /// Null if the leader's history does not show where the timeline began, or if the required WAL is gone.
+    /// Whether the timelines are the same. Null if the leader's history does not show where the timeline began, or if
+    /// too little WAL is available to compare.
     /// </returns>
     /// <exception cref="IOException">The local WAL could not be read.</exception>
     /// <exception cref="Npgsql.NpgsqlException">The leader could not be queried.</exception>
@@ -102,7 +105,7 @@ internal static class TimelineComparer
 
     /// <summary>
     /// Returns whether a range of WAL is equal on both servers. Returns false if the leader has not written that far,
-    /// and null if either server has removed part of the range.
+    /// and null if either server has removed part of the range or only padding is available.
     /// </summary>
     private static async Task<bool?> IsWalEqualAsync(
         string dataDirectory,
@@ -144,7 +147,8 @@ internal static class TimelineComparer
             return localBytes.AsSpan().SequenceEqual(leaderBytes);
         }
 
-        // Padding proves nothing, so go back to the page with the switch record, which is always sent in full.
+        // Both pages are padding after a segment switch, which proves nothing. Go back to the page with the switch
+        // record, which is always sent in full.
         for (
             var distance = PageSize;
             distance <= offset && RandomAccess.Read(handle, localBytes, offset - distance) == length;
@@ -162,8 +166,8 @@ internal static class TimelineComparer
     }
 
     /// <summary>
-    /// Whether the page is unused space after a segment switch. That space counts as replayed even if it was never
-    /// received, and may contain old WAL. A used page has its own LSN in its header.
+    /// Returns whether the page is unused space after a segment switch. That space counts as replayed even if it was
+    /// never received, and may contain old WAL. A page is unused if its header does not contain the page's own LSN.
     /// </summary>
     private static bool IsPadding(byte[] page, Lsn lsn) =>
         page.Length == PageSize

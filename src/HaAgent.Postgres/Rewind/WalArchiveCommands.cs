@@ -14,8 +14,8 @@ internal sealed partial class WalArchiveCommands(ServerContext context)
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromMinutes(10);
 
     /// <summary>
-    /// Archives the segments that are marked as ready. The rewind will remove WAL of the old timeline, and that WAL may
-    /// exist nowhere else.
+    /// Archives the segments that are marked as ready, if archiving is configured. The rewind will remove WAL of the
+    /// old timeline, and that WAL may exist nowhere else. The first failure is logged and ends the archiving.
     /// </summary>
     public async Task ArchiveReadySegmentsAsync(CancellationToken cancellationToken)
     {
@@ -42,6 +42,9 @@ internal sealed partial class WalArchiveCommands(ServerContext context)
         }
     }
 
+    /// <summary>
+    /// Restores a file into <c>pg_wal</c>. Returns false if that fails or no <c>restore_command</c> is configured.
+    /// </summary>
     public async Task<bool> RestoreAsync(string file, CancellationToken cancellationToken)
     {
         if (!context.Configuration.RecoveryConf.TryGetValue("restore_command", out var template))

@@ -6,10 +6,10 @@ using HaAgent.Postgres.Processes;
 
 namespace HaAgent.Postgres.Runtime;
 
-/// <summary>Logs the exit of the postmaster, with the probable cause if the agent did not request it.</summary>
+/// <summary>Logs the exit of the postmaster, with the probable cause if the agent did not request the exit.</summary>
 /// <remarks>
-/// The postmaster is not a child of the agent, so its exit status is unavailable. The cause is derived from the files
-/// that it leaves behind.
+/// The postmaster is not a child of the agent, so its exit status is unavailable. The cause is derived from
+/// <c>postmaster.pid</c> and the server log.
 /// </remarks>
 internal sealed partial class ExitReporter(ServerContext context)
 {
@@ -36,12 +36,13 @@ internal sealed partial class ExitReporter(ServerContext context)
         string? cause;
         try
         {
-            // The server log may be on another disk. If that hangs, it must not block the data directory's disk thread.
+            // Use the thread pool. The server log may be on another disk, and if that disk hangs, it must not block the
+            // thread that reads the data directory.
             cause = await Task.Run(() => FindCause(pid)).WaitAsync(DiskTimeout, context.Clock);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or TimeoutException)
         {
-            cause = $"the cause is unknown, because its files cannot be read ({e.Message})";
+            cause = $"the cause is unknown, because the server's files cannot be read ({e.Message})";
         }
 
         if (cause is null)
@@ -55,7 +56,8 @@ internal sealed partial class ExitReporter(ServerContext context)
     }
 
     /// <summary>
-    /// Returns the last lines that may explain an exit. Other lines are omitted, because they can contain SQL text.
+    /// Returns the last lines of the server log that may explain an exit. Other lines are omitted, because they can
+    /// contain SQL text.
     /// </summary>
     internal static List<string> SelectLogLines(string log)
     {
@@ -70,7 +72,11 @@ internal sealed partial class ExitReporter(ServerContext context)
         ];
     }
 
-    /// <returns>Null for a temporary server of a bootstrap, whose job reports the result.</returns>
+    /// <summary>Returns the probable cause of the exit, followed by the relevant lines of the server log.</summary>
+    /// <returns>
+    /// The text, or null while the data directory is being created. The server was then a temporary one, and the job
+    /// that started it reports the result.
+    /// </returns>
     private string? FindCause(int pid)
     {
         if (context.CreationMarker.Exists)
@@ -87,7 +93,10 @@ internal sealed partial class ExitReporter(ServerContext context)
         return lines.Count == 0 ? cause : $"{cause}. From {path}:\n{string.Join('\n', lines)}";
     }
 
-    /// <summary>Returns the file of the logging collector if it is on, and otherwise the postmaster's output.</summary>
+    /// <summary>
+    /// Returns the path of the logging collector's current file if there is one, and otherwise the path of the file
+    /// that receives the postmaster's output.
+    /// </summary>
     private string FindServerLog()
     {
         var entry = LogTail

@@ -61,7 +61,7 @@ internal static partial class PgLog
     [LoggerMessage(
         EventId = 4012,
         Level = LogLevel.Warning,
-        Message = "Parameter {Parameter} stays at {Value}, because the primary had that value. A restart will be needed"
+        Message = "Parameter {Parameter} stays at {Value}, because the primary had that value. Applying the configured value will need a restart"
     )]
     public static partial void ParameterRaised(ILogger logger, string parameter, string value);
 
@@ -184,7 +184,7 @@ internal static partial class PgLog
         EventId = 4210,
         Level = LogLevel.Information,
         Message = "Promoting to timeline {Next}: {Skipped} timeline IDs are skipped, because other servers of this cluster have used them. "
-            + "To restore an earlier backup, set recovery_target_timeline = '{Next}': PostgreSQL does not find a timeline after a gap by itself"
+            + "To restore an earlier backup, set recovery_target_timeline = '{Next}', because PostgreSQL does not search past a gap in the timeline IDs"
     )]
     public static partial void TimelinesSkipped(ILogger logger, Timeline next, int skipped);
 
@@ -192,7 +192,7 @@ internal static partial class PgLog
         EventId = 4211,
         Level = LogLevel.Warning,
         Message = "The DCS key haagent/timelines reports timelines up to {Next} as used, but this server is on timeline {Current}. "
-            + "The value is implausible, so PostgreSQL chooses the next timeline itself. Delete the key"
+            + "The value is implausible, so PostgreSQL chooses the next timeline itself. Delete haagent/timelines from the DCS"
     )]
     public static partial void TimelineImplausible(ILogger logger, Timeline next, Timeline current);
 

@@ -41,7 +41,10 @@ internal sealed class ReadingCache
         }
     }
 
-    /// <summary>Stores a probe result, unless the server has exited or a newer result has already arrived.</summary>
+    /// <summary>
+    /// Stores a probe result, unless the server has exited or a newer result has already arrived. A result without a
+    /// query time, such as a timeout, is never considered older.
+    /// </summary>
     /// <param name="version">The server's <c>server_version_num</c>, or 0 to keep the previous value.</param>
     public void UpdateSql(SqlReading sql, int version) =>
         Update(before =>
@@ -92,7 +95,8 @@ internal sealed class ReadingCache
         };
 
     /// <summary>
-    /// Returns comparable keys for the walsenders and slots. Record equality would compare their arrays by reference.
+    /// Returns one string per walsender and slot, with the fields that count as a change. Record equality cannot be
+    /// used, because it would compare the arrays of walsenders and slots by reference.
     /// </summary>
     private static IEnumerable<string> DescribeSendersAndSlots(SqlReading sql) =>
         sql is not SqlReading.Answered answered

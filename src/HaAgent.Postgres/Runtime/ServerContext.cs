@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Postgres.Runtime;
 
-/// <summary>The services and state that all classes for one local server share.</summary>
+/// <summary>The services and state shared by all classes that manage the local PostgreSQL server.</summary>
 internal sealed class ServerContext : IDisposable
 {
     private const string OomScorePath = "/proc/self/oom_score_adj";
@@ -26,7 +26,8 @@ internal sealed class ServerContext : IDisposable
         ILogger postmasterLog
     )
     {
-        _ = options.FallbackSocketDirectory; // Resolve this path now. Later, a hung disk would block the event loop.
+        // Resolve this lazy path now. Resolving reads the disk, so a later first use could block the event loop.
+        _ = options.FallbackSocketDirectory;
         Clock = clock;
         Log = log;
         PostmasterLog = postmasterLog;
@@ -51,7 +52,7 @@ internal sealed class ServerContext : IDisposable
         }
     }
 
-    /// <summary>The local options. A reload never changes their names, addresses and paths.</summary>
+    /// <summary>The local options. A reload never changes the scope, member name, addresses or paths in them.</summary>
     public PostgresOptions Options => _configuration.Local;
 
     public TimeProvider Clock { get; }
@@ -74,7 +75,8 @@ internal sealed class ServerContext : IDisposable
 
     /// <summary>
     /// Held from the spawn of a postmaster until <see cref="Postmaster"/> tracks the new process. In that interval the
-    /// postmaster may already have read its configuration, although no process is reported.
+    /// postmaster may already have read its configuration, although no process is reported. Code that holds this lock
+    /// never sees that state.
     /// </summary>
     public Lock SpawnGate { get; } = new();
 
@@ -128,8 +130,9 @@ internal sealed class ServerContext : IDisposable
             variables["PG_GRANDPARENT_PID"] = pid.ToString(System.Globalization.CultureInfo.InvariantCulture);
         }
 
-        // The systemd unit protects the agent, and thus the postmaster, from the OOM killer. Backends must return to
-        // the normal score. See "Linux Memory Overcommit" in the PostgreSQL manual.
+        // A negative score means that the systemd unit protects the agent from the OOM killer, and the postmaster
+        // inherits that protection. Backends must return to the normal score. See "Linux Memory Overcommit" in the
+        // PostgreSQL manual.
         if (File.ReadAllText(OomScorePath).StartsWith('-'))
         {
             variables["PG_OOM_ADJUST_FILE"] = OomScorePath;

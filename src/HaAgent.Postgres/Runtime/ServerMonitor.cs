@@ -56,8 +56,8 @@ internal sealed class ServerMonitor : IAsyncDisposable
         _onDemandProbe = new PostgresProbe(context.Connections, loginFailures, timelines, context.Clock);
         context.Postmaster.Changed += OnProcessChanged;
 
-        // The state before the agent started is unknown, so the first reading assumes that the server has only just
-        // stopped.
+        // The server's state before the agent started is unknown. Publish the initial process state, which assumes that
+        // the server has only just stopped.
         context.Readings.Update(before => before with { Process = context.Postmaster.Process });
     }
 
@@ -85,7 +85,8 @@ internal sealed class ServerMonitor : IAsyncDisposable
     }
 
     /// <summary>
-    /// Returns the latest reading, with the result of an SQL probe that started after this call began.
+    /// Returns the latest reading, with the result of an SQL probe that started after this call began. That result is
+    /// <see cref="SqlReading.Unknown"/> if the deadline passes first.
     /// </summary>
     public async Task<PostgresReading> ProbeAsync(Instant deadline, CancellationToken cancellationToken)
     {
@@ -233,7 +234,8 @@ internal sealed class ServerMonitor : IAsyncDisposable
         var diskPoll = PollDiskAsync();
         if (_context.Postmaster.Process is not ServerProcess.Running known || _pidFile?.Pid != known.Pid)
         {
-            // Wait for the disk poll first: it may find a server, and it reads the address to connect to.
+            // The server's address is not known yet, so wait for the disk poll. It reads the address from the PID file,
+            // and may find a running server.
             await diskPoll;
         }
 
@@ -321,7 +323,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
 
     private async Task<SqlReading> ProbeAfterAsync(Task<SqlReading> previous)
     {
-        // Leave the caller's lock and the event loop, and continue on the thread pool.
+        // Continue on the thread pool, so that the rest runs neither under the caller's lock nor on the event loop.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
 
         // A failure of the previous probe is reported to that probe's callers.

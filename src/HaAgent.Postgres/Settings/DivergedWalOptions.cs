@@ -52,7 +52,7 @@ internal sealed record DivergedWalOptions(string? Directory, long MaxSize, TimeS
             ReadRequired(section)
         );
         return options is { IsRequired: true, MaxSize: 0 }
-            ? throw Invalid(section, "required", "contradicts max_size: 0, which disables saving. Remove one of them.")
+            ? throw Invalid(section, "required", "contradicts max_size: 0, which disables saving. Remove either one.")
             : options;
     }
 

@@ -6,10 +6,11 @@ using HaAgent.Postgres.FileSystem;
 namespace HaAgent.Postgres.Settings;
 
 /// <summary>
-/// Caches the last accepted dynamic configuration in the data directory, for starts while the DCS is unavailable.
+/// Caches the last accepted dynamic configuration in the data directory, so that the agent can start with it while the
+/// DCS is unavailable.
 /// </summary>
 /// <remarks>
-/// The file name is the same as Patroni's, so that a node can switch between the two agents. All methods perform
+/// The file name is the same as Patroni's, so that a node can switch between Patroni and HaAgent. All methods perform
 /// blocking I/O.
 /// </remarks>
 public static class DynamicConfigurationCache

@@ -51,7 +51,7 @@ internal static class OptionList
         {
             if (item is JsonObject { Count: 1 } pair && pair.First() is var (name, value) && value is null or JsonValue)
             {
-                // `data-checksums: true` means the bare option.
+                // An option with the value true, such as `data-checksums: true`, is passed without a value.
                 var text = ValueParsers.GetText(value);
                 yield return (name, text is null or "true" ? null : Unquote(text), null);
             }

@@ -121,12 +121,15 @@ public sealed class PostgresEffectiveConfiguration
     /// <summary>One message for each ignored setting. They are logged once per configuration change.</summary>
     public ImmutableArray<string> Warnings { get; }
 
-    /// <summary>The parameters that must be equal on all members, sorted by name.</summary>
+    /// <summary>
+    /// The parameters whose values the agent controls, most of which must be equal on all members. Sorted by name.
+    /// </summary>
     public ImmutableSortedDictionary<string, string> Controlled { get; }
 
     /// <summary>
-    /// <c>postgresql.recovery_conf</c>, or the recovery settings found among the parameters. The archive commands of
-    /// <c>standby_cluster</c> take precedence.
+    /// The recovery settings found in <c>postgresql.parameters</c> or, if there are none,
+    /// <c>postgresql.recovery_conf</c>. The <c>restore_command</c> and <c>archive_cleanup_command</c> of
+    /// <c>standby_cluster</c> override both.
     /// </summary>
     public ImmutableSortedDictionary<string, string> RecoveryConf { get; }
 
@@ -239,7 +242,7 @@ public sealed class PostgresEffectiveConfiguration
 
     /// <summary>
     /// Returns the path of a PostgreSQL executable: in <c>bin_dir</c> if that is set, otherwise on <c>$PATH</c>.
-    /// Returns the bare name if it is not found on <c>$PATH</c>.
+    /// Returns only the file name if the executable is not found on <c>$PATH</c>.
     /// </summary>
     public string GetToolPath(string name)
     {

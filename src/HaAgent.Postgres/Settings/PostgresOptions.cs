@@ -7,7 +7,8 @@ using HaAgent.Postgres.FileSystem;
 namespace HaAgent.Postgres.Settings;
 
 /// <summary>
-/// The validated, immutable content of the <c>postgresql</c> and <c>bootstrap</c> sections of the local configuration.
+/// The validated, immutable settings for the local server. Most come from the <c>postgresql</c> and <c>bootstrap</c>
+/// sections of the local configuration.
 /// </summary>
 public sealed class PostgresOptions
 {
@@ -24,7 +25,7 @@ public sealed class PostgresOptions
     public required string Scope { get; init; }
 
     /// <summary>
-    /// The member name. A replica uses this name as its <c>application_name</c>, and the replica's slot name is derived
+    /// The member name. A replica uses it as its <c>application_name</c>, and the name of the replica's slot is derived
     /// from it.
     /// </summary>
     public required string Name { get; init; }
@@ -86,8 +87,8 @@ public sealed class PostgresOptions
     internal JsonObject Section { get; }
 
     /// <summary>
-    /// The socket directory to use if all configured ones are inside the data directory. The first access performs
-    /// blocking I/O.
+    /// The socket directory to use if all entries of <c>unix_socket_directories</c> are inside the data directory. The
+    /// first access performs blocking I/O.
     /// </summary>
     internal string FallbackSocketDirectory => _fallbackSocketDirectory.Value;
 
@@ -131,6 +132,7 @@ public sealed class PostgresOptions
                 "is missing. Give the directory of the database cluster."
             );
         var bootstrap = localConfiguration["bootstrap"] as JsonObject;
+        // Validate the replica creation methods now, so that an error in the local configuration is fatal.
         _ = ReplicaMethod.Read(section, error => throw error);
         return new PostgresOptions(section)
         {
@@ -159,8 +161,8 @@ public sealed class PostgresOptions
 
     /// <summary>Returns a copy with the reloadable settings and credentials of <paramref name="reloaded"/>.</summary>
     /// <remarks>
-    /// Names, addresses and paths are kept, because the running server, the member key and the lock on the data
-    /// directory depend on them. The bootstrap settings are kept too.
+    /// The scope, member name, addresses and paths keep their values, because the running server, the member key and
+    /// the lock on the data directory depend on them. The bootstrap settings keep their values too.
     /// </remarks>
     internal PostgresOptions WithReloaded(PostgresOptions reloaded) =>
         new(reloaded.Section, _fallbackSocketDirectory)

@@ -25,7 +25,7 @@ internal sealed class SidecarFile(PostgresOptions options, string name)
 
     public bool Exists => File.Exists(Location) || DirectoryAttribute.Read(options.DataDirectory, name) is not null;
 
-    /// <summary>Returns the content, or null if the file does not exist.</summary>
+    /// <summary>Returns the content of the file or else of the extended attribute, or null if neither exists.</summary>
     public string? Read() =>
         File.Exists(Location) ? File.ReadAllText(Location) : DirectoryAttribute.Read(options.DataDirectory, name);
 

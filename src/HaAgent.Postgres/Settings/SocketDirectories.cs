@@ -12,7 +12,10 @@ internal static class SocketDirectories
 {
     public const string Parameter = "unix_socket_directories";
 
-    /// <summary>Splits the list. Items may be enclosed in double quotes, with inner quotes doubled.</summary>
+    /// <summary>
+    /// Splits a <c>unix_socket_directories</c> value. Items may be enclosed in double quotes, with inner quotes
+    /// doubled.
+    /// </summary>
     public static List<string> Split(string list)
     {
         var items = new List<string>();
@@ -46,8 +49,8 @@ internal static class SocketDirectories
     }
 
     /// <summary>
-    /// Removes the directories that are inside the data directory. If none remain, substitutes a directory next to the
-    /// data directory.
+    /// Removes from the list the directories that are inside the data directory. If none remain, substitutes the result
+    /// of <see cref="GetFallbackDirectory"/>.
     /// </summary>
     /// <returns>The new list, or null if no change is needed.</returns>
     public static string? MoveOutOfDataDirectory(string list, PostgresOptions options)
@@ -64,7 +67,7 @@ internal static class SocketDirectories
 
     /// <summary>
     /// Returns whether a socket directory is inside the data directory. PostgreSQL resolves a relative path against the
-    /// data directory. An abstract socket (<c>@name</c>) is not a file.
+    /// data directory. Returns false for an abstract socket (<c>@name</c>), which has no file.
     /// </summary>
     private static bool IsInDataDirectory(string item, PostgresOptions options)
     {
@@ -75,11 +78,12 @@ internal static class SocketDirectories
             );
     }
 
-    /// <summary>
-    /// Returns a private socket directory for this server. It must be private because <c>pg_hba.conf</c> may trust
-    /// every user who can reach the socket. The path is relative, so that it fits the length limit of socket paths. The
-    /// agent itself still connects through TCP. Performs blocking I/O.
-    /// </summary>
+    /// <summary>Returns a socket directory that only this server uses. Performs blocking I/O.</summary>
+    /// <remarks>
+    /// The directory must be private, because <c>pg_hba.conf</c> may trust every user who can reach the socket. The
+    /// path is relative to the data directory, so that it fits the length limit of socket paths. The agent connects
+    /// only to sockets with an absolute path, so it uses TCP instead.
+    /// </remarks>
     public static string GetFallbackDirectory(PostgresOptions options) =>
         Path.GetRelativePath(
             DataDirectoryKey.Resolve(options.DataDirectory),

@@ -100,7 +100,7 @@ public sealed class UserCredentials
             throw new ConfigurationException(
                 setting,
                 showValue ? value : null,
-                "contains a line break or a zero byte, which a PostgreSQL password file cannot represent. Choose another value."
+                "contains a line break or a zero byte, which cannot be written to a password file or connection string. Choose another value."
             );
         }
     }

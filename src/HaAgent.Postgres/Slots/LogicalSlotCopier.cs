@@ -10,8 +10,8 @@ using HaAgent.Postgres.Sql;
 namespace HaAgent.Postgres.Slots;
 
 /// <summary>
-/// Queries the leader's logical replication slots and copies them to this replica. Connects as the rewind user, whose
-/// privileges are sufficient for both.
+/// Queries the leader's logical replication slots and copies them to this replica. Connects to the leader as the rewind
+/// user, who may both query the slots and read their files.
 /// </summary>
 internal sealed class LogicalSlotCopier(ServerContext context)
 {
@@ -87,7 +87,8 @@ internal sealed class LogicalSlotCopier(ServerContext context)
 
         if (plannedCopies > 0)
         {
-            // Reading the slot files needs a separate privilege. Test it before the server is stopped for the copy.
+            // Reading the slot files needs a separate privilege. Test that privilege now, before the local server is
+            // stopped for the copy.
             await QueryAsync(
                 leader,
                 PostgresQueries.LeaderSlotFilesByName,
@@ -129,9 +130,10 @@ internal sealed class LogicalSlotCopier(ServerContext context)
         return null;
     }
 
-    /// <summary>Returns the slot's <c>restart_lsn</c> and the local replay LSN.</summary>
+    /// <summary>Returns the <c>restart_lsn</c> of the local slot and the local replay LSN.</summary>
     /// <returns>
-    /// Null if the slot is gone or invalidated, or if replay has not reached the slot's <c>restart_lsn</c> yet.
+    /// The two LSNs, or null if the slot is gone or invalidated, or if replay has not reached its <c>restart_lsn</c>
+    /// yet.
     /// </returns>
     private async Task<(Lsn Restart, Lsn Replayed)?> ReadRangeAsync(string slot, CancellationToken cancellationToken)
     {
@@ -151,10 +153,14 @@ internal sealed class LogicalSlotCopier(ServerContext context)
 
     /// <summary>
     /// Checks whether a copy of the slot would work: the copy must not prevent PostgreSQL from starting, and decoding
-    /// from it must be possible.
+    /// from the copy must be possible.
     /// </summary>
+    /// <param name="restart">The <c>restart_lsn</c> of the leader's slot.</param>
     /// <param name="plannedCopies">The number of other slots that will be copied along with this one.</param>
-    /// <returns>Null if the slot can be copied, an empty string if it already exists, otherwise the reason.</returns>
+    /// <returns>
+    /// Null if the slot can be copied, an empty string if the slot already exists locally, and otherwise the reason why
+    /// it cannot be copied.
+    /// </returns>
     private async Task<string?> ValidateCopyAsync(
         Upstream leader,
         PermanentSlot slot,
@@ -209,8 +215,8 @@ internal sealed class LogicalSlotCopier(ServerContext context)
     }
 
     /// <summary>
-    /// Returns why the WAL that the slot needs could not be fetched, or null. Copying a slot requires a restart, so
-    /// this is checked beforehand.
+    /// Returns why the WAL that the slot needs cannot be fetched, or null if it can. Copying a slot requires a restart
+    /// of the local server, which would be wasted without that WAL.
     /// </summary>
     private async Task<string?> ValidateWalAvailableAsync(
         Upstream leader,

@@ -15,7 +15,7 @@ internal static partial class ReplicationSlots
     private const string NotInPrerequisiteState = "55000";
 
     /// <summary>Applies as many changes as possible. A change that is already in effect counts as successful.</summary>
-    /// <returns>The errors by slot, or null if there were none.</returns>
+    /// <returns>One message that lists the error of each failed change, or null if none failed.</returns>
     public static async Task<string?> ChangeAsync(SqlSession session, ImmutableArray<SlotChange> changes)
     {
         var problems = new List<string>();
@@ -33,7 +33,7 @@ internal static partial class ReplicationSlots
             }
             catch (PostgresException e) when (IsAlreadyApplied(change, e.SqlState))
             {
-                // The slot was created or dropped concurrently, so the goal is met.
+                // The slot to create already exists, or the slot to drop is already gone.
             }
             catch (PostgresException e)
                 when (change is SlotChange.AdvanceLogical && e.SqlState is UndefinedFile or NotInPrerequisiteState)

@@ -81,7 +81,7 @@ internal sealed class SlotFiles(string dataDirectory)
     }
 
     /// <summary>
-    /// Renames the directory before deleting it, because PostgreSQL would not start with a partly deleted slot.
+    /// Removes a slot. Its directory is renamed first, because PostgreSQL would not start with a partly deleted slot.
     /// </summary>
     private static void Remove(string slotDirectory)
     {

@@ -13,12 +13,12 @@ using HaAgent.Postgres.Wal;
 namespace HaAgent.Postgres.Slots;
 
 /// <summary>
-/// Fetches the WAL and snapshot files that a replica lacks in order to decode from a logical slot's <c>restart_lsn</c>.
+/// Fetches the WAL and snapshot files that a replica needs for decoding from a logical slot's <c>restart_lsn</c>.
 /// </summary>
 /// <remarks>
-/// The files can be missing for two reasons. If the slot's consumer lags, a base backup starts after the slot's
-/// <c>restart_lsn</c>. And until the replica has the slot, restartpoints remove old WAL. The primary still has the
-/// files, because its own slot retains them. See docs/adr/0029-usable-copies-of-logical-slots.md.
+/// The replica can lack these files for two reasons. First, if the slot's consumer lags, the replica's base backup
+/// starts after the slot's <c>restart_lsn</c>. Second, restartpoints remove old WAL until the replica has the slot. The
+/// primary still has the files, because its own slot retains them. See docs/adr/0029-usable-copies-of-logical-slots.md.
 /// </remarks>
 /// <param name="primary">A session on the primary, with the privileges that <c>pg_rewind</c> needs.</param>
 /// <param name="restart">The <c>restart_lsn</c> of the slot.</param>
@@ -30,7 +30,10 @@ internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession p
     private const string MappingDirectory = "pg_logical/mappings";
     private const int ChunkBytes = 1024 * 1024;
 
-    /// <summary>PostgreSQL removes files with this prefix from <c>pg_wal</c> after a crash.</summary>
+    /// <summary>
+    /// The name of a file while it is downloaded. After a crash, PostgreSQL removes the files in <c>pg_wal</c> whose
+    /// names start with <c>xlogtemp</c>.
+    /// </summary>
     private const string TemporaryName = "xlogtemp.haagent";
 
     private readonly ServerProcess _server = context.Postmaster.Process;
@@ -62,7 +65,7 @@ internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession p
         if (missing.Except(await ListAsync(WalDirectory)).FirstOrDefault() is { } removed)
         {
             State = SlotWalState.Unavailable;
-            return (missing, $"it needs the WAL segment {removed}, which the primary does not have either");
+            return (missing, $"the slot needs the WAL segment {removed}, which the primary does not have either");
         }
 
         return (missing, CheckFreeSpace(missing.Count * segmentBytes));
@@ -70,7 +73,10 @@ internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession p
 
     /// <summary>Fetches the missing files, and sets <see cref="State"/>.</summary>
     /// <param name="budget">No further segment is started after this much time has passed.</param>
-    /// <returns>The reason why the segments cannot be fetched, or null if they can.</returns>
+    /// <returns>
+    /// The reason why the segments cannot be fetched, or null. Null is also returned if the budget ends before all
+    /// segments are fetched.
+    /// </returns>
     /// <exception cref="IOException">A file could not be written, or the local server has stopped.</exception>
     public async Task<string?> FetchAsync(string slot, TimeSpan budget)
     {
@@ -165,7 +171,8 @@ internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession p
             var file = new FileStream(temporary, options);
             await using (file)
             {
-                // The final, empty read would fail if the primary had recycled the file during the download.
+                // Read until a chunk is empty. That last read fails if the primary has recycled the file during the
+                // download, so a file with mixed content is never kept.
                 while (await ReadChunkAsync($"{directory}/{name}", file.Position) is [_, ..] chunk)
                 {
                     await file.WriteAsync(chunk);
@@ -185,7 +192,8 @@ internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession p
     }
 
     /// <summary>
-    /// Prevents the replica from archiving the segment again. Many archive commands fail permanently on a duplicate.
+    /// Marks the segment as archived, so that the replica does not archive what the primary already has. Many archive
+    /// commands fail permanently on a duplicate.
     /// </summary>
     private void MarkArchived(string segment)
     {
@@ -195,8 +203,8 @@ internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession p
     }
 
     /// <summary>
-    /// Aborts the fetch if the server has stopped or restarted. A rewind or a base backup may then be writing to the
-    /// data directory.
+    /// Aborts the fetch if the local server has stopped or restarted, because a rewind or a base backup may then be
+    /// writing to the data directory.
     /// </summary>
     private void ThrowIfServerStopped()
     {
@@ -216,7 +224,7 @@ internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession p
         var freeBytes = new DriveInfo(UnixFileSystem.GetRealPath(directory) ?? directory).AvailableFreeSpace;
         return neededBytes <= freeBytes / 2
             ? null
-            : "the WAL that it needs would take more than half of the free space in pg_wal: free some disk space";
+            : "the WAL that the slot needs would take more than half of the free space in pg_wal. Free some disk space";
     }
 
     private async Task<ImmutableArray<HistoryLine>> ReadHistoryAsync(Timeline timeline)
@@ -239,7 +247,7 @@ internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession p
             offset.ToString(CultureInfo.InvariantCulture),
             ChunkBytes.ToString(CultureInfo.InvariantCulture)
         );
-        return (byte[])rows[0][0]!; // a missing file is an error
+        return (byte[])rows[0][0]!; // Never null: the query fails if the file is missing.
     }
 
     private async Task<IEnumerable<string>> ListAsync(string directory) =>

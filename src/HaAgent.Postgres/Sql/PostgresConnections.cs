@@ -21,7 +21,8 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
 
     /// <summary>Creates a data source that connects to the local server as the superuser.</summary>
     /// <param name="pidFile">
-    /// The PID file. The address in it is correct even if the configuration has changed since the server started.
+    /// The PID file, or null if there is none. Its port and socket directory are preferred, because the configuration
+    /// may have changed since the server started.
     /// </param>
     /// <param name="statementTimeoutMs">The statement timeout, or 0 for none.</param>
     /// <param name="database">The database, or null for the configured one.</param>
@@ -47,8 +48,8 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
         );
         if (pidFile?.Version.Has(PostgresCapability.IdleSessionTimeout) == true)
         {
-            // The probe's connection is idle between polls. If a short idle_session_timeout closed the agent's
-            // sessions, the agent could not even apply a corrected value.
+            // Disable idle_session_timeout, because the probe's connection is idle between polls. If a very short
+            // timeout closed the agent's sessions, the agent could not even apply a corrected value.
             builder.Options += " -c idle_session_timeout=0";
         }
 
@@ -57,8 +58,9 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
 
     /// <summary>Returns the connection string for a physical replication connection to the local server.</summary>
     /// <remarks>
-    /// Npgsql accepts no data source for replication connections, so certificate revocation cannot be checked. That is
-    /// acceptable, because the connection only reads the timeline ID from the local host.
+    /// Npgsql's replication connections take only a connection string, so the agent's certificate callback, which
+    /// checks revocation, cannot be used. That is acceptable, because the connection only reads the timeline ID from
+    /// the local host.
     /// </remarks>
     public string BuildLocalReplicationString(Control.PostmasterPidFile? pidFile)
     {
@@ -231,8 +233,8 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
     }
 
     /// <summary>
-    /// Maps <c>sslmode</c> to Npgsql. The verifying modes map to <c>Require</c>, because
-    /// <see cref="ServerVerification"/> checks the certificate.
+    /// Maps <c>sslmode</c> to Npgsql's enum. The verifying modes map to <c>Require</c>, because
+    /// <see cref="ServerVerification"/> checks the certificate instead of Npgsql.
     /// </summary>
     private static SslMode GetSslMode(UserCredentials user) =>
         user.Connection.GetValueOrDefault("sslmode") switch

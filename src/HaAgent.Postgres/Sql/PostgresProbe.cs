@@ -21,7 +21,8 @@ internal sealed class PostgresProbe(
     TimeProvider clock
 ) : IAsyncDisposable
 {
-    // Existing tools and pg_stat_activity filters recognize the connection by Patroni's name.
+    // Use Patroni's application name, because existing tools and pg_stat_activity filters recognize the connection by
+    // it.
     private const string ApplicationName = "Patroni heartbeat";
     private const int StatementTimeoutMs = 2000;
     private const string CannotConnectNowState = "57P03";
@@ -31,8 +32,10 @@ internal sealed class PostgresProbe(
 
     /// <summary>Probes the server.</summary>
     /// <param name="pidFile">The PID file, which contains the server's address.</param>
-    /// <param name="process">Identifies the server process. A different process gets a new connection.</param>
-    /// <returns>The reading, and <c>server_version_num</c> or 0 if the server did not respond.</returns>
+    /// <param name="process">
+    /// Identifies the server process. If it differs from that of the previous call, the probe reconnects.
+    /// </param>
+    /// <returns>The reading and <c>server_version_num</c>. The version is 0 if the query failed.</returns>
     public async Task<(SqlReading Reading, int Version)> ProbeAsync(
         PostmasterPidFile? pidFile,
         object process,
@@ -46,8 +49,8 @@ internal sealed class PostgresProbe(
             return (new SqlReading.Unknown("the deadline passed before the probe could start"), 0);
         }
 
-        // Reconnect if the session was opened before the PID file was read, because it lacks the options that depend on
-        // the server version.
+        // Reconnect if the server process has changed. Also reconnect if the session was opened before the PID file was
+        // read, because such a session lacks the options that depend on the server version.
         var session = _session is { } open && open.Process.Equals(process) ? open : null;
         if (session is null || (pidFile is not null && !session.WasOpenedWithPidFile))
         {
@@ -63,7 +66,8 @@ internal sealed class PostgresProbe(
         var probeTask = ProbeAsync(session, pidFile, queriedAt, remaining, timeout.Token);
         try
         {
-            // The token alone is not enough, because a canceled call may itself wait for a hung server.
+            // The cancellation token is not enough to meet the deadline, because a canceled call may itself wait for a
+            // hung server.
             return await probeTask.WaitAsync(remaining, clock);
         }
         catch (TimeoutException)
@@ -153,7 +157,9 @@ internal sealed class PostgresProbe(
 
     private void Abandon() => Abandon(_session);
 
-    /// <summary>Discards the session and closes it in the background, unless it has already been replaced.</summary>
+    /// <summary>
+    /// Discards the session and closes it in the background. Does nothing if the session is no longer the current one.
+    /// </summary>
     /// <param name="pending">The call that may still be running on the session, or null.</param>
     private void Abandon(Session? session, Task? pending = null)
     {

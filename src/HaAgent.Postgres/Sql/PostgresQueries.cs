@@ -8,12 +8,13 @@ namespace HaAgent.Postgres.Sql;
 /// </summary>
 internal static class PostgresQueries
 {
-    /// <summary>The server's complete status in one row, which <see cref="ProbeRow"/> parses.</summary>
+    /// <summary>Returns the server's complete status in one row, which <see cref="ProbeRow"/> parses.</summary>
     /// <remarks>
-    /// <c>in_recovery</c> is evaluated once and guards the functions that fail in the other role. A primary's timeline
-    /// is taken from the name of its current WAL segment. All columns have built-in types, so Npgsql need not load
-    /// types. The last column is true while a standby may still have local WAL to replay. That phase is over once the
-    /// standby requests streaming or waits to retry, because it does either only at the end of its local WAL.
+    /// <c>in_recovery</c> is evaluated once, and guards the functions that work only on a primary or only on a standby.
+    /// A primary's timeline is taken from the name of its current WAL segment. All columns have built-in types, so
+    /// Npgsql need not load types. The last column is true while a standby may still have local WAL to replay. That
+    /// phase is over once the standby requests streaming or waits to retry, because both happen only at the end of its
+    /// local WAL.
     /// </remarks>
     public const string Probe = """
         SELECT r.in_recovery,
@@ -90,7 +91,10 @@ internal static class PostgresQueries
 
     public const string ResumeReplay = "SELECT pg_wal_replay_resume()";
 
-    /// <summary>Reserves WAL immediately, so that the WAL a member needs is not removed before it connects.</summary>
+    /// <summary>
+    /// Creates a physical slot that reserves WAL immediately, so that the WAL is not removed before the member
+    /// connects.
+    /// </summary>
     public const string CreatePhysicalSlot = "SELECT pg_create_physical_replication_slot(($1::text)::name, true)::text";
 
     public const string CreateLogicalSlot =
@@ -112,7 +116,7 @@ internal static class PostgresQueries
         WHERE NOT pg_is_in_recovery() AND plugin IS NOT NULL AND slot_name = ANY (string_to_array($1, ','))
         """;
 
-    /// <summary>Whether a slot of this name exists, how many more could be added, and the replay LSN.</summary>
+    /// <summary>Whether the slot named $1 exists, how many more slots can be created, and the replay LSN.</summary>
     public const string SlotCapacity = """
         SELECT EXISTS (SELECT 1 FROM pg_replication_slots WHERE slot_name = $1),
                current_setting('max_replication_slots')::int4 - (SELECT count(*) FROM pg_replication_slots)::int4,
@@ -130,7 +134,7 @@ internal static class PostgresQueries
           FROM pg_settings WHERE name = 'wal_segment_size'
         """;
 
-    /// <summary>The entries of directory $1, relative to the data directory.</summary>
+    /// <summary>The entries of directory $1, which is a path relative to the data directory.</summary>
     public const string ListDirectory = "SELECT pg_ls_dir($1::text, false, false)";
 
     /// <summary>At most $3 bytes of the file $1, from the offset $2. Fails if the file does not exist.</summary>
@@ -161,16 +165,16 @@ internal static class PostgresQueries
 
     /// <summary>The current content of the configuration files. The last entry for a name takes effect.</summary>
     /// <remarks>
-    /// Reading the files updates the session's <c>pending_restart</c> flags, so run <see cref="PendingRestart"/>
-    /// afterwards. An entry that only needs a restart is also marked as an error. The last column is true for entries
-    /// in the generated file.
+    /// This query updates the session's <c>pending_restart</c> flags, so run <see cref="PendingRestart"/> afterwards.
+    /// An entry that only needs a restart also has a text in the <c>error</c> column. The last column is true for
+    /// entries in the <c>postgresql.conf</c> that the agent generates.
     /// </remarks>
     public const string FileSettings =
         "SELECT lower(name), setting, error, sourcefile, sourceline, sourcefile = current_setting('config_file') FROM pg_file_settings ORDER BY seqno";
 
     /// <summary>
     /// The parameters that need a restart, with their built-in defaults and whether the current value comes from the
-    /// generated file.
+    /// <c>postgresql.conf</c> that the agent generates.
     /// </summary>
     public const string PendingRestart = """
         SELECT name, setting, unit, vartype, boot_val, sourcefile = current_setting('config_file')
@@ -221,8 +225,8 @@ internal static class PostgresQueries
     /// up to $3. The bytes are null if the range is not flushed yet or the segment was removed.
     /// </summary>
     /// <remarks>
-    /// $1 is one byte past the start because, for an LSN at a segment boundary, PostgreSQL would return the previous
-    /// segment.
+    /// $1 is one byte past the start because <c>pg_walfile_name_offset</c> may return the previous segment for an LSN
+    /// at a segment boundary.
     /// </remarks>
     public const string ReadWal = """
         SELECT w.name, w.place,
@@ -319,7 +323,9 @@ internal static class PostgresQueries
     public static string QuoteIdentifier(string name) =>
         "\"" + name.Replace("\"", "\"\"", StringComparison.Ordinal) + "\"";
 
-    /// <summary>Fails if the library is not installed on the server.</summary>
+    /// <summary>
+    /// Returns a statement that loads a library, and so fails if the library is not installed on the server.
+    /// </summary>
     public static string LoadLibrary(string library) => "LOAD " + QuoteLiteral(library);
 
     /// <summary>

@@ -5,8 +5,8 @@ namespace HaAgent.Postgres.Sql;
 /// <summary>Limits on-demand probes of the server, such as those during an election, to 8 per 20 ms.</summary>
 /// <remarks>
 /// The 8 probes may run back to back. Under light load callers therefore never wait, and under heavy load they wait at
-/// most 20 ms. A fixed delay of 1 ms would not work, because timers round to kernel ticks and would wait either 0 or 4
-/// ms.
+/// most 20 ms. A fixed 1 ms delay between probes would not work, because timers round to kernel ticks and would wait
+/// either 0 or 4 ms.
 /// </remarks>
 internal sealed class ProbeRateLimiter
 {

@@ -152,7 +152,8 @@ internal static class ProbeRow
         row.IsDBNull(column) ? null : ReadTimestamp(row.GetDouble(column));
 
     /// <summary>
-    /// Returns null outside the years 1970 to 9999. PostgreSQL's timestamps have a wider range, including infinity.
+    /// Converts seconds since the Unix epoch to a timestamp. Returns null outside the years 1970 to 9999, because
+    /// PostgreSQL's timestamps have a wider range than .NET's and include infinity.
     /// </summary>
     internal static DateTimeOffset? ReadTimestamp(double epochSeconds) =>
         epochSeconds >= 0 && epochSeconds < DateTimeOffset.MaxValue.ToUnixTimeSeconds()

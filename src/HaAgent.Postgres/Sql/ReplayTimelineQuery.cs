@@ -6,8 +6,8 @@ namespace HaAgent.Postgres.Sql;
 
 /// <summary>Queries the timeline that the local server is replaying or writing.</summary>
 /// <remarks>
-/// Only IDENTIFY_SYSTEM reports the timeline that a standby is replaying, because the control file is updated only at
-/// restartpoints. The command requires a replication connection.
+/// The class uses IDENTIFY_SYSTEM, which requires a replication connection. No SQL function reports the timeline that a
+/// standby is replaying, and the control file is updated only at restartpoints.
 /// </remarks>
 internal sealed class ReplayTimelineQuery(PostgresConnections connections, TimeProvider clock)
 {

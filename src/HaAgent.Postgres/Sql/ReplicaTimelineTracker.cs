@@ -8,9 +8,9 @@ namespace HaAgent.Postgres.Sql;
 /// <summary>Tracks the highest timeline that a replica has reported during the life of its postmaster.</summary>
 /// <remarks>
 /// A WAL receiver reports its timeline, but the control file is updated only at the next restartpoint, minutes later.
-/// During an election the receiver is gone, and the control file alone could show an outdated timeline. The server is
-/// then queried for its replay timeline, once per replay LSN. The timeline of WAL that was received but not yet
-/// replayed is known only from earlier readings.
+/// During an election the receiver is gone, and the control file may still show an outdated timeline. The server is
+/// then queried for its replay timeline, once per replay LSN. The highest timeline is also remembered, because only
+/// earlier readings show the timeline of WAL that was received but not yet replayed.
 /// </remarks>
 internal sealed class ReplicaTimelineTracker(
     ReplayTimelineQuery query,
@@ -18,7 +18,9 @@ internal sealed class ReplicaTimelineTracker(
     TimeProvider clock
 )
 {
-    /// <summary>The delay after a failed query. Each failure writes a line to the server's log.</summary>
+    /// <summary>
+    /// The delay after a failed query. It is long because each failure writes a line to the server's log.
+    /// </summary>
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(30);
 
     /// <summary>The query is skipped if less time than this is available, because the login could not finish.</summary>
@@ -30,6 +32,10 @@ internal sealed class ReplicaTimelineTracker(
     private Lsn _queriedAtLsn;
     private Instant _retryAt = Instant.Zero;
 
+    /// <summary>
+    /// Records the reading's timeline. For a standby, returns the reading with the highest timeline seen so far. A
+    /// primary's reading is returned unchanged.
+    /// </summary>
     public SqlReading.Answered Track(SqlReading.Answered reading)
     {
         lock (_gate)
@@ -49,8 +55,8 @@ internal sealed class ReplicaTimelineTracker(
     }
 
     /// <summary>
-    /// Queries the server's replay timeline and adds it to the reading. The query is skipped if it has already run at
-    /// the current replay LSN.
+    /// Queries the server's replay timeline, and raises the reading's timeline to that value. The query is skipped if
+    /// it has already run at the current replay LSN, if it failed recently, or if too little time remains.
     /// </summary>
     /// <param name="reading">The result of <see cref="Track"/> for a standby without a WAL receiver.</param>
     /// <param name="pidFile">The PID file, which contains the server's address.</param>

@@ -37,7 +37,9 @@ internal sealed class RemotePrimaryLocator(ServerContext context)
         return bestStandby ?? source with { ConnUrl = urls.FirstOrDefault(source.ConnUrl) };
     }
 
-    /// <summary>Returns null if the host cannot be queried.</summary>
+    /// <summary>
+    /// Returns whether the host is in recovery and, for a standby, its LSN. Returns null if the host cannot be queried.
+    /// </summary>
     private async Task<(bool InRecovery, Lsn Position)?> QueryHostAsync(string url, CancellationToken cancellationToken)
     {
         if (!UpstreamAddress.TryParse(url, out var address))

@@ -12,8 +12,8 @@ using Npgsql;
 namespace HaAgent.Postgres.StandbyClusters;
 
 /// <summary>
-/// Determines whether promoting a standby cluster would lose data. Runs on the standby leader, and compares the local
-/// WAL with the WAL positions of the source cluster from which it replicates.
+/// Collects the facts that show whether promoting a standby cluster would lose data: the local WAL position, and the
+/// WAL position of each host of the source cluster. Runs on the standby leader, which replicates from that cluster.
 /// </summary>
 internal sealed class SourceSurveyor(ServerContext context, ServerMonitor monitor)
 {
@@ -120,8 +120,9 @@ internal sealed class SourceSurveyor(ServerContext context, ServerMonitor monito
             return false;
         }
 
-        // With archiving on, the checkpoint is the first record of its segment, and only padding precedes it. So if the
-        // tail yields no record, retry from the start of the last page.
+        // With archiving on, the shutdown checkpoint is the first record of its segment, and the tail starts in the
+        // padding of the previous segment. So if pg_waldump finds no record from there, retry from the start of the
+        // last page.
         var tail = end.Value - TailLength;
         var page = (end.Value - 1) / PageSize * PageSize;
         ulong[] starts = page > tail ? [tail, page] : [tail];
@@ -134,7 +135,8 @@ internal sealed class SourceSurveyor(ServerContext context, ServerMonitor monito
             var result = await context.Runner.RunAsync(command, Timeout, cancellationToken);
             if (WalDump.Parse(result.Output, result.Error).Records is [.., var last])
             {
-                // pg_waldump does not show a truncated record after the checkpoint, so check the length too.
+                // pg_waldump would not show a truncated record after the checkpoint, so also check that the checkpoint
+                // record reaches the end of the WAL.
                 return result.Succeeded && last.IsShutdownCheckpoint && IsLastRecord(last.Position, end);
             }
         }

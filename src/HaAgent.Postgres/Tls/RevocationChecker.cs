@@ -5,8 +5,8 @@ using System.Text.RegularExpressions;
 namespace HaAgent.Postgres.Tls;
 
 /// <summary>
-/// Checks certificates against the CRLs in the file <c>sslcrl</c> and in the directory <c>sslcrldir</c>, as prepared by
-/// <c>openssl rehash</c>.
+/// Checks certificates against the certificate revocation lists (CRLs) in the file <c>sslcrl</c> and in the directory
+/// <c>sslcrldir</c>. The directory must have been prepared with <c>openssl rehash</c>.
 /// </summary>
 /// <remarks>
 /// As in libpq, an <c>sslcrl</c> file without a CRL has no effect. With <c>sslcrldir</c>, however, a certificate is

@@ -70,11 +70,13 @@ internal sealed class RevocationList
         }
     }
 
-    /// <summary>Whether the CRL has the issuer's name and a valid signature.</summary>
+    /// <summary>
+    /// Returns whether the CRL carries the name of <paramref name="issuer"/> and was signed with its key.
+    /// </summary>
     /// <remarks>
-    /// Signature algorithms that .NET cannot verify (EdDSA, RSA-PSS with arbitrary salt length) are accepted unchecked.
-    /// The operator installed the file, and rejecting it would prevent the agent from connecting to a server that libpq
-    /// accepts.
+    /// A signature whose algorithm .NET cannot verify (EdDSA, RSA-PSS with arbitrary salt length) is accepted
+    /// unchecked. The operator installed the CRL, and rejecting it would prevent the agent from connecting to a server
+    /// that libpq accepts.
     /// </remarks>
     public bool IsIssuedBy(X509Certificate2 issuer) =>
         _issuer.AsSpan().SequenceEqual(issuer.SubjectName.RawData) && IsSignedBy(issuer);

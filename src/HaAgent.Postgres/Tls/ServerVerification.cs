@@ -7,8 +7,8 @@ namespace HaAgent.Postgres.Tls;
 
 /// <summary>Verifies the certificate of a PostgreSQL server as libpq does with the same options.</summary>
 /// <remarks>
-/// See "SSL Support" in the libpq chapter of the PostgreSQL manual. The files are read for each connection, so
-/// replacements take effect immediately.
+/// See "SSL Support" in the libpq chapter of the PostgreSQL manual. The CA and CRL files are read for each connection,
+/// so replacing them takes effect immediately.
 /// </remarks>
 /// <param name="RootFile">
 /// The value of <c>sslrootcert</c>. <c>system</c> selects the operating system's trust store.

@@ -29,8 +29,8 @@ internal static class TimelineHistory
                 && TryParseSwitchPoint(fields[1], out var switchPoint)
             )
             {
-                // Escape the reason: GET /history publishes it, and it may contain the arbitrary name of a restore
-                // point.
+                // Escape the reason, because it may contain the name of a restore point, which is arbitrary text, and
+                // GET /history publishes it.
                 var reason = fields.Length > 2 ? PrintableText.Escape(fields[2]) : "";
                 lines.Add(new HistoryLine(new Timeline(parent), switchPoint, reason, null, null));
             }
@@ -39,7 +39,9 @@ internal static class TimelineHistory
         return lines.ToImmutable();
     }
 
-    /// <summary>Returns null if the file is missing or unreadable.</summary>
+    /// <summary>
+    /// Reads the history file of a timeline from <c>pg_wal</c>. Returns null if the file is missing or unreadable.
+    /// </summary>
     public static HistoryFile? ReadFile(string dataDirectory, Timeline timeline)
     {
         var path = Path.Combine(dataDirectory, "pg_wal", GetFileName(timeline));

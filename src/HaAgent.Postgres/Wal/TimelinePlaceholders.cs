@@ -12,13 +12,13 @@ namespace HaAgent.Postgres.Wal;
 /// A running standby ignores a placeholder ("new timeline 2 is not a child of database system timeline 1"), but a
 /// starting standby would treat the placeholder as the latest timeline and never finish starting. Placeholders are
 /// therefore removed before a start, unless a higher timeline has a real history file. In that case they must stay,
-/// because replicas that follow across the gap request each file from this server.
+/// because a replica that follows this server across the skipped IDs requests the history file of each ID.
 /// </remarks>
 internal static class TimelinePlaceholders
 {
     /// <summary>
-    /// The maximum number of IDs to skip. A larger gap indicates a corrupt record of used timelines in the DCS, which
-    /// must not prevent a promotion.
+    /// The maximum number of IDs to skip. A larger gap indicates that the record of used timelines in the DCS is
+    /// corrupt. The caller then promotes without skipping any IDs.
     /// </summary>
     public const uint MaxSkipped = 1000;
 

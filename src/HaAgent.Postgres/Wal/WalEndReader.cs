@@ -17,9 +17,12 @@ internal static class WalEndReader
     /// <summary>Bounds the search for the start of a record, which may be a gigabyte long.</summary>
     private const int MaxPages = 128;
 
-    /// <summary>Returns the end of WAL. Performs blocking I/O, so call it only on the disk thread.</summary>
+    /// <summary>
+    /// Returns the end of WAL. Performs blocking I/O, so call it only on the thread that is reserved for disk access.
+    /// </summary>
     /// <returns>
-    /// <see cref="WalPosition.Unknown"/> if the WAL is missing or unreadable. I/O errors are not thrown.
+    /// The timeline and LSN, or <see cref="WalPosition.Unknown"/> if the WAL is missing or unreadable. I/O errors are
+    /// not thrown.
     /// </returns>
     public static WalPosition Read(string dataDirectory, string systemIdentifier)
     {
@@ -44,11 +47,12 @@ internal static class WalEndReader
     }
 
     /// <summary>
-    /// Returns the last page. If that page continues a record, the earlier pages of the record are included where
-    /// possible.
+    /// Returns the last page. If that page continues a record, the earlier pages of the record are included, provided
+    /// that the start of the record can be found.
     /// </summary>
     /// <remarks>
-    /// The continued record may be an XLOG_SWITCH. Its LSN is also needed to check <c>xl_prev</c> of the next record.
+    /// The start is needed because the continued record may be an XLOG_SWITCH, and because <c>xl_prev</c> of the next
+    /// record is checked against that LSN.
     /// </remarks>
     private static List<WalPage> ReadLastPages(WalPageReader segment, WalPage last)
     {
@@ -114,10 +118,11 @@ internal static class WalEndReader
         return [.. header];
     }
 
-    /// <summary>Returns whether the header belongs to a current record.</summary>
+    /// <summary>Returns whether the bytes are the header of a record, as opposed to zeros or stale data.</summary>
     /// <remarks>
     /// A primary fills the rest of its last page with zeros. A standby writes only the bytes that it receives, so
-    /// records from the earlier use of a recycled segment may follow. Only <c>xl_prev</c> identifies them as stale.
+    /// records from the earlier use of a recycled segment may follow. Only <c>xl_prev</c> identifies those records as
+    /// stale.
     /// </remarks>
     private static bool IsRecord(ReadOnlySpan<byte> header, ulong position, ulong? previous)
     {

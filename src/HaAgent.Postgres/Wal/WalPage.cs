@@ -4,8 +4,8 @@ namespace HaAgent.Postgres.Wal;
 
 /// <summary>One page of a WAL segment.</summary>
 /// <remarks>
-/// <c>XLogPageHeaderData</c> in <c>access/xlog_internal.h</c>: xlp_magic 0, xlp_info 2, xlp_pageaddr 8, xlp_rem_len 16.
-/// The layout is the same in PostgreSQL 13 to 18.
+/// Byte offsets in <c>XLogPageHeaderData</c> (<c>access/xlog_internal.h</c>): xlp_magic 0, xlp_info 2, xlp_pageaddr 8,
+/// xlp_rem_len 16. The layout is the same in PostgreSQL 13 to 18.
 /// </remarks>
 internal sealed class WalPage(byte[] bytes)
 {

@@ -5,10 +5,14 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Postgres.Wal;
 
-/// <summary>Reads WAL pages, starting from a segment whose first page header matches its file name.</summary>
+/// <summary>
+/// Reads the WAL pages of one timeline. An instance describes one segment that is in use, which means that the LSN in
+/// its first page header matches its file name.
+/// </summary>
 /// <remarks>
-/// <c>XLogLongPageHeaderData</c> in <c>access/xlog_internal.h</c>: xlp_sysid 24, xlp_seg_size 32, xlp_xlog_blcksz 36.
-/// All methods block on the disk, and throw <see cref="IOException"/> or <see cref="UnauthorizedAccessException"/>.
+/// Byte offsets in <c>XLogLongPageHeaderData</c> (<c>access/xlog_internal.h</c>): xlp_sysid 24, xlp_seg_size 32,
+/// xlp_xlog_blcksz 36. All methods block on the disk, and may throw <see cref="IOException"/> or
+/// <see cref="UnauthorizedAccessException"/>.
 /// </remarks>
 /// <param name="Start">The LSN of the segment's first byte.</param>
 /// <param name="Size">The value of <c>wal_segment_size</c>, in bytes.</param>
@@ -37,7 +41,9 @@ internal sealed record WalPageReader(
             .Select(name => TryOpen(walDirectory, name, systemIdentifier))
             .FirstOrDefault(segment => segment is not null);
 
-    /// <summary>Finds the last written page by binary search, because pages are written in order.</summary>
+    /// <summary>
+    /// Returns the last written page of this segment. Pages are written in order, so a binary search finds it.
+    /// </summary>
     public WalPage? FindLastPage()
     {
         var last = ReadPage(Start);

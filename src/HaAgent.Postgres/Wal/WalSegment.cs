@@ -80,7 +80,7 @@ internal sealed record WalSegment(string FilePath, Timeline Timeline, Lsn Start,
         }
         catch (FileNotFoundException)
         {
-            return null; // a running server has just recycled it
+            return null; // A running server has just recycled or removed the file.
         }
     }
 

@@ -14,7 +14,7 @@ internal sealed class GuardLauncher(ILogger log, string? agentPath = null)
     private const string GuardExecutableSuffix = "-guard";
 
     /// <summary>
-    /// The guard must inherit this variable, which locates the runtime of a framework-dependent build.
+    /// The guard must inherit this variable, because a framework-dependent build finds the .NET runtime through it.
     /// </summary>
     private const string DotnetRootVariable = "DOTNET_ROOT";
 
@@ -29,12 +29,14 @@ internal sealed class GuardLauncher(ILogger log, string? agentPath = null)
 
     /// <summary>
     /// Switches between <c>haagent-guard</c> and <c>haagent guard</c> for the next start. Call this method after a
-    /// failed start, because the executable may belong to another version or may not run on this host.
+    /// failed start, because the executable that failed may belong to another version or may not run on this host.
     /// </summary>
     public void SwitchExecutable() => _useAgentExecutable = !_useAgentExecutable;
 
-    /// <summary>Starts a guard that monitors the deadline record at <paramref name="recordPath"/>.</summary>
-    /// <returns>Null if the guard could not be started. The reason is logged.</returns>
+    /// <summary>
+    /// Starts a guard that monitors the deadline record, the file in which the agent writes its deadline.
+    /// </summary>
+    /// <returns>The guard process, or null if it could not be started. The reason is logged.</returns>
     public GuardProcess? Start(string recordPath)
     {
         if ((agentPath ?? Environment.ProcessPath) is not { } agentExecutable)
@@ -91,8 +93,8 @@ internal sealed class GuardLauncher(ILogger log, string? agentPath = null)
         );
         if (guard is null)
         {
-            // Kill the process: if it finished starting later, it would take over the deadline record from its
-            // replacement.
+            // Kill the process. If it finished starting later, it would take the deadline record over from the guard
+            // that the caller starts next.
             process.Kill();
         }
 

@@ -1,6 +1,9 @@
 namespace HaAgent.Guarding;
 
-/// <summary>Log messages about the lease guard and the watchdog device. Event ids 61xx.</summary>
+/// <summary>
+/// Log messages about the watchdog device and the lease guard, the process that stops PostgreSQL if the agent does not
+/// renew its lease. Event ids 61xx.
+/// </summary>
 internal static partial class GuardLog
 {
     [LoggerMessage(
@@ -79,7 +82,7 @@ internal static partial class GuardLog
     [LoggerMessage(
         EventId = 6112,
         Level = LogLevel.Warning,
-        Message = "Watchdog device is not usable: {Problem}. This node will not lead, because watchdog.mode is 'required'. Correct it, then reload the agent"
+        Message = "Watchdog device is not usable: {Problem}. This node will not lead, because watchdog.mode is 'required'. Fix the problem, then reload the agent"
     )]
     public static partial void RequiredWatchdogUnusable(ILogger logger, string problem);
 

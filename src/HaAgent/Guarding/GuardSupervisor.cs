@@ -6,13 +6,13 @@ using HaAgent.Guard.Processes;
 namespace HaAgent.Guarding;
 
 /// <summary>
-/// Keeps a lease guard running. The guard is a separate process that stops PostgreSQL when the deadline in the deadline
-/// record, a file shared with the agent, has passed. The supervisor adopts a running guard, and replaces one that has
-/// exited or hangs.
+/// Keeps a lease guard running. The guard is a separate process that stops PostgreSQL when a deadline passes. The agent
+/// writes that deadline to the deadline record, a file that both processes share. The supervisor adopts a running
+/// guard, and replaces one that has exited or hangs.
 /// </summary>
 /// <remarks>
-/// The supervisor has its own thread, because starting a process can be slow. The guard process outlives the agent, and
-/// exits by itself when there is nothing left to guard.
+/// The supervisor has its own thread, because starting a process can be slow. While a deadline is armed, the guard
+/// process outlives the agent, and exits by itself when there is nothing left to guard.
 /// </remarks>
 internal sealed class GuardSupervisor : IDisposable
 {
@@ -72,7 +72,7 @@ internal sealed class GuardSupervisor : IDisposable
     /// <summary>
     /// Declares that the deadline record is up to date, because a lease was confirmed or no local server can accept
     /// writes. The supervisor then terminates any other guard of this data directory. Such a guard must survive until
-    /// this call, because it may enforce an earlier deadline from a record in another run directory.
+    /// this call, because it may be enforcing a previous agent's deadline from a record in another run directory.
     /// </summary>
     public void MarkRecordAuthoritative() => _isRecordAuthoritative = true;
 
@@ -140,8 +140,8 @@ internal sealed class GuardSupervisor : IDisposable
             return null;
         }
 
-        // A guard in an older mount namespace may see a different directory at the path of the data directory, and
-        // would then not find the server.
+        // Adopt the guard only if it sees the same data directory. A guard in an older mount namespace may see a
+        // different directory at that path, and would then not find the server.
         var seesOurDirectory = DirectoryMatch.SeesSameDirectory(existing.Pid, DataDirectory);
         if (
             seesOurDirectory

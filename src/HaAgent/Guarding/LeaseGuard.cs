@@ -94,8 +94,8 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
     }
 
     /// <summary>
-    /// Takes over the deadline record of the previous agent of this data directory, and starts supervising a guard
-    /// process.
+    /// Takes over the deadline record of the previous agent of this data directory. Unless <c>haagent.guard</c> is off,
+    /// also starts supervising a guard process.
     /// </summary>
     /// <param name="ttl">Returns the current <c>ttl</c> setting.</param>
     /// <exception cref="ConfigurationException">The run directory is not writable.</exception>
@@ -119,8 +119,8 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
         var supervisor = new GuardSupervisor(deadlineRecord, new GuardLauncher(log), clock, log);
         var guard = new LeaseGuard(deadlineRecord, options.Postgres.DataDirectory, supervisor, watchdog);
 
-        // The previous agent has exited. If its server has stopped too, the inherited deadline need not be enforced.
-        // Both calls check for server processes first.
+        // The previous agent has exited. If its server has stopped too, the inherited deadline need not be enforced, so
+        // clear it. Neither call clears the deadline while a server process exists.
         guard.Reset();
         guard.TryDisarm(requireNoServerProcesses: true);
         supervisor.Start();

@@ -79,9 +79,10 @@ internal sealed class Watchdog : IDisposable
 
     /// <summary>
     /// Ensures that the host is reset before <paramref name="leaseEnd"/>, unless this method is called again with a
-    /// later time or <see cref="Release"/> is called.
+    /// later time or <see cref="Release"/> is called. No reset is scheduled if <c>watchdog.mode</c> is <c>off</c> or
+    /// the device is unusable.
     /// </summary>
-    /// <returns>False if the watchdog is required but unusable.</returns>
+    /// <returns>False if the watchdog is required but unusable; otherwise true.</returns>
     /// <remarks>
     /// If the device is not open yet, or the new time is earlier than the previous one, the device is updated
     /// synchronously. Otherwise the keepalive thread updates the device.

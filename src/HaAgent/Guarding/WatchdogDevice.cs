@@ -62,7 +62,9 @@ internal unsafe class WatchdogDevice : IDisposable
         );
     }
 
-    /// <summary>Checks the write permission. Does not open the device, because opening starts its timer.</summary>
+    /// <summary>
+    /// Checks that this user may write to the device. Does not open the device, because opening starts its timer.
+    /// </summary>
     /// <returns>The error message; null if the check passes.</returns>
     public static string? FindAccessError(string path) =>
         Libc.access(path, Libc.W_OK) == 0 ? null : $"{path}: {Marshal.GetLastPInvokeErrorMessage()}";
@@ -96,7 +98,8 @@ internal unsafe class WatchdogDevice : IDisposable
     }
 
     /// <summary>
-    /// Closes the device without stopping it. The host is reset unless the next agent sends a keepalive in time.
+    /// Closes the device without stopping it. The host is reset unless the next agent sends a keepalive before the
+    /// timeout expires.
     /// </summary>
     public void Dispose()
     {

@@ -66,8 +66,8 @@ internal sealed class AgentLog : ILoggerFactory, ILoggerProvider
 
     /// <summary>Applies reloaded settings.</summary>
     /// <remarks>
-    /// The file is always reopened. If the directory is unchanged, the new writer thread first waits for the old one to
-    /// finish, because two threads writing to one file would overwrite each other's lines.
+    /// The log file is always reopened. If <c>log.dir</c> is unchanged, the new writer thread first waits for the old
+    /// one to finish, because two threads writing to one file would overwrite each other's lines.
     /// </remarks>
     public void Apply(LogOptions options)
     {
@@ -120,8 +120,8 @@ internal sealed class AgentLog : ILoggerFactory, ILoggerProvider
     }
 
     /// <summary>
-    /// Closes the log, waiting at most one second. A write can hang forever, so the writer is a background thread and
-    /// the objects it uses are not disposed.
+    /// Closes the log, waiting at most one second. A write can hang forever, so the writer is a background thread, and
+    /// this method does not dispose the objects that the writer may still be using.
     /// </summary>
     public void Dispose()
     {

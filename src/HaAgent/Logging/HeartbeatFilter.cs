@@ -5,11 +5,12 @@ using Serilog.Events;
 namespace HaAgent.Logging;
 
 /// <summary>
-/// Suppresses some of the lines that every HA cycle logs, as Patroni does. Used only by the writer thread.
+/// Suppresses some of the lines that every HA cycle logs, as Patroni does. Used only by the thread that writes the log.
 /// </summary>
 /// <remarks>
-/// The "Lock owner" line is omitted if the next line of the same thread is a "no action" line. With
-/// <c>log.deduplicate_heartbeat_logs</c>, the summary line of a cycle is also omitted if it equals the previous one.
+/// Unless debug logging is on, the "Lock owner" line is omitted if the next line of the same thread is a "no action"
+/// line. With <c>log.deduplicate_heartbeat_logs</c>, the summary line of a cycle (the heartbeat) is also omitted if it
+/// equals the previous summary line.
 /// </remarks>
 internal sealed class HeartbeatFilter(LogOptions options, LogDelivery delivery) : ILogEventSink, IDisposable
 {

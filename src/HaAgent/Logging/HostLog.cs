@@ -79,7 +79,7 @@ internal static partial class HostLog
     [LoggerMessage(
         EventId = 6910,
         Level = LogLevel.Warning,
-        Message = "The DCS has keys of a member named '{Name}' at {Url}, and nothing shows that they are this node's. This agent joins if their lease expires, and exits if another agent renews it"
+        Message = "The DCS has keys of a member named '{Name}' at {Url}, and nothing shows that they are this node's. This agent joins if their lease expires, and exits if another agent renews that lease"
     )]
     public static partial void NameUndecided(ILogger logger, string name, string url);
 
@@ -113,7 +113,7 @@ internal static partial class HostLog
     [LoggerMessage(
         EventId = 6013,
         Level = LogLevel.Warning,
-        Message = "systemd kills this agent if no HA cycle completes within {WatchdogSec} s, which can happen with loop_wait = {LoopWait} s: set WatchdogSec= of the unit to {Needed} s or more"
+        Message = "systemd kills this agent if no HA cycle completes within {WatchdogSec} s, which can happen with loop_wait = {LoopWait} s. Set WatchdogSec= of the unit to {Needed} s or more"
     )]
     public static partial void WatchdogTooShort(ILogger logger, double watchdogSec, double loopWait, double needed);
 }

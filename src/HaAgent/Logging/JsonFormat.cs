@@ -19,9 +19,10 @@ internal sealed class JsonFormat : RecordFormat
     private readonly JsonObject _staticFields;
     private readonly bool _showsTraces;
 
+    /// <summary>Creates the format from the <c>log</c> settings.</summary>
     /// <param name="names">
-    /// The attributes named in <c>log.format</c> if it is a string. If it is a list, the options provide the attributes
-    /// instead.
+    /// The attribute names in <c>log.format</c>, if that setting is a string. If the setting is a list, the attributes
+    /// come from <paramref name="options"/> instead.
     /// </param>
     public JsonFormat(LogOptions options, IEnumerable<string> names, RecordAttributes attributes)
     {

@@ -4,11 +4,12 @@ using Serilog.Events;
 namespace HaAgent.Logging;
 
 /// <summary>
-/// Writes records to the sink, and reports write errors and lost records. Used only by the writer thread.
+/// Writes log records to the sink, and reports write errors and lost records. Used only by the thread that writes the
+/// log.
 /// </summary>
-/// <param name="sink">Throws if it cannot write a record.</param>
+/// <param name="sink">The main sink, which throws if it cannot write a record.</param>
 /// <param name="fallbackSink">Receives the records that the main sink could not write; null discards them.</param>
-/// <param name="waitBeforeFirstWrite">Blocks until the first record may be written.</param>
+/// <param name="waitBeforeFirstWrite">Blocks until the log pipeline from before a reload has finished writing.</param>
 internal sealed class LogDelivery(
     ILogEventSink sink,
     ILogEventSink? fallbackSink,
@@ -17,7 +18,7 @@ internal sealed class LogDelivery(
     Action waitBeforeFirstWrite
 ) : ILogEventSink, IDisposable
 {
-    // Cleared after use, so that the previous pipeline can be garbage collected.
+    // Cleared after use, because the delegate keeps the previous pipeline from being garbage collected.
     private Action? _waitBeforeFirstWrite = waitBeforeFirstWrite;
     private string? _lastProblem;
 
@@ -61,7 +62,9 @@ internal sealed class LogDelivery(
         }
     }
 
-    /// <summary>Logs the number of lost records. If that fails, it is retried after the next record.</summary>
+    /// <summary>
+    /// Logs the number of lost records. If that report cannot be written, it is retried after the next record.
+    /// </summary>
     private void ReportLostRecords()
     {
         if (lost.UnreportedCount is not (> 0 and var count))
@@ -80,7 +83,7 @@ internal sealed class LogDelivery(
         }
     }
 
-    /// <summary>Bypasses the queue, for messages about the log itself.</summary>
+    /// <summary>Returns a logger that bypasses the queue, for messages about the log itself.</summary>
     private ILogger CreateDirectLogger(Action<LogEvent> write) =>
         LogRecord.CreateLogger(LoggingLog.Category, clock, write);
 }

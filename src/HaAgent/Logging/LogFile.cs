@@ -11,11 +11,11 @@ namespace HaAgent.Logging;
 /// <summary>
 /// Writes <c>patroni.log</c> through Serilog's file sink, and rotates it to <c>patroni.log.1</c> and so on.
 /// </summary>
-/// <param name="options">Must have a directory.</param>
-/// <param name="logWarning">Logs a warning about the file. It must not wait for this sink.</param>
+/// <param name="options">The log settings, in which <c>log.dir</c> must be set.</param>
+/// <param name="logWarning">Logs a warning about the file. The delegate must not wait for this sink.</param>
 /// <remarks>
-/// Serilog's own rotation uses different file names. The file is checked before each write, and is reopened if it was
-/// moved, removed or truncated, or if the last write failed.
+/// This class rotates the file itself, because Serilog's rotation uses different file names. The file is checked before
+/// each write, and is reopened if it was moved, removed or truncated, or if the last write failed.
 /// </remarks>
 internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<string> logWarning)
     : ILogEventSink,
@@ -81,7 +81,7 @@ internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<
         Close();
         if (OwnedFile.IsUntrustedLink(_path))
         {
-            throw new IOException($"{_path} is a hard link, or a link or FIFO of another user: remove it");
+            throw new IOException($"{_path} is a hard link, or a link or FIFO of another user. Remove it");
         }
 
         _file = new LoggerConfiguration()
@@ -170,7 +170,7 @@ internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<
             {
                 _hasRotationFailed = true;
                 logWarning(
-                    $"{_path} cannot be rotated and grows beyond log.file_size ({e.Message.TrimEnd('.')}): let the agent's user rename files in log.dir"
+                    $"{_path} cannot be rotated and grows beyond log.file_size ({e.Message.TrimEnd('.')}). Let the agent's user rename files in log.dir"
                 );
             }
 

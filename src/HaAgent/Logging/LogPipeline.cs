@@ -62,7 +62,7 @@ internal sealed class LogPipeline : IAsyncLogEventSinkMonitor
 
     void IAsyncLogEventSinkMonitor.StartMonitoring(IAsyncLogEventSinkInspector inspector) => _queue = inspector;
 
-    /// <summary>Keeps the inspector, so that the number of dropped records stays readable.</summary>
+    /// <summary>Does nothing. The inspector is kept, so that the number of dropped records stays readable.</summary>
     void IAsyncLogEventSinkMonitor.StopMonitoring(IAsyncLogEventSinkInspector inspector) { }
 
     /// <summary>Queues a record, or counts it as dropped if the queue is full.</summary>
@@ -95,7 +95,8 @@ internal sealed class LogPipeline : IAsyncLogEventSinkMonitor
             {
                 _isClosed = true;
 
-                // Disposing the logger waits for the last record, which would block the caller if writing hangs.
+                // Use another thread. Disposing the logger waits for the last record, which would block the caller if
+                // writing hangs.
                 _drainThread = new Thread(Drain) { IsBackground = true, Name = "haagent-log-drain" };
                 _drainThread.Start();
             }
@@ -111,7 +112,8 @@ internal sealed class LogPipeline : IAsyncLogEventSinkMonitor
 
     private void Drain()
     {
-        // Serilog discards records that arrive while its queue is closing, so wait for the active writers first.
+        // Serilog discards records that arrive while its queue is closing, so first wait for the threads that are in
+        // TryWrite.
         Interlocked.MemoryBarrier();
         SpinWait.SpinUntil(() => Volatile.Read(ref _activeWriters) == 0);
         _logger.Dispose();

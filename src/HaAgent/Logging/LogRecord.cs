@@ -15,13 +15,17 @@ internal static class LogRecord
     private const string EventIdName = "EventId";
     private const string OriginName = "#origin";
 
-    // Without "l", Serilog quotes strings, which would break tools that search the log for Patroni's messages.
+    // Without the format specifier "l" (literal), Serilog quotes strings, which would break tools that search the log
+    // for Patroni's messages.
     private static readonly MessageTemplateTextFormatter MessageFormat = new(
         "{Message:l}",
         CultureInfo.InvariantCulture
     );
 
-    /// <param name="write">Receives each event on the thread that logs it. Serilog discards its exceptions.</param>
+    /// <summary>Creates a logger that passes each event to <paramref name="write"/>.</summary>
+    /// <param name="write">
+    /// Receives each event on the thread that logs the event. Serilog discards any exception that the delegate throws.
+    /// </param>
     /// <param name="level">The minimum level; null passes all levels.</param>
     public static ILogger CreateLogger(
         string category,
@@ -70,7 +74,7 @@ internal static class LogRecord
 
     private static object? Unwrap(LogEventPropertyValue value) => value is ScalarValue scalar ? scalar.Value : value;
 
-    /// <summary>What is captured on the logging thread, before the record is queued.</summary>
+    /// <summary>The values that are captured on the calling thread, before the record is queued.</summary>
     private sealed record Origin(string Message, DateTimeOffset LoggedAt, int ThreadId, string ThreadName);
 
     private sealed class OriginSink(TimeProvider clock, Action<LogEvent> write) : ILogEventSink

@@ -6,14 +6,15 @@ namespace HaAgent.Logging;
 internal static class LoggerNames
 {
     /// <summary>
-    /// The category of the summary line of each HA cycle. It is separate so that its level can be set.
+    /// The category of the summary line of each HA cycle. That line has its own category so that its level can be set
+    /// separately.
     /// </summary>
     public const string Heartbeat = "HaAgent.Heartbeat";
 
     /// <summary>Returns the minimum level of a category. The most specific entry of <c>log.loggers</c> wins.</summary>
     public static LogLevel FindLevel(LogOptions options, string category)
     {
-        // Below Warning, the messages of .NET itself are of no use to operators.
+        // Categories outside HaAgent belong to .NET, whose messages below Warning are of no use to operators.
         var level =
             Contains("HaAgent", category) || options.Level > LogLevel.Warning ? options.Level : LogLevel.Warning;
         var matchedLength = 0;
@@ -31,7 +32,9 @@ internal static class LoggerNames
     private static bool Contains(string prefix, string category) =>
         $"{category}.".StartsWith($"{prefix}.", StringComparison.Ordinal);
 
-    /// <returns>A category prefix; null if the logger has no equivalent.</returns>
+    /// <summary>
+    /// Maps a name in <c>log.loggers</c> to a category prefix. Returns null if the name has no equivalent.
+    /// </summary>
     private static string? FindCategory(string logger) =>
         logger switch
         {

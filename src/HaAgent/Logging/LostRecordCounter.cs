@@ -17,7 +17,7 @@ internal sealed class LostRecordCounter
     public void Register(LogPipeline pipeline) =>
         ImmutableInterlocked.Update(ref _pipelines, (all, one) => all.Add(one), pipeline);
 
-    /// <summary>Adds the final count of a closed pipeline to the total.</summary>
+    /// <summary>Stops tracking a closed pipeline, and adds the records that it dropped to the total.</summary>
     public void Unregister(LogPipeline pipeline)
     {
         Interlocked.Add(ref _lostCount, pipeline.DroppedCount);

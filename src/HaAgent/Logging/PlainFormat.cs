@@ -3,7 +3,8 @@ using Serilog.Events;
 namespace HaAgent.Logging;
 
 /// <summary>
-/// Formats a record as text according to <c>log.format</c>, followed by the stack trace of an exception.
+/// Formats a log record as text according to <c>log.format</c>. If the record has an exception and stack traces are
+/// enabled, the stack trace follows.
 /// </summary>
 internal sealed class PlainFormat : RecordFormat
 {
@@ -13,7 +14,7 @@ internal sealed class PlainFormat : RecordFormat
     private PlainFormat(List<Func<LogEvent, string>> pieces, bool showsTraces) =>
         (_pieces, _showsTraces) = (pieces, showsTraces);
 
-    /// <returns>Null if the format names an unknown attribute.</returns>
+    /// <summary>Creates the format. Returns null if the template names an unknown attribute.</summary>
     public static PlainFormat? TryCreate(PrintfTemplate text, RecordAttributes attributes) =>
         text.Bind<LogEvent>(attributes.Find) is { } pieces ? new PlainFormat(pieces, attributes.ShowsTraces) : null;
 

@@ -11,7 +11,7 @@ internal sealed partial class PrintfTemplate
     /// <summary>The names in the format, in order.</summary>
     public IEnumerable<string> Names => _parts.Where(part => part.Name is not null).Select(part => part.Name!);
 
-    /// <returns>Null if the format is invalid.</returns>
+    /// <summary>Parses a format string. Returns null if it is invalid.</summary>
     public static PrintfTemplate? Parse(string format)
     {
         var text = new PrintfTemplate();

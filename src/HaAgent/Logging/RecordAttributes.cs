@@ -17,7 +17,9 @@ internal sealed class RecordAttributes(LogOptions options)
     /// </summary>
     public bool ShowsTraces { get; } = !options.TracebackAtDebugOnly || options.Level <= LogLevel.Debug;
 
-    /// <returns>A function that returns the attribute as a string or a number; null if the name is unknown.</returns>
+    /// <summary>
+    /// Returns a function that reads the named attribute as a string or a number, or null if the name is unknown.
+    /// </summary>
     public Func<LogEvent, object>? Find(string name) =>
         name switch
         {

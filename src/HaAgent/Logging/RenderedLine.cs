@@ -5,7 +5,10 @@ using Serilog.Formatting;
 
 namespace HaAgent.Logging;
 
-/// <summary>A line that is rendered before it is written, so that its length is known.</summary>
+/// <summary>
+/// Holds a log line that is rendered before it is written, so that its length is known in advance. As a formatter, it
+/// ignores the event and writes the stored line.
+/// </summary>
 internal sealed class RenderedLine : ITextFormatter
 {
     private string _text = "";

@@ -7,9 +7,13 @@ using Serilog.Formatting;
 
 namespace HaAgent.Logging;
 
-/// <summary>Writes to standard error. Each line is a single write, because the lease guard writes there too.</summary>
+/// <summary>
+/// Writes log records to standard error. The lease guard process writes there too, so each line is a single write,
+/// which keeps the lines of the two processes from mixing.
+/// </summary>
 /// <param name="isFallback">
-/// The sink stands in for a failed log file. It then drops output instead of blocking when the pipe is full.
+/// Whether the sink stands in for a failed log file. If so, it writes in pipe-sized pieces, and drops output instead of
+/// blocking when the pipe is full.
 /// </param>
 internal sealed class StandardErrorSink(ITextFormatter format, bool isFallback) : ILogEventSink
 {

@@ -1,7 +1,9 @@
 namespace HaAgent.ProcessOptions;
 
 /// <summary>The parsed command line of <c>haagent</c>. Options may appear in any order.</summary>
-/// <param name="ConfigPath">The configuration to read or, when one is generated, the file to write.</param>
+/// <param name="ConfigPath">
+/// The configuration to read or, for the <c>--generate-*</c> commands, the file to write.
+/// </param>
 /// <param name="Dsn">The libpq connection string of the server that <c>--generate-config</c> describes.</param>
 internal sealed record AgentArguments(
     string? ConfigPath,
@@ -87,8 +89,13 @@ internal sealed record AgentArguments(
         return parsed;
     }
 
-    /// <summary>Selects the command of an option, unless <c>--version</c> or <c>--help</c> was given.</summary>
-    /// <returns>Null if a different command has already been selected.</returns>
+    /// <summary>
+    /// Returns a copy with the command that <paramref name="option"/> selects. An earlier <c>--version</c> or
+    /// <c>--help</c> takes precedence and is kept.
+    /// </summary>
+    /// <returns>
+    /// The updated arguments, or null if a different configuration command has already been selected.
+    /// </returns>
     private AgentArguments? WithConfigCommand(string option)
     {
         var command = option switch

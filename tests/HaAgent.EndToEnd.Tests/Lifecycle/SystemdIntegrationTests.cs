@@ -184,8 +184,8 @@ public sealed class SystemdIntegrationTests : ClusterTestBase
         Node.Start(systemd.GetEnvironment(TimeSpan.FromSeconds(15)));
         await Cluster.WaitForLeaderAsync(LongTimeout);
         Assert.Contains(
-            "systemd kills this agent if no HA cycle completes within 15 s, which can happen with loop_wait = 10 s: "
-                + "set WatchdogSec= of the unit to 20 s or more",
+            "systemd kills this agent if no HA cycle completes within 15 s, which can happen with loop_wait = 10 s. "
+                + "Set WatchdogSec= of the unit to 20 s or more",
             await File.ReadAllTextAsync(Node.LogFile, TestContext.Current.CancellationToken),
             StringComparison.Ordinal
         );
