@@ -84,13 +84,17 @@ internal static class Program
         }
         catch (ConfigurationException e) when (options.Log.IsJson || options.Log.Directory is not null)
         {
-            // Main prints the error to standard error. Record it in the log file or the JSON log as well.
+            // Main prints the error to standard error as plain text. Record the error in the log file or the JSON log
+            // as well.
             HostLog.StartRefused(log.CreateLogger("HaAgent.Host"), e.Message);
             throw;
         }
     }
 
-    /// <summary>Reads and checks the local configuration, and removes its variables from the environment.</summary>
+    /// <summary>
+    /// Reads and checks the local configuration. Then removes the variables that supplied settings from the environment
+    /// of this process.
+    /// </summary>
     /// <returns>The options, and the warnings to log once the log is open.</returns>
     /// <exception cref="ConfigurationException">The configuration is invalid.</exception>
     private static async Task<(AgentOptions Options, IEnumerable<string> Notices)> LoadOptionsAsync(

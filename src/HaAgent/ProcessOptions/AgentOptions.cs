@@ -77,7 +77,8 @@ internal sealed record AgentOptions
     private static LocalConfiguration ValidateForReload(LocalConfiguration local)
     {
         LocalConfigurationChecks.RequireReloadable(local.Root);
-        // The setting takes effect only at the next start, but an invalid value would make that start fail.
+        // haagent.guard takes effect only at the next start. Validate it now, because an invalid value would make that
+        // start fail.
         _ = ReadGuardEnabled(local.Root);
         return local;
     }

@@ -37,12 +37,14 @@ internal sealed record RestDependencies
     /// <summary>Returns the latency of individual DCS requests since the agent started.</summary>
     public Func<DelayHistogram> DcsRoundTrips { get; init; } = static () => DelayHistogram.Empty;
 
-    /// <summary>Returns the local server's parameter catalog, or null.</summary>
+    /// <summary>
+    /// Returns the catalog of parameters that the local PostgreSQL server accepts; null if it is not known yet.
+    /// </summary>
     public Func<IParameterCatalog?> Catalog { get; init; } = static () => null;
 
     /// <summary>
-    /// How long a client may keep the server waiting. Must exceed one second, because Kestrel checks timeouts once per
-    /// second.
+    /// How long a client may keep the HTTP server waiting. Must exceed one second, because Kestrel checks timeouts once
+    /// per second.
     /// </summary>
     public TimeSpan ClientTimeout { get; init; } = HttpListener.DefaultClientTimeout;
 
@@ -124,7 +126,7 @@ internal sealed class RestApi : IAsyncDisposable
     }
 
     /// <summary>
-    /// Applies changed settings and certificate files. If <c>restapi.listen</c> has changed, moves the listener; if the
+    /// Applies changed settings and certificate files. If <c>restapi.listen</c> has changed, moves the listener. If the
     /// move fails, the old listener stays.
     /// </summary>
     /// <remarks>
@@ -133,12 +135,14 @@ internal sealed class RestApi : IAsyncDisposable
     /// </remarks>
     public async Task ApplyAsync(RestApiOptions options, CancellationToken cancellationToken)
     {
-        // Load the access rules first, because they may need DNS lookups. Otherwise the API would be unprotected
-        // between dropping client certificates and requiring a password.
+        // Load the access rules before applying the TLS settings, because loading may wait for DNS. In the other order,
+        // the API could be unprotected during that wait: client certificates no longer required, and the new password
+        // not yet required.
         var access = await AccessRules.LoadAsync(options, _dependencies.Clock, _logger, cancellationToken);
         var effectiveTls = ApplyTls(options.Tls);
         if (effectiveTls != options.Tls)
         {
+            // The new TLS settings were rejected, so keep the previous access rules and address as well.
             options = options with
             {
                 Tls = effectiveTls,

@@ -11,8 +11,8 @@ namespace HaAgent.Runtime;
 internal sealed class AlarmThread : TimeProvider, IDisposable
 {
     /// <summary>
-    /// The longest scheduling delay of this thread, even on an overloaded machine, that is assumed when the timing
-    /// settings are checked for safety.
+    /// The assumed upper bound on this thread's scheduling delay, even on an overloaded machine. The safety check of
+    /// <c>ttl</c>, <c>loop_wait</c> and <c>retry_timeout</c> relies on this bound.
     /// </summary>
     internal static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(1);
 
@@ -50,7 +50,7 @@ internal sealed class AlarmThread : TimeProvider, IDisposable
         lock (_lock)
         {
             _isDisposed = true;
-            _timer.Set(1); // A time in the past wakes the thread, which then exits.
+            _timer.Set(1); // An absolute due time in the past wakes the thread, which then exits.
         }
     }
 
@@ -82,6 +82,7 @@ internal sealed class AlarmThread : TimeProvider, IDisposable
                     return _pending.Dequeue();
                 }
 
+                // A due time of 0 disarms the timer.
                 _timer.Set(hasPending ? due : 0);
             }
 

@@ -1,6 +1,6 @@
 namespace HaAgent.Runtime;
 
-/// <summary>The exit codes of <c>haagent</c> that are not decided by the HA loop.</summary>
+/// <summary>The exit codes of <c>haagent</c>, apart from those that the HA loop returns.</summary>
 internal static class ExitCodes
 {
     /// <summary>The configuration is invalid, or another agent uses this member's name.</summary>

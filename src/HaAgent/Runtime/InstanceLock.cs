@@ -9,12 +9,13 @@ using Microsoft.Win32.SafeHandles;
 namespace HaAgent.Runtime;
 
 /// <summary>
-/// Allows only one agent per data directory. The kernel releases the lock when the process exits for any reason.
+/// A file lock that allows only one agent per data directory. The kernel releases the lock when the process exits for
+/// any reason.
 /// </summary>
 /// <remarks>
 /// The lock is flock(2) on a file that is closed on exec, so a PostgreSQL server that outlives its agent does not keep
 /// the lock. The file is opened with open(2), because .NET takes its own shared flock when it opens a file. That flock
-/// would fail while another agent holds the lock, and the holder's pid could not be read.
+/// would fail while another agent holds the lock, so this agent could not open the file to read the holder's pid.
 /// </remarks>
 internal sealed class InstanceLock : IDisposable
 {
@@ -38,7 +39,7 @@ internal sealed class InstanceLock : IDisposable
             var error = Marshal.GetLastPInvokeError();
             file.Dispose();
             throw new ConfigurationException(
-                $"The run directory '{runDirectory}' cannot be used ({Marshal.GetPInvokeErrorMessage(error)}): create it and make the user that runs haagent its owner"
+                $"The run directory '{runDirectory}' cannot be used ({Marshal.GetPInvokeErrorMessage(error)}). Create it and make the user that runs haagent its owner"
             );
         }
 
@@ -49,7 +50,7 @@ internal sealed class InstanceLock : IDisposable
             file.Dispose();
             throw new ConfigurationException(
                 error == Libc.EAGAIN
-                    ? $"Another haagent ({holder}) manages '{dataDirectory}' already: stop that agent first, or configure a different data directory"
+                    ? $"Another haagent ({holder}) manages '{dataDirectory}' already. Stop that agent first, or configure a different data directory"
                     : $"The lock '{path}' cannot be taken: {Marshal.GetPInvokeErrorMessage(error)}"
             );
         }
@@ -69,7 +70,7 @@ internal sealed class InstanceLock : IDisposable
         catch (IOException e)
         {
             throw new ConfigurationException(
-                $"The run directory '{runDirectory}' cannot be used ({e.Message}): create it and make the user that runs haagent its owner"
+                $"The run directory '{runDirectory}' cannot be used ({e.Message}). Create it and make the user that runs haagent its owner"
             );
         }
     }

@@ -1,7 +1,7 @@
 namespace HaAgent.Runtime;
 
-/// <summary>Runs the HA loop on a dedicated thread, so that a starved thread pool cannot stop it.</summary>
-/// <remarks>The loop's wake-ups bypass the pool as well; see <see cref="AlarmThread"/>.</remarks>
+/// <summary>Runs the HA loop on a dedicated thread, so that a starved thread pool cannot stop the loop.</summary>
+/// <remarks>The timers that wake the loop do not use the pool either; see <see cref="AlarmThread"/>.</remarks>
 internal static class LoopThread
 {
     /// <param name="body">Runs the event loop until the HA loop exits.</param>

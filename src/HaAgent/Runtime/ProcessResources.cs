@@ -5,7 +5,10 @@ namespace HaAgent.Runtime;
 /// <summary>Queries the file descriptor limit of this process, and releases its unused memory.</summary>
 internal static class ProcessResources
 {
-    /// <summary>The soft limit on open files (<c>LimitNOFILE</c>, <c>ulimit -n</c>).</summary>
+    /// <summary>
+    /// Returns the soft limit on open files (<c>LimitNOFILE</c>, <c>ulimit -n</c>), or 1024 if the limit cannot be
+    /// read.
+    /// </summary>
     public static int GetOpenFileLimit()
     {
         const int usualLimit = 1024;
@@ -16,7 +19,8 @@ internal static class ProcessResources
 
     /// <summary>Returns unused memory to the kernel. Pauses all threads for a few milliseconds.</summary>
     /// <remarks>
-    /// An idle agent allocates too little to trigger a full collection, so it would otherwise keep its peak size.
+    /// An idle agent allocates too little to trigger a full garbage collection, so without this call its memory use
+    /// would stay at its peak.
     /// </remarks>
     public static void ReleaseMemory()
     {

@@ -1,8 +1,9 @@
 namespace HaAgent.Runtime;
 
 /// <summary>
-/// Delivers a shutdown request. Before the HA loop exists, the request cancels the startup. Afterward only the loop
-/// receives it, because the other components must keep working while the loop stops PostgreSQL. Thread-safe.
+/// Delivers a shutdown request. Before the HA loop exists, the request cancels the startup. Once the loop exists, the
+/// request goes only to the loop, because the other components must keep working while the loop stops PostgreSQL.
+/// Thread-safe.
 /// </summary>
 internal sealed class ShutdownSignal : IDisposable
 {
@@ -26,7 +27,9 @@ internal sealed class ShutdownSignal : IDisposable
         shutDown();
     }
 
-    /// <summary>Sends later requests to the HA loop, and repeats a request that arrived before it existed.</summary>
+    /// <summary>
+    /// Sends later requests to the HA loop. If a shutdown was already requested, passes that request on at once.
+    /// </summary>
     public void ForwardTo(Action shutDownLoop)
     {
         bool isRequested;

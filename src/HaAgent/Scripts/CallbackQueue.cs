@@ -5,8 +5,11 @@ using HaAgent.Core.Settings;
 
 namespace HaAgent.Scripts;
 
-/// <summary>Runs callback scripts sequentially, in the order of their events.</summary>
-/// <param name="kill">See <see cref="ScriptRunner"/>.</param>
+/// <summary>
+/// Runs callback scripts sequentially, in the order of their events. A pending callback is dropped if a later event
+/// makes it obsolete.
+/// </summary>
+/// <param name="kill">Kills a process tree; null uses SIGKILL.</param>
 /// <remarks>
 /// <c>on_reload</c> has its own queue. It does not start while other callbacks are running or pending, and it never
 /// delays another callback. If a script has timed out and cannot be killed, the later callbacks wait until that script
@@ -41,8 +44,8 @@ internal sealed class CallbackQueue(TimeProvider clock, ILogger logger, Action<P
                 Drop(pending => pending.Callback.ReportsRunningPrimary);
             }
 
-            // Drop a pending on_reload that disagrees with the new callback about whether the server is a primary. It
-            // would run after the new callback, and report a role that the server no longer has.
+            // Drop a pending on_reload that disagrees with the new callback about whether the server is a primary. The
+            // on_reload would run after the new callback, and report a role that the server no longer has.
             if (
                 _pendingReload is { Callback: var reload }
                 && (reload.Role == PostgresRole.Primary) != callback.ReportsRunningPrimary
@@ -62,8 +65,8 @@ internal sealed class CallbackQueue(TimeProvider clock, ILogger logger, Action<P
     }
 
     /// <summary>
-    /// Waits until all callbacks except <c>on_reload</c> have run. After <paramref name="timeout"/>, logs and discards
-    /// the pending ones.
+    /// Waits until all callbacks except <c>on_reload</c> have run. If that takes longer than
+    /// <paramref name="timeout"/>, logs and discards the callbacks that have not started.
     /// </summary>
     public async Task DrainAsync(TimeSpan timeout)
     {

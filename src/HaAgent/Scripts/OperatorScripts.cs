@@ -27,6 +27,8 @@ internal sealed class OperatorScripts(TimeProvider clock, ILogger logger) : IOpe
             .GetOrAdd(name, _ => new ScriptRunner(clock, logger))
             .RunAsync(name, command, timeout, cancellationToken);
 
-    /// <summary>Completes when all pending callbacks have run, or after <paramref name="timeout"/>.</summary>
+    /// <summary>
+    /// Completes when all pending callbacks except <c>on_reload</c> have run, or after <paramref name="timeout"/>.
+    /// </summary>
     public Task DrainCallbacksAsync(TimeSpan timeout) => _callbacks.DrainAsync(timeout);
 }

@@ -25,7 +25,7 @@ internal static partial class ScriptLog
     [LoggerMessage(
         EventId = 4105,
         Level = LogLevel.Warning,
-        Message = "{Callback} was skipped: the state changed before it could run"
+        Message = "{Callback} was skipped: the state or role of PostgreSQL changed before it could run"
     )]
     public static partial void CallbackObsolete(ILogger logger, string callback);
 

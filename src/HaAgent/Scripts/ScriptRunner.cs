@@ -30,16 +30,18 @@ internal sealed class ScriptRunner(TimeProvider clock, ILogger logger, Action<Pr
     /// <summary>A killed process that still exists after this time is considered stuck.</summary>
     private static readonly TimeSpan KillTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Completes when the process of the last run has exited, which may be long after it was killed.</summary>
+    /// <summary>
+    /// Completes when the process of the last run has exited. A killed process may take a long time to exit.
+    /// </summary>
     public Task Completion { get; private set; } = Task.CompletedTask;
 
-    /// <summary>Runs the script and logs the result.</summary>
+    /// <summary>
+    /// Runs the script and logs the result. If the previous run has not exited, first waits a few seconds for it, and
+    /// fails if it still has not exited.
+    /// </summary>
     /// <param name="name">The name of the script in the log.</param>
     /// <param name="command">The executable and its arguments.</param>
-    /// <param name="timeout">
-    /// Measured from the start of the script. If a previous run has not exited, the method first waits a few seconds
-    /// for that run, and then fails.
-    /// </param>
+    /// <param name="timeout">Measured from the start of the script.</param>
     /// <returns>
     /// Success if the script exited with code 0 within <paramref name="timeout"/>. A script that takes longer is
     /// killed.
@@ -119,7 +121,10 @@ internal sealed class ScriptRunner(TimeProvider clock, ILogger logger, Action<Pr
         }
     }
 
-    /// <summary>Returns null for success. The shell uses 126 and 127 when it cannot execute a command.</summary>
+    /// <summary>
+    /// Describes an exit code; returns null for success. The shell exits with 126 or 127 when it cannot execute a
+    /// command.
+    /// </summary>
     private static string? DescribeFailure(int exitCode) =>
         exitCode switch
         {

@@ -5,7 +5,10 @@ using HaAgent.Core.Settings.Dynamic;
 
 namespace HaAgent.Settings;
 
-/// <summary>Enforces <c>haagent.commands_from_dcs: false</c> on the dynamic configuration. Not thread-safe.</summary>
+/// <summary>
+/// Enforces <c>haagent.commands_from_dcs: false</c>: removes the settings that can run commands or load code from the
+/// dynamic configuration. Not thread-safe.
+/// </summary>
 internal sealed partial class DcsCommandFilter(ILogger logger)
 {
     private static readonly string[] ArchiveParameters = ["archive_command", "archive_library"];
@@ -51,7 +54,7 @@ internal sealed partial class DcsCommandFilter(ILogger logger)
         EventId = 6400,
         Level = LogLevel.Warning,
         Message = "haagent.commands_from_dcs is false: ignoring {Settings} in the dynamic configuration. "
-            + "Move what this node needs to its local configuration"
+            + "Move the settings that this node needs to its local configuration"
     )]
     private static partial void LogIgnored(ILogger logger, string settings);
 
@@ -59,8 +62,8 @@ internal sealed partial class DcsCommandFilter(ILogger logger)
         EventId = 6401,
         Level = LogLevel.Error,
         Message = "The archive command of the dynamic configuration is ignored, and there is no local one. "
-            + "With archive_mode on, WAL is not archived and fills the disk: "
-            + "set postgresql.parameters.archive_command in the local configuration"
+            + "With archive_mode on, WAL is not archived and fills the disk. "
+            + "Set postgresql.parameters.archive_command in the local configuration"
     )]
     private static partial void LogArchivingStops(ILogger logger);
 }

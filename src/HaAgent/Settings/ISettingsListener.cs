@@ -13,7 +13,8 @@ internal interface ISettingsListener
     void OnReloadStarted();
 
     /// <summary>
-    /// Passes new settings to PostgreSQL. Called while the settings are locked, so the method must not block.
+    /// Passes new settings to PostgreSQL. The caller holds the lock that protects the settings, so this method must not
+    /// block.
     /// </summary>
     void ConfigurePostgres(PostgresOptions local, JsonObject dynamicConfig);
 

@@ -51,7 +51,8 @@ internal sealed class SettingsSource : ISettingsSource
     private IParameterCatalog? _catalog;
 
     /// <summary>
-    /// False while <see cref="_dynamic"/> may contain fallback values because the last good values are unknown.
+    /// False while the last good values are unknown. <see cref="_dynamic"/> may then contain fallback values in place
+    /// of invalid settings.
     /// </summary>
     private bool _hasLastGood;
     private List<(string Problem, string Consequence)> _invalidLogged = [];
@@ -82,7 +83,8 @@ internal sealed class SettingsSource : ISettingsSource
             throw error;
         }
 
-        // A cache file means that the cluster is already bootstrapped, so an error in bootstrap.dcs is only logged.
+        // If bootstrap.dcs has an error here, a cache file exists. The cluster is then already bootstrapped, so the
+        // error is only logged.
         foreach (var notice in options.Bootstrap.Errors.Select(e => e.Message).Concat(options.Bootstrap.Warnings))
         {
             HostLog.Notice(logger, notice);
@@ -162,8 +164,8 @@ internal sealed class SettingsSource : ISettingsSource
     }
 
     /// <summary>
-    /// Saves the dynamic configuration in the data directory if it has changed. Call only when the data directory
-    /// exists.
+    /// Saves the dynamic configuration to the cache file in the background, if the configuration or the parameter
+    /// catalog has changed. Call only when the data directory exists.
     /// </summary>
     public void SaveIfChanged()
     {
@@ -225,8 +227,9 @@ internal sealed class SettingsSource : ISettingsSource
                 HostLog.NothingReloaded(_logger);
             }
 
-            // All sections are read before any is applied, so an error in one changes nothing. The PostgreSQL
-            // configuration files are rewritten even if nothing changed, because they may have been edited by hand.
+            // All sections are read before any is applied, so an error in one section changes nothing. Continue even if
+            // the local configuration is unchanged: the PostgreSQL configuration files must be rewritten, because they
+            // may have been edited by hand.
             var options = reloaded is null ? _options : _options.WithReloadedSections(reloaded);
             lock (_lock)
             {
@@ -261,7 +264,10 @@ internal sealed class SettingsSource : ISettingsSource
         }
     }
 
-    /// <summary>Returns the dynamic configuration to apply. The cache file keeps the unfiltered version.</summary>
+    /// <summary>
+    /// Returns the dynamic configuration without the command settings that this node must ignore. The cache file keeps
+    /// the unfiltered version.
+    /// </summary>
     private JsonObject GetFilteredDynamic() => _commandFilter.Apply(_dynamic.Document, _options.Local);
 
     /// <returns>False if the new settings were rejected.</returns>
@@ -287,7 +293,10 @@ internal sealed class SettingsSource : ISettingsSource
         }
     }
 
-    /// <summary>Reads the settings, and rejects timing settings for which the safety proof does not hold.</summary>
+    /// <summary>
+    /// Reads the settings. Rejects them if <c>ttl</c>, <c>loop_wait</c> and <c>retry_timeout</c> fail the check in
+    /// <see cref="SafetyProof"/>.
+    /// </summary>
     private HaSettingsResult ReadSettings(JsonObject dynamic, LocalConfiguration local)
     {
         var reading = HaSettingsReader.Read(_commandFilter.Apply(dynamic, local), local.ToLocalSettings());
@@ -351,7 +360,9 @@ internal sealed class SettingsSource : ISettingsSource
             ? CheckedConfig.Validate(cached, _options.Bootstrap.Dcs)
             : null;
 
-    /// <summary>Applies a document from the DCS, replacing its invalid values.</summary>
+    /// <summary>
+    /// Applies a document from the DCS, replacing its invalid values with those from <paramref name="lastGood"/>.
+    /// </summary>
     private void Apply(JsonObject stored, JsonObject lastGood)
     {
         _catalog = Catalog();
@@ -365,12 +376,13 @@ internal sealed class SettingsSource : ISettingsSource
     }
 
     /// <summary>
-    /// Validates the DCS document again with the parameter catalog and the cache file, and saves the result.
+    /// Validates the DCS document again if the parameter catalog is new, or if the cache file supplies last good values
+    /// that were unknown. Then saves the result, unless it contains fallback values for critical settings.
     /// </summary>
     private void RecheckAndSave(bool isCatalogNew)
     {
-        // A base backup includes the cache file of its source. That file has the last good values, which a new member
-        // lacks.
+        // A base backup includes the cache file of the member that it was taken from. That file has the last good
+        // values, which a new member lacks.
         var inherited = ReadCache();
         JsonObject? toSave;
         bool hasChanged;

@@ -20,14 +20,18 @@ internal static class StartupOnlySettings
         "postgresql.pgpass",
     ];
 
-    /// <summary>Returns the dotted paths of those settings whose values differ.</summary>
+    /// <summary>
+    /// Returns the dotted paths of the startup-only settings whose values differ between the two configurations.
+    /// </summary>
     public static IEnumerable<string> FindChanged(JsonObject atStartup, JsonObject reloaded) =>
         Paths
             .Union(GetDcsPaths(atStartup))
             .Union(GetDcsPaths(reloaded))
             .Where(path => Find(atStartup, path)?.ToString() != Find(reloaded, path)?.ToString());
 
-    /// <summary>Of the DCS section, only the credentials can be reloaded.</summary>
+    /// <summary>
+    /// Returns the paths of all settings in the DCS section except the credentials, which can be reloaded.
+    /// </summary>
     private static IEnumerable<string> GetDcsPaths(JsonObject root) =>
         DcsSections.Find(root) is (var name, JsonObject section)
             ? section.Where(pair => pair.Key is not ("username" or "password")).Select(pair => $"{name}.{pair.Key}")

@@ -21,9 +21,10 @@ internal static class GenerateCommand
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
     private const int DefaultPostgresPort = 5432;
 
+    /// <summary>Writes the configuration to the given file, or to standard output if no file is given.</summary>
     /// <returns>The exit code.</returns>
     /// <exception cref="ConfigurationException">
-    /// The server cannot be queried, or the file cannot be written.
+    /// The DSN is invalid, the server cannot be queried, or the file already has content or cannot be written.
     /// </exception>
     public static async Task<int> RunAsync(AgentArguments arguments)
     {
@@ -113,7 +114,7 @@ internal static class GenerateCommand
 
         if (connection.GetValueOrDefault("host") is null or ['/', ..])
         {
-            postgresql["use_unix_socket"] = true; // This connection succeeded through a Unix socket.
+            postgresql["use_unix_socket"] = true; // The connection above succeeded through a Unix socket.
         }
 
         var replication = authentication["replication"]!.AsObject();
@@ -175,7 +176,7 @@ internal static class GenerateCommand
         )
         {
             text.Append(
-                $"\nPostgreSQL listens on {hosts} only, so other members cannot reach it: correct postgresql.listen."
+                $"\nPostgreSQL listens on {hosts} only, so other members cannot reach it. Fix postgresql.listen."
             );
         }
 

@@ -24,8 +24,14 @@ internal sealed record DryRunResult(ImmutableArray<string> Problems, ImmutableAr
 /// </summary>
 internal static class StartupDryRun
 {
-    /// <param name="reported">The errors of the first stage, so that no setting is reported twice.</param>
-    /// <param name="ignoreListenPort">The <c>-i</c> option.</param>
+    /// <summary>Runs the checks of a start, and collects their errors and warnings.</summary>
+    /// <param name="reported">
+    /// The errors that the first stage (the check of each value's format) has found, so that no setting is reported
+    /// twice.
+    /// </param>
+    /// <param name="ignoreListenPort">
+    /// Whether to omit errors about <c>postgresql.listen</c> (the <c>-i</c> option).
+    /// </param>
     public static async Task<DryRunResult> RunAsync(
         LocalConfiguration local,
         ImmutableArray<string> reported,
@@ -98,10 +104,12 @@ internal static class StartupDryRun
     }
 
     /// <summary>
-    /// Calls <paramref name="read"/> repeatedly to collect all errors. A reader throws at the first invalid setting, so
-    /// each invalid setting is removed before the next call.
+    /// Calls <paramref name="read"/> repeatedly to collect all errors. The function throws at the first invalid
+    /// setting, so each invalid setting is removed before the next call.
     /// </summary>
-    /// <returns>The result without the invalid settings; the default value if one of them is required.</returns>
+    /// <returns>
+    /// The result without the invalid settings; the default value if one of them is required or cannot be removed.
+    /// </returns>
     private static T? ReadCollectingErrors<T>(
         JsonObject root,
         Func<JsonObject, T> read,

@@ -9,9 +9,9 @@ namespace HaAgent.Startup;
 
 /// <summary>
 /// Decides whether this node may join its cluster: no other agent may use the same member name, and the cluster must
-/// not use the etcd v2 API. A node without a running server also waits until the DCS is reachable.
+/// not use the etcd v2 API. If PostgreSQL is not running, the check also waits until the DCS is reachable.
 /// </summary>
-/// <param name="rest">Started early if the name check needs it.</param>
+/// <param name="rest">The REST API. It is started early if the check for a duplicate name needs it.</param>
 internal sealed class ClusterJoinCheck(
     EtcdDcs dcs,
     EtcdV2Check etcdV2Check,
@@ -69,16 +69,18 @@ internal sealed class ClusterJoinCheck(
             : !await IsNameTakenAsync(cancellationToken);
     }
 
+    /// <summary>Waits for the check for a duplicate name.</summary>
     /// <returns>
-    /// Also false if PostgreSQL starts in the meantime. The server then needs the HA loop at once, and the result of
-    /// the check is handled later.
+    /// True if another agent uses this member's name. False if none does, or if PostgreSQL starts before the check
+    /// completes. The running server then needs the HA loop at once, and the result of the check is handled later.
     /// </returns>
     private async Task<bool> IsNameTakenAsync(CancellationToken cancellationToken)
     {
         var isTaken = nameCheck.IsTakenAsync(cancellationToken);
         if (await Task.WhenAny(isTaken, nameCheck.Undecided) != isTaken)
         {
-            // Behind NAT or a proxy, only a response from this process proves that the published address is its own.
+            // The first probe was inconclusive. Behind NAT or a proxy, only a response from this process proves that
+            // the published address is its own, so start the REST API to answer the next probe.
             await rest.StartAsync(cancellationToken);
         }
 
@@ -99,8 +101,8 @@ internal sealed class ClusterJoinCheck(
     }
 
     /// <summary>
-    /// Waits indefinitely for the DCS, because the leader is unknown without it. Stops waiting if PostgreSQL starts in
-    /// the meantime, for example by hand, because a running server needs the HA loop.
+    /// Waits indefinitely for the DCS, because only the DCS shows which node is the leader. Stops waiting if PostgreSQL
+    /// is started in the meantime, for example by hand, because a running server needs the HA loop.
     /// </summary>
     /// <returns>The cluster state; null if PostgreSQL is now running.</returns>
     private async Task<ClusterState?> WaitForDcsAsync(CancellationToken cancellationToken)

@@ -9,11 +9,12 @@ namespace HaAgent.Startup;
 
 /// <summary>
 /// Determines whether the DCS keys with this member's name belong to a previous agent of this node, or to a second
-/// agent with the same name. This agent does not modify the keys until that is known.
+/// agent with the same name. This agent does not modify the keys until their owner is known.
 /// </summary>
 /// <remarks>
-/// <see cref="NameEvidence"/> usually decides at once. Otherwise the leases of the keys decide: a live agent renews its
-/// leases, and those of a dead agent expire.
+/// A probe of the API URL in the member key, combined with local facts (<see cref="NameEvidence"/>), usually identifies
+/// the owner at once. Otherwise the check monitors the leases of the keys: a live agent renews its leases, and those of
+/// a dead agent expire.
 /// </remarks>
 internal sealed class DuplicateNameCheck(
     IDcs dcs,
@@ -29,12 +30,15 @@ internal sealed class DuplicateNameCheck(
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
     /// <summary>
-    /// If the leases are recorded locally, the probe only has to detect a machine that was cloned with its run
-    /// directory.
+    /// The shorter probe timeout that applies if a previous agent recorded the leases in the local run directory. The
+    /// probe then only has to detect a machine that was cloned together with that directory.
     /// </summary>
     private static readonly TimeSpan ProbeTimeoutAfterRestart = TimeSpan.FromMilliseconds(300);
 
-    /// <summary>The lease of a local primary may be about to expire, so its agent cannot wait long.</summary>
+    /// <summary>
+    /// How long startup waits for the check if PostgreSQL is running. The server may be a primary whose lease is about
+    /// to expire, so the wait is short.
+    /// </summary>
     private static readonly TimeSpan TimeoutWithRunningServer = TimeSpan.FromSeconds(1);
 
     private readonly RenewalDetector _renewals = new();
@@ -54,13 +58,14 @@ internal sealed class DuplicateNameCheck(
     public Task<bool> IsTakenAsync(CancellationToken cancellationToken) => _result ??= DecideAsync(cancellationToken);
 
     /// <summary>
-    /// Runs the check on a node where PostgreSQL is running. Without the check, the agent would mistake the leader key
-    /// for its own, and promote its server while the other agent's primary still accepts writes.
+    /// Runs the check on a node where PostgreSQL is running. Without the check, this agent could mistake another
+    /// agent's leader key for its own, and promote its server while the other agent's primary still accepts writes.
     /// </summary>
-    /// <remarks>
-    /// Returns false if the check takes longer than a second. The HA loop then starts, but does not take over the
-    /// leader lock until the check completes; see <see cref="NotifyIfTakenAsync"/>.
-    /// </remarks>
+    /// <returns>
+    /// True if another agent uses the name. False if none does, or if the check takes longer than a second. In the
+    /// latter case the HA loop starts, but does not take over the leader lock until the check completes; see
+    /// <see cref="NotifyIfTakenAsync"/>.
+    /// </returns>
     public async Task<bool> IsTakenWithRunningServerAsync(CancellationToken cancellationToken)
     {
         var result = IsTakenAsync(cancellationToken);
@@ -142,8 +147,8 @@ internal sealed class DuplicateNameCheck(
     }
 
     /// <summary>
-    /// Returns the lease ids of the leader key and the member key with this name. A key without a lease was written by
-    /// hand, so no running agent relies on it.
+    /// Returns the lease ids of the leader key and the member key, if those keys have this member's name. A key without
+    /// a lease is skipped: it was written by hand, so no running agent relies on it.
     /// </summary>
     private HashSet<long> FindLeasesWithOwnName(ClusterState cluster)
     {
@@ -178,7 +183,8 @@ internal sealed class DuplicateNameCheck(
         };
         if (areRecorded)
         {
-            return evidence; // The addresses cannot change the result, and DNS may be slow.
+            // Comparing the listen addresses cannot change the result, and needs DNS, which may be slow.
+            return evidence;
         }
 
         return evidence with

@@ -8,16 +8,19 @@ using HaAgent.Dcs.Etcd.V2;
 namespace HaAgent.Startup;
 
 /// <summary>
-/// Prevents this agent from bootstrapping a second cluster beside one that is managed through the etcd v2 API. A
-/// section named <c>etcd</c> was written for that API, and v2 keys are not visible through the v3 API.
+/// Prevents this agent from bootstrapping a second cluster beside one that is managed through the etcd v2 API. In
+/// Patroni, a configuration section named <c>etcd</c> selects that API. This agent uses the v3 API, through which v2
+/// keys are not visible.
 /// </summary>
-/// <param name="hasPredecessor">HaAgent has managed this server before.</param>
+/// <param name="hasPredecessor">Whether HaAgent has managed the local PostgreSQL server before.</param>
 /// <remarks>
 /// While the result is unclear, the agent waits and does not touch a running server. That server may be the primary of
-/// the v2 cluster, and managing it would initialize a new cluster from it and acquire that cluster's leader lock.
+/// the v2 cluster. If the agent managed that server, the agent would initialize a second cluster in v3 and acquire its
+/// leader lock.
 /// <para>
-/// The exception is a server that HaAgent started, or whose lease is about to expire. Its cluster uses the v3 API, and
-/// it needs the HA loop at once, because another node may be the leader by now.
+/// The exception is a server that HaAgent has managed before: one that HaAgent started, or whose lease is about to
+/// expire. Such a server belongs to a v3 cluster and needs the HA loop at once, because another node may be the leader
+/// by now.
 /// </para>
 /// </remarks>
 internal sealed class EtcdV2Check(EtcdDcs dcs, EtcdOptions options, bool hasPredecessor, StartupContext context)
@@ -43,11 +46,13 @@ internal sealed class EtcdV2Check(EtcdDcs dcs, EtcdOptions options, bool hasPred
             _ when cluster is { IsUnlocked: false } => Verdict.Proceed,
             V2KeysResult.None => Verdict.Proceed,
 
-            // The v2 keys may be left over from before a migration. Only the v3 state can show that.
+            // Any v2 keys may be left over from before a migration. Only the v3 state can show whether they are, so
+            // wait until it can be read.
             _ when cluster is null => Verdict.Wait,
             V2KeysResult.Found => Verdict.Refuse,
 
-            // The cluster was initialized in v3. It must be able to start even if an etcd member is unreachable.
+            // If the cluster was initialized in v3, it must be able to start even while an unreachable etcd member
+            // prevents the check for v2 keys.
             V2KeysResult.Unknown when cluster.HasValidInitialize => Verdict.Proceed,
             _ => Verdict.Wait,
         };
@@ -82,6 +87,7 @@ internal sealed class EtcdV2Check(EtcdDcs dcs, EtcdOptions options, bool hasPred
 
     /// <summary>
     /// Repeats the check until the result is clear, on a node where PostgreSQL is running. Does not touch the server.
+    /// Returns at once if the check is not needed or HaAgent has managed the server before.
     /// </summary>
     /// <exception cref="ConfigurationException">The cluster uses the v2 API.</exception>
     public async Task WaitWithRunningServerAsync(CancellationToken cancellationToken)

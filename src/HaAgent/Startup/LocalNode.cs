@@ -15,14 +15,14 @@ internal sealed record LocalNode(NodeIdentity Identity, ListenAddress Api, Liste
     public required Func<bool> IsServerRunning { get; init; }
 }
 
-/// <summary>A <c>listen</c> setting.</summary>
+/// <summary>The hosts and port of <c>restapi.listen</c> or <c>postgresql.listen</c>.</summary>
 /// <param name="Hosts">Names or addresses, separated by commas. Empty or <c>*</c> means all interfaces.</param>
 internal sealed record ListenAddress(string Hosts, int Port)
 {
     /// <summary>
-    /// Whether a connection to the URL would reach a local socket that is bound according to this setting.
+    /// Whether a connection to the URL would reach a local socket that is bound according to this setting. Returns
+    /// false if the URL is null or its host cannot be resolved.
     /// </summary>
-    /// <returns>Also false if the URL is null or its host cannot be resolved.</returns>
     public async Task<bool> CoversAsync(Uri? url, TimeProvider clock, CancellationToken cancellationToken)
     {
         if (url?.Port != Port)

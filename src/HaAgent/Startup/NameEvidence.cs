@@ -29,17 +29,22 @@ internal sealed record NameEvidence
     /// </summary>
     public bool IsConnectAddress { get; init; }
 
-    /// <summary>The <c>api_url</c> is an address of this host that <c>restapi.listen</c> covers.</summary>
+    /// <summary>
+    /// The <c>api_url</c> points to this host, at an address and port that <c>restapi.listen</c> includes.
+    /// </summary>
     public bool IsListenAddress { get; init; }
 
     /// <summary>This agent has bound <c>restapi.listen</c>.</summary>
     public bool IsApiListening { get; init; }
 
-    /// <summary>The <c>conn_url</c> is an address on which this node's running PostgreSQL listens.</summary>
+    /// <summary>
+    /// The <c>conn_url</c> in the member key is an address on which this node's running PostgreSQL listens.
+    /// </summary>
     public bool IsLocalServer { get; init; }
 
     /// <summary>
-    /// The conclusion. A missing response proves nothing, because the other agent may be frozen or behind a firewall.
+    /// The owner of the keys according to this evidence. A missing response to the probe proves nothing, because
+    /// another agent may be frozen or behind a firewall.
     /// </summary>
     public NameOwner Owner =>
         ProbeResult switch
@@ -50,8 +55,8 @@ internal sealed record NameEvidence
             _ when IsListenAddress && IsApiListening => NameOwner.ThisNode,
             ApiProbeResult.Refused when IsListenAddress || IsLocalServer => NameOwner.ThisNode,
 
-            // At this agent's own connect_address, an unidentified server may be a proxy, or this agent's API rejecting
-            // its own client certificate.
+            // An unidentified server counts as another agent, except at this agent's own connect_address. There it may
+            // be a proxy, or this agent's API rejecting this agent's client certificate.
             ApiProbeResult.Unidentified when !IsConnectAddress => NameOwner.AnotherAgent,
             _ => NameOwner.Unknown,
         };

@@ -3,10 +3,15 @@ using HaAgent.Dcs.Etcd.Locking;
 
 namespace HaAgent.Startup;
 
-/// <summary>Detects that another process is renewing a lease, by observing that its expiry moves later.</summary>
+/// <summary>
+/// Detects that another process is renewing an etcd lease, by observing that the lease's expiry time moves later.
+/// </summary>
 internal sealed class RenewalDetector
 {
-    /// <summary>One second for etcd's rounding, and one for differences between the clocks.</summary>
+    /// <summary>
+    /// How far the expiry time may move without a renewal: one second for etcd's rounding of the TTL, and one for drift
+    /// between etcd's clock and the local clock.
+    /// </summary>
     private static readonly TimeSpan Tolerance = TimeSpan.FromSeconds(2);
 
     private readonly Dictionary<(long Lease, ulong RaftTerm), Instant> _latestExpiry = [];
@@ -22,6 +27,8 @@ internal sealed class RenewalDetector
             return false;
         }
 
+        // A new etcd leader extends all leases, which would look like a renewal. Compare only readings from the same
+        // Raft term.
         var key = (lease, reading.RaftTerm);
         _latestExpiry.TryAdd(key, respondedAt + reading.Remaining + Tolerance);
         return requestedAt + reading.Remaining > _latestExpiry[key];

@@ -2,5 +2,5 @@ using HaAgent.Systemd;
 
 namespace HaAgent.Startup;
 
-/// <summary>The services that a startup check needs to wait and to report what it is waiting for.</summary>
+/// <summary>The services that a startup check uses while it waits: the systemd status, the clock and the log.</summary>
 internal sealed record StartupContext(ServiceStatus Service, TimeProvider Clock, ILogger Logger);

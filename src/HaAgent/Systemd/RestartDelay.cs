@@ -2,9 +2,9 @@ namespace HaAgent.Systemd;
 
 /// <summary>Delays the exit of an agent that failed to start.</summary>
 /// <remarks>
-/// The unit makes systemd restart the agent immediately, because a running PostgreSQL server must not be left
-/// unmanaged. But an error that prevented one start will probably prevent the next, and without a delay the restarts
-/// would waste CPU and fill the log.
+/// The systemd unit restarts the agent immediately, because a running PostgreSQL server must not be left unmanaged. But
+/// an error that prevented one start will probably prevent the next, and without a delay the restarts would waste CPU
+/// and fill the log.
 /// </remarks>
 internal static class RestartDelay
 {

@@ -82,8 +82,8 @@ internal sealed class SdNotify : IDisposable
     public bool SendReady() => SendWithStatus(ServiceState.Ready.ToString());
 
     /// <summary>
-    /// Reports the start of a reload, which <see cref="SendReady"/> completes. Includes the CLOCK_MONOTONIC timestamp
-    /// that <c>Type=notify-reload</c> requires.
+    /// Reports the start of a reload. Call <see cref="SendReady"/> to report its end. The message includes the
+    /// CLOCK_MONOTONIC timestamp that <c>Type=notify-reload</c> requires.
     /// </summary>
     public bool SendReloading() =>
         Send(
@@ -94,7 +94,8 @@ internal sealed class SdNotify : IDisposable
         );
 
     /// <summary>
-    /// Reports the shutdown, and asks systemd to wait for <paramref name="timeoutExtension"/> from now.
+    /// Reports the shutdown, and asks systemd to wait for <paramref name="timeoutExtension"/> from now before it kills
+    /// the agent.
     /// </summary>
     public bool SendStopping(TimeSpan timeoutExtension) =>
         SendWithStatus(

@@ -40,7 +40,10 @@ internal sealed class ServiceStatus(SdNotify systemd, TimeProvider clock, ILogge
         }
     }
 
-    /// <summary>Sends a watchdog keepalive and updates the status line.</summary>
+    /// <summary>
+    /// Sends a watchdog keepalive and, unless the agent is stopping, updates the status line. The first call also
+    /// reports the service as ready.
+    /// </summary>
     /// <param name="status">The line that <c>systemctl status</c> shows.</param>
     /// <param name="cycleInterval">The longest expected time until the next cycle.</param>
     public void OnCycleCompleted(string status, TimeSpan cycleInterval)
@@ -113,7 +116,8 @@ internal sealed class ServiceStatus(SdNotify systemd, TimeProvider clock, ILogge
     public void Dispose() => systemd.Dispose();
 
     /// <summary>
-    /// Warns if one late cycle would make systemd kill a healthy agent. Checks once per change of the interval.
+    /// Warns if the systemd watchdog timeout is so short that one late cycle would make systemd kill a healthy agent.
+    /// Checks only when <paramref name="cycleInterval"/> has changed.
     /// </summary>
     private void WarnIfWatchdogTooShort(TimeSpan cycleInterval)
     {

@@ -6,12 +6,14 @@ namespace HaAgent.Systemd;
 /// </summary>
 /// <param name="queueToThreadPool">Queues an action to the thread pool.</param>
 /// <remarks>
-/// The HA loop fences PostgreSQL in time even without the thread pool. But an agent whose pool stays starved cannot
-/// reach the DCS, so the keepalives stop and systemd restarts the agent.
+/// Even without the thread pool, the HA loop fences PostgreSQL before the lease expires. But an agent whose pool stays
+/// starved cannot reach the DCS, so this class stops the keepalives, and systemd restarts the agent.
 /// </remarks>
 internal sealed class SystemdKeepalive(SdNotify systemd, TimeProvider clock, Action<Action> queueToThreadPool)
 {
-    /// <summary>The pool is considered starved if a queued probe has not run within this time.</summary>
+    /// <summary>
+    /// The pool is considered starved if a test work item (the probe) has not run within this time after it was queued.
+    /// </summary>
     private static readonly TimeSpan ThreadPoolTimeout = TimeSpan.FromSeconds(5);
 
     private long _probeQueuedAt;

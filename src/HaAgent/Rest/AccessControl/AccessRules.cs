@@ -26,7 +26,8 @@ internal sealed class AccessRules
         _memberAddresses = members;
         _origins = new OriginCheck(options);
 
-        // The header is compared as bytes in constant time; hashing first makes the length constant as well.
+        // The Authorization header is compared in constant time. Comparing digests also hides the length of the
+        // expected header.
         _expectedDigest = options.Authentication is { } credentials ? ComputeDigest(credentials.ToHeader()) : null;
     }
 
@@ -79,7 +80,10 @@ internal sealed class AccessRules
         return CheckCredentials(request);
     }
 
-    /// <summary>Returns what the caller may read and, once authorized, change in the dynamic configuration.</summary>
+    /// <summary>
+    /// Returns the client's permissions for the dynamic configuration. The permission to change settings applies only
+    /// after <see cref="AuthorizeAsync"/> has allowed the request.
+    /// </summary>
     public ConfigAccess GetConfigAccess(RestRequest request) =>
         new(
             CanSeeSecrets: RequiresCredentials && CheckCredentials(request) is null,
@@ -87,7 +91,11 @@ internal sealed class AccessRules
             _options.Commands
         );
 
-    /// <summary>Checks the member name in an authorized <c>POST /failsafe</c> request.</summary>
+    /// <summary>
+    /// Checks that a <c>POST /failsafe</c> request names a known member and, if necessary, comes from that member's
+    /// address. Call after <see cref="AuthorizeAsync"/> has allowed the request.
+    /// </summary>
+    /// <param name="name">The member name that the sender claims as its own.</param>
     /// <param name="cluster">
     /// The last known cluster state, however old; null if this process has never read the DCS.
     /// </param>
@@ -96,8 +104,9 @@ internal sealed class AccessRules
     {
         if (cluster is null)
         {
-            // The agent has not read the DCS since it started, so the name cannot be checked. Rejecting the request
-            // would demote the real leader, and this node cannot take part in an election anyway.
+            // The agent has not read the DCS since it started, so the member name cannot be checked. Allow the request:
+            // a rejection would demote the real leader, and an acknowledgement costs nothing, because this node cannot
+            // take part in an election without the DCS.
             return null;
         }
 
@@ -109,8 +118,8 @@ internal sealed class AccessRules
         }
 
         // Credentials or an allowlist already identify the leader, even behind NAT. On an unprotected API, any client
-        // can block a failover anyway by pausing the cluster, so an address check would only lock out a leader behind
-        // NAT. That leaves one case to check: an API protected only by allowlist_include_members.
+        // can already block a failover by pausing the cluster, so an address check would only lock out a leader behind
+        // NAT. The address is therefore checked only if allowlist_include_members is the sole protection.
         var skipsAddressCheck = !IsProtected || RequiresCredentials || _allowlist.IsConfigured;
         var isAdmitted =
             skipsAddressCheck
@@ -122,7 +131,8 @@ internal sealed class AccessRules
 
     private static List<string> GetPublishedUrls(string name, ClusterState cluster)
     {
-        // The failsafe key still lists a leader whose member key has expired.
+        // Include the URL from the failsafe key, which still lists the leader after the leader's member key has
+        // expired.
         var member = cluster.Members.FirstOrDefault(member => member.Name.Value == name);
         string?[] urls = [cluster.Failsafe?.GetValueOrDefault(name), member?.ApiUrl, member?.ConnUrl];
         return [.. urls.OfType<string>()];

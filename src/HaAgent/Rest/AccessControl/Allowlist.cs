@@ -5,8 +5,10 @@ using HaAgent.Rest.Http;
 
 namespace HaAgent.Rest.AccessControl;
 
-/// <summary><c>restapi.allowlist</c> with its host names resolved.</summary>
-/// <param name="unresolved">Names without an address at load time. They are looked up again on demand.</param>
+/// <summary>The networks and hosts of <c>restapi.allowlist</c>, with the host names resolved to addresses.</summary>
+/// <param name="unresolved">
+/// The host names that did not resolve at load time. They are looked up again on demand.
+/// </param>
 internal sealed class Allowlist(List<IPNetwork> networks, List<string> unresolved, MemberAddressCache resolver)
 {
     /// <summary>Whether the allowlist has entries. If none of them resolves, every address is denied.</summary>

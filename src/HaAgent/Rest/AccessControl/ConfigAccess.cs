@@ -6,16 +6,18 @@ using HaAgent.Rest.Http;
 
 namespace HaAgent.Rest.AccessControl;
 
-/// <summary>What one caller may read and change in the dynamic configuration.</summary>
+/// <summary>Describes what one REST client may read and change in the dynamic configuration.</summary>
 /// <param name="CanSeeSecrets">
-/// The caller has presented the password or client certificate that the API requires.
+/// The API requires a password or a client certificate, and the client has presented it.
 /// </param>
 /// <param name="CanChangeCommands">
-/// The caller may change <see cref="CommandSettings"/>, as far as the policy allows.
+/// The client may change the settings that can run commands or load code (<see cref="CommandSettings"/>), unless
+/// <see cref="Policy"/> forbids them.
 /// </param>
+/// <param name="Policy">This member's local rules for such settings.</param>
 internal sealed record ConfigAccess(bool CanSeeSecrets, bool CanChangeCommands, CommandPolicy Policy)
 {
-    /// <summary>Returns the document as a 200 response, with secrets masked unless the caller may see them.</summary>
+    /// <summary>Returns the document as a 200 response, with secrets masked unless the client may see them.</summary>
     public HttpReply CreateResponse(JsonObject document)
     {
         var shown = CanSeeSecrets ? document : SecretMask.Apply(document);
@@ -23,8 +25,8 @@ internal sealed record ConfigAccess(bool CanSeeSecrets, bool CanChangeCommands, 
     }
 
     /// <summary>
-    /// Whether the result of <see cref="AuthorizeChange"/> depends on the stored document. If so, the caller must write
-    /// with compare-and-set, so that a concurrent change cannot invalidate the check.
+    /// Whether the result of <see cref="AuthorizeChange"/> depends on the document in the DCS. If so, the proposed
+    /// document must be written with compare-and-set, so that a concurrent change cannot invalidate the check.
     /// </summary>
     public bool DependsOnStored(JsonObject proposed) => !CanChangeCommands || SecretMask.ContainsMask(proposed);
 
@@ -77,6 +79,6 @@ internal sealed record ConfigAccess(bool CanSeeSecrets, bool CanChangeCommands, 
         return forbidden.Length == 0
             ? null
             : $"{forbidden} can run commands or load code, and haagent.commands_from_dcs is false. "
-                + "Set it in the local configuration of each member";
+                + "Put such settings in the local configuration of each member";
     }
 }

@@ -9,11 +9,12 @@ using HaAgent.Rest.Http;
 
 namespace HaAgent.Rest.AccessControl;
 
-/// <summary>Resolves host names, with a timeout of two seconds.</summary>
+/// <summary>Resolves host names, with a timeout of two seconds, and recognizes the addresses of this host.</summary>
 internal static class HostAddresses
 {
     private static readonly TimeSpan DnsTimeout = TimeSpan.FromSeconds(2);
 
+    /// <summary>Returns the addresses of a host name or an IP literal.</summary>
     /// <returns>An empty array if the name does not resolve or the lookup times out.</returns>
     /// <exception cref="OperationCanceledException"><paramref name="cancellationToken"/> was canceled.</exception>
     public static async Task<ImmutableArray<IPAddress>> ResolveAsync(
@@ -49,14 +50,16 @@ internal static class HostAddresses
     private static IPAddress Normalize(IPAddress address) => address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
 }
 
-/// <summary>Resolves the host names of members on demand for access checks, and caches the results briefly.</summary>
+/// <summary>
+/// Resolves the host names of members and allowlist entries on demand for access checks, and caches the results.
+/// </summary>
 internal sealed class MemberAddressCache(TimeProvider clock, ILogger logger)
 {
     private static readonly TimeSpan CacheDuration = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// Failed lookups are cached only briefly, so that one lost DNS response does not lock a leader out of failsafe
-    /// mode.
+    /// How long a failed lookup is cached. The time is short, so that one lost DNS response does not make this member
+    /// keep rejecting the leader's failsafe requests.
     /// </summary>
     private static readonly TimeSpan FailureCacheDuration = TimeSpan.FromSeconds(1);
 
@@ -107,8 +110,9 @@ internal sealed class MemberAddressCache(TimeProvider clock, ILogger logger)
     }
 
     /// <summary>
-    /// Whether the addresses match. A member that publishes a local address such as 127.0.1.1 or 0.0.0.0 runs on this
-    /// host and connects from 127.0.0.1, so that combination also matches.
+    /// Whether a member that publishes the address <paramref name="host"/> can connect from <paramref name="source"/>.
+    /// Normally the two must be equal. But a member that publishes a local address such as 127.0.1.1 or 0.0.0.0 runs on
+    /// this host and connects from 127.0.0.1 or ::1.
     /// </summary>
     private static bool CanConnectFrom(IPAddress host, IPAddress source)
     {

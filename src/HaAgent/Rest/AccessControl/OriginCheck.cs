@@ -7,7 +7,8 @@ namespace HaAgent.Rest.AccessControl;
 /// <summary>Detects cross-origin requests from browsers, to prevent cross-site request forgery.</summary>
 /// <remarks>
 /// A browser adds <c>Origin</c> to every state-changing request, and a page cannot forge that header or
-/// <c>Sec-Fetch-Site</c> (Fetch Standard, "forbidden request-header"). Other clients send neither.
+/// <c>Sec-Fetch-Site</c> (Fetch Standard, "forbidden request-header"). Other clients send neither header, so their
+/// requests pass the check.
 /// </remarks>
 internal sealed class OriginCheck(RestApiOptions options)
 {

@@ -10,8 +10,8 @@ using HaAgent.Rest.Http;
 namespace HaAgent.Rest.Endpoints;
 
 /// <summary>
-/// Handles <c>PATCH /config</c> and <c>PUT /config</c>. Both write directly to the DCS, and the HA loop sees the change
-/// through its watch.
+/// Handles <c>PATCH /config</c> and <c>PUT /config</c>. Both write the dynamic configuration directly to the DCS, and
+/// the HA loop sees the change through its DCS watch.
 /// </summary>
 internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoints status, ConfigValidator validator)
 {
@@ -55,8 +55,8 @@ internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoi
         {
             if (merged.Count == 0 && !hadOnlyPause)
             {
-                // An empty document would look like data loss in the DCS, and the members would restore the old
-                // settings.
+                // The members would mistake an empty document for data loss in the DCS, and restore the old settings.
+                // Keep the document non-empty with a setting that has no effect.
                 merged["pause"] = false;
             }
 
@@ -135,5 +135,5 @@ internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoi
         DynamicDocument.Parse(config.Json) is { } stored ? access.CreateResponse(stored) : HttpReply.ErrorPage(502);
 
     private static HttpReply UnknownOutcomeResponse() =>
-        HttpReply.Text(503, "The DCS did not confirm the change: check GET /config before you retry");
+        HttpReply.Text(503, "The DCS did not confirm the change. Check GET /config before you retry");
 }

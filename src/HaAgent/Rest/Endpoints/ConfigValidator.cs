@@ -8,9 +8,12 @@ using HaAgent.Rest.Http;
 namespace HaAgent.Rest.Endpoints;
 
 /// <summary>
-/// Validates a dynamic configuration for the REST API against the parameter catalog of the local server.
+/// Validates a dynamic configuration for the REST API. PostgreSQL parameters are checked against the parameter catalog,
+/// which describes the parameters that the local server accepts.
 /// </summary>
-/// <param name="getCatalog">Returns null if this member has never connected to its server.</param>
+/// <param name="getCatalog">
+/// Returns the catalog; null if this member has never connected to its PostgreSQL server.
+/// </param>
 internal sealed class ConfigValidator(Func<IParameterCatalog?> getCatalog)
 {
     /// <summary>
@@ -27,7 +30,10 @@ internal sealed class ConfigValidator(Func<IParameterCatalog?> getCatalog)
     }
 
     /// <summary><c>POST /check-config</c>: validates a whole or partial document, and writes nothing.</summary>
-    /// <returns>200 if it is valid, 422 with one line for each invalid setting, 503 without a catalog.</returns>
+    /// <returns>
+    /// 200 if the document is valid, 422 if it has invalid or forbidden settings, and 503 if the catalog is not known
+    /// yet.
+    /// </returns>
     public ValueTask<HttpReply> CheckAsync(JsonElement body, ConfigAccess access)
     {
         var document = DynamicDocument.Parse(body) ?? [];

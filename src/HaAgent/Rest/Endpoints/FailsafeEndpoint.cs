@@ -14,7 +14,7 @@ namespace HaAgent.Rest.Endpoints;
 
 /// <summary>
 /// Handles <c>POST /failsafe</c>. A leader that cannot reach the DCS sends this request to every member. By
-/// acknowledging it, this member promises not to take the leader lock for <c>ttl</c>.
+/// acknowledging the request, this member promises not to take the leader lock for <c>ttl</c> seconds.
 /// </summary>
 internal sealed class FailsafeEndpoint(
     RequestQueue requestQueue,
@@ -107,8 +107,8 @@ internal sealed class FailsafeEndpoint(
         };
 
     /// <summary>
-    /// Returns the <c>lsn</c> and <c>ttl</c> headers. <c>ttl</c> is the duration of the promise in seconds; Patroni
-    /// ignores it.
+    /// Returns the <c>ttl</c> header and, if this node's WAL position is known, the <c>lsn</c> header. The <c>ttl</c>
+    /// header gives the duration of the promise in seconds. A Patroni leader ignores that header.
     /// </summary>
     private string BuildHeaders(TimeSpan ttl)
     {

@@ -9,8 +9,9 @@ using HaAgent.Rest.Status;
 namespace HaAgent.Rest.Endpoints;
 
 /// <summary>
-/// Handles reload, switchover, failover and promotion check requests. The HA loop decides and acts; this class forwards
-/// the request and reports the result.
+/// Handles requests to reload, switch over, fail over, and check whether a standby cluster can be promoted. This class
+/// forwards them to the HA loop, which decides and acts. Only the cancellation of a scheduled switchover is written
+/// directly to the DCS.
 /// </summary>
 internal sealed class OperatorEndpoints(
     OperatorRequestDispatcher dispatcher,
@@ -50,7 +51,8 @@ internal sealed class OperatorEndpoints(
     }
 
     /// <summary>
-    /// <c>POST /check-promotion</c>: 200 if this standby cluster has every commit of its source, otherwise 412.
+    /// <c>POST /check-promotion</c>: returns 200 if this standby cluster has every commit of the cluster that it
+    /// replicates from, and 412 if it does not.
     /// </summary>
     public ValueTask<HttpReply> CheckPromotionAsync(CancellationToken cancellationToken) =>
         dispatcher.SendAsync(new OperatorRequest.CheckPromotion(), timeout: null, cancellationToken);
@@ -72,8 +74,8 @@ internal sealed class OperatorEndpoints(
             return HttpReply.Text(404, "no switchover is scheduled");
         }
 
-        // Like Patroni, write an empty object instead of deleting the key, because Patroni members watch for a changed
-        // value.
+        // Like Patroni, write an empty object instead of deleting the failover key, because Patroni members watch for a
+        // changed value.
         var outcome = await dcs.WriteAsync(
             DcsRecord.Failover,
             "{}",
@@ -85,7 +87,7 @@ internal sealed class OperatorEndpoints(
         {
             WriteOutcome.Written => HttpReply.Text(200, "scheduled switchover deleted"),
             WriteOutcome.Conflict => HttpReply.ErrorPage(409),
-            _ => HttpReply.Text(503, "The DCS did not confirm the change: check GET /cluster before you retry"),
+            _ => HttpReply.Text(503, "The DCS did not confirm the change. Check GET /cluster before you retry"),
         };
     }
 

@@ -14,9 +14,13 @@ internal sealed class OperatorRequestDispatcher(RequestQueue requestQueue, TimeP
     /// <returns>False if the queue is full.</returns>
     public bool TryPost(OperatorRequest request) => requestQueue.TryEnqueue(request) is not null;
 
-    /// <summary>Queues a request and returns its result as an HTTP response.</summary>
+    /// <summary>
+    /// Queues a request and returns its result as an HTTP response. Returns 503 if the queue is full, or if the HA loop
+    /// does not evaluate the request within <see cref="AcceptTimeout"/>.
+    /// </summary>
     /// <param name="timeout">
-    /// How long to wait for an accepted request to finish, and the message if it does not; null waits indefinitely.
+    /// How long to wait for an accepted request to finish, and the text of the 503 response if the request takes
+    /// longer; null waits indefinitely.
     /// </param>
     public async ValueTask<HttpReply> SendAsync(
         OperatorRequest request,
@@ -29,8 +33,8 @@ internal sealed class OperatorRequestDispatcher(RequestQueue requestQueue, TimeP
             return QueueFullResponse();
         }
 
-        // Withdraw a request that the HA loop has not evaluated in time. Otherwise the request could run in addition to
-        // the client's retry, and a second reinitialize would delete the new base backup.
+        // If the HA loop has not evaluated the request within the timeout, withdraw the request. Otherwise both the
+        // request and the client's retry could run, and a second reinitialize would delete the new base backup.
         if (
             await WaitWithTimeoutAsync(pending.Evaluated, AcceptTimeout, cancellationToken) is null
             && pending.Withdraw()
@@ -38,7 +42,7 @@ internal sealed class OperatorRequestDispatcher(RequestQueue requestQueue, TimeP
         {
             return HttpReply.Text(
                 503,
-                "The HA loop is busy and has not evaluated the request within 5 seconds: nothing was done, try again"
+                "The HA loop is busy and has not evaluated the request within 5 seconds. Nothing was done. Try again"
             );
         }
 

@@ -17,12 +17,16 @@ internal sealed class RestRouter(
     ILogger logger
 )
 {
-    /// <summary>Limits the logged part of a response, which may echo a large request body.</summary>
+    /// <summary>
+    /// The maximum number of response bytes to log. A response can be long, because it may echo the request body.
+    /// </summary>
     private const int MaxLoggedBytes = 2000;
 
     private volatile AccessRules? _access;
 
-    /// <summary>Replaces the access rules. State-changing requests are rejected until the first call.</summary>
+    /// <summary>
+    /// Replaces the access rules. State-changing requests are rejected until this method has been called once.
+    /// </summary>
     public void SetAccessRules(AccessRules access) => _access = access;
 
     public ValueTask<HttpReply> RouteAsync(RestRequest request) =>
@@ -64,7 +68,8 @@ internal sealed class RestRouter(
             return HttpReply.Unsupported(method);
         }
 
-        // POST /failsafe must work while the DCS, and therefore the member list, is unavailable.
+        // POST /failsafe must work while the DCS, and therefore the member list, is unavailable. Its sender's address
+        // is therefore not checked against the member list here.
         var refusal = await access.AuthorizeAsync(
             request,
             status.GetRecentCluster(),
@@ -101,7 +106,8 @@ internal sealed class RestRouter(
             (_, "check-promotion") => await operators.CheckPromotionAsync(request.StoppingToken),
             (_, "check-config") => await CheckConfigAsync(request, access.GetConfigAccess(request)),
             (_, "reload") => operators.Reload(),
-            // As in Patroni, this has no effect except on Windows.
+            // As in Patroni on Linux, the request is acknowledged but has no effect. Patroni acts on it only on
+            // Windows.
             (_, "sigterm") => HttpReply.Text(202, "shutdown scheduled"),
             (_, "failsafe") => await failsafe.HandleAsync(request, access),
             _ => HttpReply.Unsupported(method),

@@ -34,7 +34,7 @@ internal sealed class RestartEndpoints(
             : await dispatcher.SendAsync(parsed.Request, timeout: null, request.StoppingToken);
     }
 
-    /// <summary><c>DELETE /restart</c>.</summary>
+    /// <summary><c>DELETE /restart</c>: cancels a scheduled restart.</summary>
     public ValueTask<HttpReply> CancelAsync(CancellationToken cancellationToken) =>
         dispatcher.SendAsync(new OperatorRequest.CancelRestart(), timeout: null, cancellationToken);
 

@@ -12,9 +12,9 @@ internal sealed record ScopedMemberName(string Scope, NodeName Name);
 
 /// <summary>Handles the read-only requests: health checks, node status, metrics and the contents of the DCS.</summary>
 /// <remarks>
-/// Health checks and metrics use only the published status and the clock. Only <c>GET /patroni</c> waits for
-/// PostgreSQL, and only the endpoints that show DCS contents wait for the DCS. Those waits have a timeout, and
-/// concurrent requests share one query.
+/// Health checks and metrics use only the clock and the status that the HA loop last published. Only <c>GET
+/// /patroni</c> waits for PostgreSQL, and only the endpoints that show DCS contents wait for the DCS. Those waits have
+/// a timeout, and concurrent requests share one query.
 /// </remarks>
 internal sealed class StatusEndpoints(
     ScopedMemberName member,
@@ -54,7 +54,7 @@ internal sealed class StatusEndpoints(
             statusCache.GetNodeState() is { } node && HealthRules.IsReady(node, statusCache.Now, target) ? 200 : 503
         );
 
-    /// <summary><c>GET /patroni</c>.</summary>
+    /// <summary><c>GET /patroni</c>: returns the status document with freshly queried WAL positions.</summary>
     public async ValueTask<HttpReply> GetStatusAsync() =>
         HttpReply.Json(200, await freshStatus.GetDocumentAsync() ?? _initialDocument);
 
@@ -70,7 +70,10 @@ internal sealed class StatusEndpoints(
         return new HttpReply(200, ReplyShape.Full, "text/plain", document.Render(statusCache.Now));
     }
 
-    /// <summary>Reads the DCS, and falls back to the recent cluster state if the read is slow.</summary>
+    /// <summary>
+    /// <c>GET /cluster</c>: reads the DCS. If the read is slow or fails, falls back to <see cref="GetRecentCluster"/>,
+    /// and returns 503 if there is no recent state.
+    /// </summary>
     public async ValueTask<HttpReply> GetClusterAsync()
     {
         var timeout =
@@ -107,13 +110,19 @@ internal sealed class StatusEndpoints(
         return cluster.Config is { } config ? ConfigEndpoints.CreateResponse(config, access) : HttpReply.ErrorPage(502);
     }
 
-    /// <summary>Returns the failsafe members as last read, however long the DCS has been unreachable.</summary>
+    /// <summary>
+    /// <c>GET /failsafe</c>: returns the members in the failsafe key as last read, however long the DCS has been
+    /// unreachable. Returns 502 if the key is absent or was never read.
+    /// </summary>
     public HttpReply GetFailsafe() =>
         (GetRecentCluster() ?? statusCache.Status?.LastCluster)?.Failsafe is { } members
             ? HttpReply.Json(200, ClusterDocument.RenderFailsafe(members))
             : HttpReply.ErrorPage(502);
 
-    /// <summary>Returns the current cluster state, or one that is at most <c>ttl</c> old; otherwise null.</summary>
+    /// <summary>
+    /// Returns the current cluster state. While the DCS is unavailable, returns the last state if it is at most
+    /// <c>ttl</c> old, and otherwise null.
+    /// </summary>
     public ClusterState? GetRecentCluster() =>
         (dcs.Latest as DcsReading.Available)?.Cluster ?? statusCache.Status?.GetRecentCluster(statusCache.Now);
 

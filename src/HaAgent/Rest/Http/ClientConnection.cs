@@ -9,9 +9,9 @@ namespace HaAgent.Rest.Http;
 
 /// <summary>An accepted socket, presented to Kestrel as a transport connection.</summary>
 /// <remarks>
-/// Unlike Kestrel's socket transport, this class neither reads ahead nor queues output, and it resumes on the REST
-/// thread after each wait. Socket errors are not thrown. They abort the connection, after which reads return 0 and
-/// writes do nothing.
+/// Unlike Kestrel's socket transport, this class neither reads ahead nor queues output. After each wait, it resumes on
+/// the REST thread (the thread of <see cref="RestScheduler"/>). Socket errors are not thrown. They abort the
+/// connection, after which reads return 0 and writes do nothing.
 /// </remarks>
 internal sealed class ClientConnection : ConnectionContext
 {
@@ -25,13 +25,21 @@ internal sealed class ClientConnection : ConnectionContext
     /// </summary>
     public const int TlsCost = 48 << 10;
 
-    /// <summary>Most responses fit into this buffer, and then need only one system call.</summary>
+    /// <summary>
+    /// The size of the write buffer, in bytes. Most responses fit into it, and so need only one system call.
+    /// </summary>
     public const int WriteBufferSize = 16 << 10;
 
-    /// <summary>Each received byte is held twice: in a buffer, and in a UTF-16 string or a copy of the body.</summary>
+    /// <summary>
+    /// The bytes of memory per received byte: one in the read buffer, and up to two in a UTF-16 string or a copy of the
+    /// body.
+    /// </summary>
     private const int CostPerReceivedByte = 3;
 
-    /// <summary>The size of a TLS handshake, which <see cref="TlsCost"/> already includes.</summary>
+    /// <summary>
+    /// The bytes received during a TLS handshake. They are not counted as request bytes, because <see cref="TlsCost"/>
+    /// already covers them.
+    /// </summary>
     private const int HandshakeBytes = 4 << 10;
 
     /// <summary>
@@ -55,7 +63,7 @@ internal sealed class ClientConnection : ConnectionContext
     private int _urgentTimeSlices;
     private long _lastActive;
 
-    /// <summary>Registers the connection in the table, which may then evict another connection.</summary>
+    /// <summary>Registers the connection in the table, which evicts connections if a limit is now exceeded.</summary>
     public ClientConnection(Socket socket, ConnectionTable table, RestScheduler scheduler, ListenerContext context)
     {
         (_socket, _table, _scheduler, _context) = (socket, table, scheduler, context);
@@ -75,7 +83,8 @@ internal sealed class ClientConnection : ConnectionContext
     public override IDictionary<object, object?> Items { get; set; } = new ConnectionItems();
 
     /// <summary>
-    /// Set by <see cref="HttpConnection"/>, on top of <see cref="Stream"/>, before Kestrel starts reading.
+    /// The pipes that Kestrel reads and writes. <see cref="HttpConnection"/> builds them on top of <see cref="Stream"/>
+    /// before Kestrel starts reading.
     /// </summary>
     public override IDuplexPipe Transport { get; set; } = null!;
 
@@ -135,7 +144,8 @@ internal sealed class ClientConnection : ConnectionContext
     /// </param>
     public void BeginReply(int replyBytes)
     {
-        // Kestrel keeps the strings of a request until the next request replaces them.
+        // Kestrel keeps the strings of a request until the next request replaces them, so this request's bytes stay
+        // counted.
         (_previousRequestBytes, _requestBytes, _replyBytes) = (_requestBytes, 0, replyBytes);
         _urgentTimeSlices = 0;
         MarkActive();
@@ -157,8 +167,12 @@ internal sealed class ClientConnection : ConnectionContext
         _socket.Dispose();
     }
 
-    /// <summary>Sends FIN and, if the client may still be sending, discards its data for a short time.</summary>
-    /// <remarks>Closing with unread data resets the connection, and the client may lose the last reply.</remarks>
+    /// <summary>
+    /// If the client may still be sending, sends FIN and then discards the client's data for a short time.
+    /// </summary>
+    /// <remarks>
+    /// Closing a socket with unread data resets the connection, and the client may then lose the last response.
+    /// </remarks>
     public async Task LingerAsync(CancellationToken cancellationToken)
     {
         const int discardSize = 4096;
@@ -213,8 +227,8 @@ internal sealed class ClientConnection : ConnectionContext
 
     private async ValueTask<int> ReceiveAsync(Memory<byte> buffer, CancellationToken cancellationToken)
     {
-        // A zero-byte read only waits for data. It need not yield to the scheduler, because the real read that follows
-        // does.
+        // A zero-byte read only waits for data. It need not yield to the scheduler, because the following read, which
+        // fetches the data, yields.
         var mustYield = !buffer.IsEmpty;
         try
         {

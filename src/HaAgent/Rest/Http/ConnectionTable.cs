@@ -8,9 +8,9 @@ namespace HaAgent.Rest.Http;
 /// request with a method other than GET, HEAD or OPTIONS.
 /// </summary>
 /// <remarks>
-/// Each connection is charged for the memory that it holds. When a limit is exceeded, an existing connection of the
-/// largest consumer is evicted. Refusing the new connection instead would lock out health checks. See
-/// docs/adr/0035-rest-load-is-bounded.md.
+/// Each connection is charged for the memory that it holds. When a memory or connection limit is exceeded, an existing
+/// connection of the address that uses the most memory is evicted. Refusing the new connection instead would lock out
+/// health checks. See docs/adr/0035-rest-load-is-bounded.md.
 /// </remarks>
 internal sealed class ConnectionTable : IDisposable
 {
@@ -22,18 +22,28 @@ internal sealed class ConnectionTable : IDisposable
     public const int MaxActions = 64;
 
     /// <summary>
-    /// Extra capacity that is reserved for addresses with a single small action. It keeps room for <c>POST
-    /// /failsafe</c>, because refusing that request would demote the leader.
+    /// Extra capacity beyond <see cref="MaxActions"/>, reserved for addresses with a single small action. The reserve
+    /// keeps room for <c>POST /failsafe</c>, because refusing that request would demote the leader.
     /// </summary>
     private const int ReservedActions = 64;
 
-    /// <summary>Each 64 KiB of a body counts as one more action, because parsed JSON is many times larger.</summary>
+    /// <summary>
+    /// Each 64 KiB of a body counts as one more action, because parsed JSON takes many times the memory of its text.
+    /// </summary>
     private const int BodyBytesPerAction = 64 << 10;
 
+    /// <summary>A connection that holds more memory than this, in bytes, counts as busy rather than idle.</summary>
     private const int MaxIdleCost = ClientConnection.BaseCost + (4 << 10);
+
+    /// <summary>
+    /// An address with fewer open connections than this is quiet, and its new connections get priority.
+    /// </summary>
     private const int QuietAddressConnections = 4;
+
     private const int MaxClosing = 256;
     private const int DisplacementsPerPause = 16;
+
+    /// <summary>Unused memory is returned to the kernel only after a peak of at least this many bytes.</summary>
     private const int MinPeakForRelease = 2 << 20;
 
     private static readonly TimeSpan MemoryReleaseDelay = TimeSpan.FromSeconds(5);
@@ -77,7 +87,7 @@ internal sealed class ConnectionTable : IDisposable
     /// <summary>
     /// Returns whether to leave new connections in the kernel's backlog for a moment. That is the case if too many
     /// closed connections await disposal, or if too many addresses were displaced (lost their only connection to
-    /// eviction) since the last such pause.
+    /// eviction) since the last pause for that reason.
     /// </summary>
     /// <remarks>
     /// Evicted connections hold memory until they are disposed. Also, when more addresses compete than the table can
@@ -164,7 +174,10 @@ internal sealed class ConnectionTable : IDisposable
         }
     }
 
-    /// <returns>False if too many actions are in progress.</returns>
+    /// <summary>
+    /// Counts an action of the connection against the limits. A large body counts as several actions.
+    /// </summary>
+    /// <returns>False if too many actions are in progress, or if the connection is closed.</returns>
     public bool TryBeginAction(Entry entry, long bodyBytes)
     {
         var count = 1 + (int)(bodyBytes / BodyBytesPerAction);

@@ -18,8 +18,10 @@ internal static class FirstRequestInspector
     private const int MaxLength = HttpListener.MaxRequestLine + HttpListener.MaxHeaderBytes;
 
     /// <summary>Reads until the headers of the first request are complete.</summary>
-    /// <returns>The rewritten request; null if Kestrel can parse the original.</returns>
-    /// <exception cref="OperationCanceledException">The headers did not arrive in time.</exception>
+    /// <returns>The rewritten request; null if the input is left unchanged for Kestrel to accept or reject.</returns>
+    /// <exception cref="OperationCanceledException">
+    /// <paramref name="cancellationToken"/> was canceled before the headers were complete.
+    /// </exception>
     public static async ValueTask<NonstandardRequest?> InspectAsync(
         PipeReader input,
         CancellationToken cancellationToken
@@ -44,7 +46,7 @@ internal static class FirstRequestInspector
 
             if (isComplete || read.IsCompleted || buffer.Length > MaxLength)
             {
-                // Leave the rest unexamined, so that Kestrel's first read returns at once.
+                // Do not mark the latest bytes as examined, or Kestrel's first read would wait for more data.
                 input.AdvanceTo(buffer.Start, buffer.GetPosition(examined));
                 return null;
             }
@@ -64,8 +66,8 @@ internal static class FirstRequestInspector
     }
 
     /// <summary>
-    /// Whether an empty line, which ends the headers, is completed by the bytes after the first
-    /// <paramref name="examined"/> bytes.
+    /// Whether the buffer contains the empty line that ends the headers. The first <paramref name="examined"/> bytes
+    /// were searched before, so only their last three are searched again.
     /// </summary>
     private static bool HasEndOfHeaders(in ReadOnlySequence<byte> buffer, long examined)
     {

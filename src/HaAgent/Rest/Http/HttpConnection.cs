@@ -23,10 +23,16 @@ internal sealed record ListenerContext(
 {
     public required ILogger Logger { get; init; }
 
-    /// <summary>The limit on open files of the process. Clients may use at most half of them.</summary>
+    /// <summary>
+    /// The maximum number of files that the process may have open. Client connections may use at most half of that
+    /// number.
+    /// </summary>
     public required int OpenFileLimit { get; init; }
 
-    /// <summary>Called on the thread pool a few seconds after a period of high load has ended.</summary>
+    /// <summary>
+    /// Returns unused memory to the kernel. Called on the thread pool a few seconds after a period of high load has
+    /// ended.
+    /// </summary>
     public required Action ReleaseMemory { get; init; }
 }
 
@@ -102,8 +108,8 @@ internal sealed class HttpConnection(ClientConnection client, ListenerContext co
     /// </summary>
     public async Task HandleRequestAsync(IFeatureCollection features)
     {
-        // Give other clients a chance to run. A pipelined request is already buffered, so no socket read has yielded to
-        // the scheduler for it.
+        // Yield, so that other clients can run. Socket reads normally do that, but a pipelined request is already
+        // buffered and needs no socket read.
         await client.YieldToScheduler();
         var requestFeature = features.GetRequiredFeature<IHttpRequestFeature>();
         if (client.IsAborted || await DispatchAsync(requestFeature) is not { } reply)
@@ -121,7 +127,7 @@ internal sealed class HttpConnection(ClientConnection client, ListenerContext co
         }
 
         client.BeginReply(reply.Body.Length);
-        _output!.SetReply(reply, isHttp11); // Set when the connection was opened.
+        _output!.SetReply(reply, isHttp11); // OpenAsync has set _output.
     }
 
     /// <summary>Reads the body of an action, which is any request other than GET, HEAD or OPTIONS.</summary>
@@ -130,8 +136,9 @@ internal sealed class HttpConnection(ClientConnection client, ListenerContext co
     /// </exception>
     public async ValueTask<byte[]> ReadBodyAsync(Stream body)
     {
-        // A slow sender must not occupy one of the limited action slots, or reserve memory for data that it has not
-        // sent. Release the slot while reading, and acquire it again for the actual size.
+        // A slow sender must not occupy one of the limited slots for concurrent actions, or reserve memory for data
+        // that it has not sent. Release the slot while reading, and then acquire as many slots as the body's size
+        // requires.
         client.EndAction();
         using var copy = new MemoryStream();
         await CopyBodyAsync(body, copy);
@@ -163,7 +170,7 @@ internal sealed class HttpConnection(ClientConnection client, ListenerContext co
         if (_isReadingBody)
         {
             _isReadingBody = false;
-            await _output!.SendErrorAsync(400); // Set when the connection was opened.
+            await _output!.SendErrorAsync(400); // OpenAsync has set _output.
             client.Abort();
         }
     }
@@ -176,8 +183,8 @@ internal sealed class HttpConnection(ClientConnection client, ListenerContext co
         {
             if (requestFeature.Headers.TransferEncoding.Count > 0)
             {
-                // No endpoint accepts a chunked body. Read it anyway, so that a request with broken framing is never
-                // executed.
+                // No endpoint accepts a chunked body. The body is read and discarded only to validate its framing, so
+                // that a request with broken framing is never executed.
                 await CopyBodyAsync(requestFeature.Body, Stream.Null);
             }
 
@@ -205,7 +212,8 @@ internal sealed class HttpConnection(ClientConnection client, ListenerContext co
         }
     }
 
-    /// <returns>Null if the connection was aborted first.</returns>
+    /// <summary>Handles a GET, HEAD or OPTIONS request.</summary>
+    /// <returns>Null if the connection was aborted before the response was ready.</returns>
     private async ValueTask<HttpReply?> HandleQueryAsync(RestRequest request)
     {
         var pendingReply = context.Handler(request);
@@ -282,8 +290,8 @@ internal sealed class HttpConnection(ClientConnection client, ListenerContext co
     {
         if (_pipes is not null)
         {
-            // Return the buffers to the pool. Every response was already flushed, and passing an exception prevents
-            // another flush.
+            // Return the buffers to the pool. Every response was already flushed. Completing the writer with an
+            // exception keeps it from flushing again.
             await _pipes.Input.CompleteAsync();
             await _pipes.Output.CompleteAsync(new ConnectionAbortedException());
         }
@@ -297,7 +305,7 @@ internal sealed class HttpConnection(ClientConnection client, ListenerContext co
     }
 
     /// <summary>
-    /// Returns the parsed target. The last one is cached, because health checks repeat the same target.
+    /// Returns the parsed request target. The last target is cached, because health checks repeat the same one.
     /// </summary>
     private RequestTarget GetTarget(IHttpRequestFeature requestFeature)
     {

@@ -24,7 +24,10 @@ internal sealed class HttpListener : IAsyncDisposable
     /// <summary>The keep-alive timeout. It is longer than the check interval of common monitoring tools.</summary>
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(75);
 
-    /// <summary>After the grace period, a client that sends or reads more slowly than this is disconnected.</summary>
+    /// <summary>
+    /// The minimum data rate. A client that sends or reads more slowly is disconnected once the client timeout has
+    /// passed.
+    /// </summary>
     private const int MinBytesPerSecond = 4096;
 
     private readonly CancellationTokenSource _stop = new();
@@ -121,7 +124,7 @@ internal sealed class HttpListener : IAsyncDisposable
     private static Uri ToConnectableUri(string address) =>
         new(address.Replace("[::]", "[::1]", StringComparison.Ordinal));
 
-    /// <returns>Null for all interfaces.</returns>
+    /// <summary>Returns the addresses to bind; null for all interfaces.</summary>
     private static async Task<IReadOnlyList<IPAddress>?> ResolveAsync(string host, CancellationToken cancellationToken)
     {
         if (host is "" or "*")
@@ -151,7 +154,10 @@ internal sealed class HttpListener : IAsyncDisposable
         return connection.RunAsync(http);
     }
 
-    /// <summary>Drops Kestrel's messages below Warning, which report client errors with stack traces.</summary>
+    /// <summary>
+    /// Rate-limits Kestrel's log messages, and drops those below Warning, because they report client errors with stack
+    /// traces.
+    /// </summary>
     private sealed class KestrelLoggerFactory(ILoggerFactory loggerFactory, TimeProvider clock) : ILoggerFactory
     {
         public ILogger CreateLogger(string categoryName) =>
@@ -161,7 +167,7 @@ internal sealed class HttpListener : IAsyncDisposable
 
         public void Dispose()
         {
-            // The agent owns the log.
+            // The wrapped factory belongs to the agent, which disposes it.
         }
     }
 

@@ -8,7 +8,7 @@ internal static partial class HttpLog
     [LoggerMessage(
         EventId = 5450,
         Level = LogLevel.Warning,
-        Message = "The REST API is at its limit and closes connections of {Client}, which has {Connections} of {Total} "
+        Message = "The REST API is at its limit and is closing connections from {Client}, which has {Connections} of the {Total} open connections "
             + "(logged at most once a minute)"
     )]
     public static partial void Evicting(ILogger logger, IPAddress client, int connections, int total);

@@ -7,14 +7,14 @@ namespace HaAgent.Rest.Http;
 internal enum ReplyShape
 {
     /// <summary>
-    /// Only the status line. Used for HEAD and OPTIONS health checks, <c>/liveness</c> and <c>/readiness</c>.
+    /// A status line without a body. Used for HEAD and OPTIONS health checks, <c>/liveness</c> and <c>/readiness</c>.
     /// </summary>
     StatusOnly,
 
-    /// <summary>Headers, the configured extra headers, and a body.</summary>
+    /// <summary>The standard headers, the extra headers from the <c>restapi</c> section, and a body.</summary>
     Full,
 
-    /// <summary>An HTML error page, without the configured extra headers.</summary>
+    /// <summary>An HTML error page, without the extra headers from the <c>restapi</c> section.</summary>
     ErrorPage,
 }
 
@@ -31,7 +31,8 @@ internal sealed record HttpReply(int Code, ReplyShape Shape, string ContentType,
     }.ToImmutableDictionary(code => code, code => new HttpReply(code, ReplyShape.StatusOnly, "", default));
 
     /// <summary>
-    /// An additional header line for this response, such as <c>WWW-Authenticate: ...</c>; null for none.
+    /// Additional header lines for this response, such as <c>WWW-Authenticate: ...</c>, separated by CRLF; null for
+    /// none.
     /// </summary>
     public string? ExtraHeader { get; init; }
 
@@ -60,7 +61,8 @@ internal sealed record HttpReply(int Code, ReplyShape Shape, string ContentType,
     public static HttpReply ErrorPage(int code) => ErrorPages.Create(code);
 
     /// <summary>
-    /// Returns 501. <c>haagentctl</c> recognizes the page by the text "Server does not support this operation".
+    /// Returns the 501 error page. <c>haagentctl</c> recognizes that page by the text "Server does not support this
+    /// operation".
     /// </summary>
     public static HttpReply Unsupported(string method) => ErrorPages.Unsupported(method);
 }

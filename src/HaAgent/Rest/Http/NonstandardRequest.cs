@@ -24,8 +24,9 @@ internal sealed record NonstandardRequest(RequestTarget Target, bool IsHttp11, b
     );
     private static readonly SearchValues<byte> IPv6Characters = SearchValues.Create("abcdefABCDEF0123456789:."u8);
 
+    /// <summary>Rewrites a request if it is nonstandard.</summary>
     /// <param name="bytes">The complete request line and headers, and any bytes that follow them.</param>
-    /// <returns>Null if the request is valid, or so malformed that Kestrel should reject it.</returns>
+    /// <returns>Null if the request is valid, or if it is so malformed that Kestrel should reject it.</returns>
     public static NonstandardRequest? TryRewrite(ReadOnlySpan<byte> bytes)
     {
         var rest = bytes;
@@ -122,8 +123,8 @@ internal sealed record NonstandardRequest(RequestTarget Target, bool IsHttp11, b
     }
 
     /// <summary>
-    /// Returns the rewritten head from the first read, and then delegates. Kestrel consumes the whole head at once,
-    /// because the head is complete.
+    /// Returns the rewritten head (the request line and headers) on the first read, and passes later reads to the
+    /// connection's reader. One read is enough, because Kestrel consumes a complete head at once.
     /// </summary>
     private sealed class PrefixedReader(byte[] head, PipeReader rest) : PipeReader
     {

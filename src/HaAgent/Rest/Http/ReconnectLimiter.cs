@@ -16,8 +16,8 @@ internal sealed class ReconnectLimiter
     private const int MaxAddresses = 4096;
 
     // A token bucket measured in time: each eviction adds its cost to a debt that drains in real time. The bucket
-    // allows a burst of 2,000 evictions of idle connections and then 200 per second, or a tenth as many for busy
-    // connections.
+    // allows a burst of 2,000 evictions of idle connections and then 200 per second. For busy connections, both numbers
+    // are ten times lower.
     private static readonly TimeSpan MaxDebt = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan IdleCost = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan BusyCost = TimeSpan.FromMilliseconds(50);

@@ -3,10 +3,10 @@ using System.Text;
 
 namespace HaAgent.Rest.Http;
 
-/// <summary>Serializes responses, with the headers in the same order as Patroni.</summary>
+/// <summary>Serializes responses, with the headers in the order that Patroni uses.</summary>
 /// <remarks>
-/// A status-only response to HTTP/1.0 is just the status line. For HTTP/1.1 it includes Content-Length, so that the
-/// connection can stay open.
+/// A status-only response to an HTTP/1.0 request is just the status line. For HTTP/1.1 the response includes
+/// Content-Length, so that the connection can stay open.
 /// </remarks>
 internal sealed class ReplyWriter
 {

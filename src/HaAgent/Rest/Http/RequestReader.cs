@@ -6,11 +6,13 @@ namespace HaAgent.Rest.Http;
 /// Supplies Kestrel with the input of a connection, and invokes a callback before Kestrel sees the end of the input.
 /// </summary>
 /// <param name="onEndOfInput">
-/// Can send an error response for a truncated body. Kestrel itself would close the connection without a response.
+/// The callback. It can send an error response for a truncated body, whereas Kestrel would close the connection without
+/// a response.
 /// </param>
 /// <remarks>
-/// Data is read on demand, so the input ends only when Kestrel needs more than the client has sent. An invalid TLS
-/// record also ends the input, because Kestrel would otherwise log the OpenSSL exception with a stack trace.
+/// Data is read on demand, so the input ends only when Kestrel needs more than the client has sent. A read error, such
+/// as an invalid TLS record, aborts the connection and ends the input without the callback. Kestrel would otherwise log
+/// the exception with a stack trace.
 /// </remarks>
 internal sealed class RequestReader(PipeReader input, ClientConnection client, Func<ValueTask> onEndOfInput)
     : PipeReader

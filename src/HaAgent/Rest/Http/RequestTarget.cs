@@ -4,12 +4,12 @@ using System.Net;
 namespace HaAgent.Rest.Http;
 
 /// <summary>
-/// The parsed target of a request. Parsing follows Patroni, because load balancer configurations rely on Patroni's
-/// behavior.
+/// The parsed target (path and query) of an HTTP request. Parsing follows Patroni, because load balancer configurations
+/// rely on Patroni's behavior.
 /// </summary>
 /// <remarks>
 /// The path excludes the scheme and host of an absolute URL, <c>?query</c>, <c>#fragment</c>, and the <c>;params</c> of
-/// the last segment. Repeated leading slashes count as one. The path is neither decoded nor normalized.
+/// the last segment. Repeated leading slashes count as one. Otherwise the path is neither decoded nor normalized.
 /// </remarks>
 internal sealed class RequestTarget
 {

@@ -1,12 +1,12 @@
 namespace HaAgent.Rest.Http;
 
-/// <summary>Log messages of the REST API. Event ids 5000 to 5999.</summary>
+/// <summary>Log messages of the REST API. Their event ids are between 5000 and 5999.</summary>
 internal static partial class RestLog
 {
     [LoggerMessage(
         EventId = 5011,
         Level = LogLevel.Warning,
-        Message = "Failed to resolve {Item} of restapi.allowlist: that host is denied until the name resolves"
+        Message = "Failed to resolve {Item} of restapi.allowlist. That host is denied until the name resolves"
     )]
     public static partial void UnresolvedAllowlistItem(ILogger logger, string item);
 
@@ -43,7 +43,8 @@ internal static partial class RestLog
     );
 
     /// <summary>
-    /// Has its own event id, so that denied requests cannot exhaust the rate limit of <see cref="ActionCompleted"/>.
+    /// Logs a denied request. The message has its own event id, so that denied requests cannot exhaust the log rate
+    /// limit of <see cref="ActionCompleted"/>.
     /// </summary>
     [LoggerMessage(
         EventId = 5454,

@@ -7,7 +7,7 @@ namespace HaAgent.Rest.Http;
 /// <summary>One HTTP request. The body is read on demand.</summary>
 internal sealed class RestRequest(IHttpRequestFeature feature, RequestTarget target, HttpConnection connection)
 {
-    /// <summary>Larger bodies are rejected.</summary>
+    /// <summary>The maximum size of a request body. Larger bodies are rejected.</summary>
     public const int MaxBodyBytes = 1 << 20;
 
     public string Method => feature.Method;
@@ -15,7 +15,7 @@ internal sealed class RestRequest(IHttpRequestFeature feature, RequestTarget tar
     public RequestTarget Target => target;
 
     /// <summary>
-    /// The <c>Content-Length</c> header; null if it is absent, in which case the body cannot be read.
+    /// The <c>Content-Length</c> header; null if the header is absent, in which case the body cannot be read.
     /// </summary>
     public long? ContentLength => feature.Headers.ContentLength;
 
@@ -38,7 +38,8 @@ internal sealed class RestRequest(IHttpRequestFeature feature, RequestTarget tar
     /// <summary>Reads the whole body.</summary>
     /// <returns>Null if the content length is missing or exceeds <see cref="MaxBodyBytes"/>.</returns>
     /// <exception cref="BadHttpRequestException">
-    /// The body is incomplete or timed out. The connection sends the error response.
+    /// The body is incomplete or timed out, or too many requests are in progress. <see cref="HttpConnection"/> catches
+    /// the exception and sends the error response.
     /// </exception>
     public async ValueTask<byte[]?> ReadBodyAsync() =>
         ContentLength is >= 0 and <= MaxBodyBytes ? await connection.ReadBodyAsync(feature.Body) : null;

@@ -8,8 +8,8 @@ namespace HaAgent.Rest.Http;
 /// </summary>
 /// <remarks>
 /// The DCS client needs the thread pool to renew the lease, so REST work must not queue in the pool. The REST thread
-/// has normal rather than low priority, because it can run a garbage collection or hold a lock that the HA loop waits
-/// for. See docs/adr/0035-rest-load-is-bounded.md.
+/// has normal rather than low priority, because the HA loop may have to wait for it, either during a garbage collection
+/// that it started or for a lock that it holds. See docs/adr/0035-rest-load-is-bounded.md.
 /// <para>
 /// This class is neither a task scheduler nor a synchronization context. Code runs on the REST thread only from an
 /// await of <see cref="Yield"/> until the next await that does not complete synchronously.
@@ -25,8 +25,12 @@ internal sealed class RestScheduler : IDisposable
 
     public RestScheduler() => new Thread(Run) { IsBackground = true, Name = "haagent-rest" }.Start();
 
-    /// <summary>Await the result to continue on the REST thread, after each of the other lanes has run once.</summary>
-    /// <param name="lane">Null for urgent work, which does not wait for the lanes.</param>
+    /// <summary>
+    /// Returns an awaitable that queues the rest of the calling method in a lane, to continue on the REST thread.
+    /// </summary>
+    /// <param name="lane">
+    /// Null for urgent work, which has its own queue and alternates with the work from the lanes.
+    /// </param>
     /// <param name="owner">Identifies the work for <see cref="Expedite"/>.</param>
     public YieldAwaitable Yield(Lane? lane, object owner) => new(this, lane, owner);
 
@@ -95,7 +99,8 @@ internal sealed class RestScheduler : IDisposable
 
     private void Run()
     {
-        // Continuations of async methods do not throw: they store an exception in their task.
+        // No exception handler is needed: the continuation of an async method stores any exception in the method's
+        // task.
         while (WaitForWork() is { } continuation)
         {
             continuation();

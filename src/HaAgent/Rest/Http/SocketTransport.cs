@@ -11,7 +11,10 @@ namespace HaAgent.Rest.Http;
 /// </summary>
 internal sealed class SocketTransport(int backlog, ListenerContext context) : IConnectionListenerFactory, IDisposable
 {
-    /// <summary>With a short backlog, the kernel drops the SYN of a health check when many clients connect.</summary>
+    /// <summary>
+    /// The minimum length of the listen backlog. With a short backlog, the kernel drops the SYN of a health check when
+    /// many clients connect.
+    /// </summary>
     private const int MinBacklog = 4096;
 
     /// <summary>
@@ -47,8 +50,8 @@ internal sealed class SocketTransport(int backlog, ListenerContext context) : IC
             socket?.Dispose();
             if (e.SocketErrorCode == SocketError.AddressAlreadyInUse)
             {
-                // Kestrel must see this exception type. After any other, it falls back from all interfaces to IPv4
-                // only.
+                // Kestrel must see this exception type to report the error. After any other exception, Kestrel would
+                // retry with IPv4 only instead of all interfaces.
                 throw new AddressInUseException(e.Message, e);
             }
 

@@ -2,9 +2,11 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Rest.Http;
 
-/// <summary>Limits how often each event is logged, so that clients cannot fill the log queue or the disk.</summary>
-/// <remarks>The number of suppressed messages is logged before the next message of the same event.</remarks>
+/// <summary>
+/// Limits how often each event id is logged, so that REST clients cannot fill the log queue or the disk.
+/// </summary>
 /// <param name="minimum">Messages below this level are dropped.</param>
+/// <remarks>The number of suppressed messages is logged before the next message with the same event id.</remarks>
 internal sealed class ThrottledLogger(ILogger inner, TimeProvider clock, LogLevel minimum = LogLevel.Trace) : ILogger
 {
     public const int MessagesPerMinute = 100;

@@ -123,7 +123,7 @@ internal static class HaAgentMetrics
                 .Select(slot =>
                     (slot.Name, Format((long)(sql!.Position.Value - Math.Min(slot.Restart.Value, sql.Position.Value))))
                 )
-        ); // The lambda runs only if there is a reading.
+        ); // sql is not null in the lambda, because without a reading there are no slots.
 
     private static void WriteInvalidSettings(MetricsWriter metrics, NodeStatus? status) =>
         metrics.WriteGauge(

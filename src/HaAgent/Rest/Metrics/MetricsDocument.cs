@@ -11,8 +11,8 @@ namespace HaAgent.Rest.Metrics;
 /// those of HaAgent.
 /// </summary>
 /// <remarks>
-/// The text is rendered once per status change. Only one value is inserted per request: the time for which this node
-/// may still accept writes (its write authority).
+/// The text is rendered again only when the node status or the process statistics change. One value is inserted per
+/// request: the time for which this node may still accept writes (its write authority).
 /// </remarks>
 internal sealed class MetricsDocument
 {

@@ -68,7 +68,7 @@ internal sealed class MetricsWriter(string scope, string name)
     /// <summary>Formats a duration in seconds.</summary>
     public static string Format(TimeSpan span) => span.TotalSeconds.ToString("0.#######", CultureInfo.InvariantCulture);
 
-    /// <summary>Formats a time as seconds since the epoch; 0 if it is null.</summary>
+    /// <summary>Formats a time as seconds since the epoch. Returns "0" for null.</summary>
     public static string FormatUnixTime(DateTimeOffset? at) =>
         at is { } time
             ? ((decimal)(time - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerSecond).ToString(

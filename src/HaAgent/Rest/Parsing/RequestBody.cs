@@ -8,8 +8,8 @@ namespace HaAgent.Rest.Parsing;
 internal static class RequestBody
 {
     /// <summary>
-    /// The maximum number of JSON values in a body. Limits memory use: a parsed value takes hundreds of bytes, and a
-    /// body that is stored as the configuration is parsed again by the HA loop.
+    /// The maximum number of JSON values in a body. The limit bounds memory use: a parsed value takes hundreds of
+    /// bytes, and a body that is stored as the dynamic configuration is parsed again by the HA loop.
     /// </summary>
     private const int MaxValues = 10_000;
 

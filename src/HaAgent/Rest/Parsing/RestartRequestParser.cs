@@ -7,7 +7,9 @@ using HaAgent.Core.Requests;
 
 namespace HaAgent.Rest.Parsing;
 
-/// <summary>Parses the body of <c>POST /restart</c>, and performs the checks that do not need the server.</summary>
+/// <summary>
+/// Parses the body of <c>POST /restart</c>, and performs the checks that do not depend on the state of PostgreSQL.
+/// </summary>
 /// <remarks>
 /// As in Patroni, the fields are checked in the order in which they appear in the body, and the first error is
 /// reported.
@@ -85,8 +87,8 @@ internal static class RestartRequestParser
             var value = JsonNode.Parse(field.Value.GetRawText());
             var text = ValueParsers.GetText(value) ?? "";
 
-            // The body of a scheduled restart is published in the member record, which must stay small and readable.
-            // Replace any value that is not short, printable text with true.
+            // The body of a scheduled restart is published in this node's member key, which must stay small and
+            // readable. If a value is not short, printable text, publish the JSON value true instead.
             _published[field.Name] = value is null or JsonValue && PrintableText.IsName(text) ? value : true;
             return field.Name switch
             {

@@ -135,8 +135,8 @@ internal static class SwitchoverRequestParser
     }
 
     /// <summary>
-    /// Whether the field is absent, empty, or short printable text. A non-empty array or object is rejected, because
-    /// ignoring one in <c>scheduled_at</c> would start the switchover immediately.
+    /// Whether the field is absent, empty, or short printable text. A non-empty array or object is rejected rather than
+    /// ignored, because an ignored <c>scheduled_at</c> would start the switchover immediately.
     /// </summary>
     private static bool IsShortText(JsonElement body, string name) =>
         !body.TryGetProperty(name, out var value)

@@ -16,7 +16,8 @@ internal enum TimestampParseResult
 }
 
 /// <summary>
-/// Parses timestamps as operators type them: ISO 8601 with <c>T</c> or a space and with short offsets, and RFC 2822.
+/// Parses timestamps in ISO 8601 or RFC 2822 format. The ISO 8601 form may have a space instead of <c>T</c>, and a
+/// short offset such as <c>+02</c>.
 /// </summary>
 internal static partial class TimestampParser
 {
@@ -53,7 +54,8 @@ internal static partial class TimestampParser
             return TimestampParseResult.Unparsable;
         }
 
-        // In the first and the last year, the offset can move the time out of the range of the type.
+        // In the years 1 and 9999, the offset can move the time out of the range of DateTimeOffset, whose constructor
+        // would throw.
         if (local.Year is 1 or 9999)
         {
             return TimestampParseResult.OutOfRange;

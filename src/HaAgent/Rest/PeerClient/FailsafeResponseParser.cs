@@ -6,7 +6,10 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Rest.PeerClient;
 
-/// <summary>Parses another member's response to <c>POST /failsafe</c>.</summary>
+/// <summary>
+/// Parses another member's response to <c>POST /failsafe</c>. A member that accepts the request promises not to take
+/// the leader lock for the number of seconds in its <c>ttl</c> header.
+/// </summary>
 internal static class FailsafeResponseParser
 {
     /// <summary>Parses the response, and never throws. A malformed response counts as a refusal.</summary>
@@ -35,6 +38,7 @@ internal static class FailsafeResponseParser
     {
         if (ttl is null)
         {
+            // Patroni sends no ttl header, so assume the shortest ttl that Patroni allows.
             return FailsafeResponse.PatroniMinimumTtl;
         }
 

@@ -61,15 +61,16 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
     public void ApplyOptions(CtlOptions settings)
     {
         _client.ApplyOptions(settings);
-        _tlsErrors.Clear(); // Errors that persist are logged again.
+        _tlsErrors.Clear(); // Forget the logged errors, so that those that persist are logged again.
         Volatile.Write(ref _nextCheckAt, 0);
     }
 
     /// <summary>
     /// Tests the TLS connections to the other members in advance, because during an election it is too late to replace
-    /// a certificate. The test runs after a start or a reload, when a member's address changes, and every few minutes.
+    /// a certificate. Also logs an error for each member that would not be sent the REST password. The checks run after
+    /// a start or a reload, when the address of a TLS member changes, and every few minutes.
     /// </summary>
-    /// <remarks>Called on the event loop thread after each cycle. Does not block.</remarks>
+    /// <remarks>Called on the event loop thread after each HA cycle. Does not block.</remarks>
     public void CheckPeersIfDue(ClusterState cluster, NodeName self)
     {
         ImmutableArray<PeerAddress> tlsPeers =
@@ -159,7 +160,7 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
     {
         foreach (var peer in peers)
         {
-            // The task handles its own errors.
+            // The task is not awaited, because it handles its own errors.
             _ = WarmUpConnectionAsync(peer);
         }
     }
@@ -277,8 +278,8 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
     }
 
     /// <summary>
-    /// Logs a failed request. A TLS failure is logged once as an error: it needs an operator, and an election that
-    /// cannot query the member may promote a replica that lacks commits.
+    /// Logs a failed request. A TLS failure is logged as an error, once per member and error text. Such a failure needs
+    /// an operator, because an election that cannot query the member may promote a replica that lacks commits.
     /// </summary>
     private void RecordFailure(PeerAddress peer, Exception e)
     {

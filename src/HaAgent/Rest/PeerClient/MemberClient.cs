@@ -103,7 +103,9 @@ internal sealed class MemberClient : IDisposable
             .ConfigureAwait(false);
     }
 
-    /// <summary>Logs an error if the password would not be sent to this URL.</summary>
+    /// <summary>
+    /// Logs an error, once per address, if the REST password would be withheld because the URL does not use TLS.
+    /// </summary>
     public void CheckCredentials(Uri url) => _ = GetCredentials(url, _state.Settings);
 
     public void Dispose() => _state.Client.Dispose();
@@ -132,7 +134,8 @@ internal sealed class MemberClient : IDisposable
             AllowAutoRedirect = false,
             ActivityHeadersPropagator = null,
             ConnectTimeout = _connectTimeout,
-            // Shorter than the server's keep-alive timeout.
+            // Shorter than the keep-alive timeout of the other member's REST API, so that this side closes an idle
+            // connection first.
             PooledConnectionIdleTimeout = TimeSpan.FromSeconds(60),
             PooledConnectionLifetime = ConnectionLifetime,
             MaxConnectionsPerServer = 4,

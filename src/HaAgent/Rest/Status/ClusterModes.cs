@@ -22,7 +22,10 @@ internal sealed record ClusterModes(
         IsPaused: false
     );
 
-    /// <summary>Reads the modes from the dynamic configuration.</summary>
+    /// <summary>
+    /// Reads the modes from the dynamic configuration. Returns <see cref="None"/> if that document is missing or is not
+    /// a JSON object.
+    /// </summary>
     /// <param name="effectiveSettings">
     /// This agent's effective settings. They are used instead of <paramref name="config"/> while the document in the
     /// DCS has invalid values.

@@ -7,7 +7,7 @@ namespace HaAgent.Rest.Status;
 /// </param>
 /// <remarks>
 /// A caller that arrives during a query waits for the next query, because the result of the current one may predate the
-/// call. At most one query is awaited at a time, however many callers there are.
+/// call. However many callers there are, the next query starts only after the current one has finished or timed out.
 /// </remarks>
 internal sealed class CoalescedQuery<T>(
     Func<Task<T?>> query,
@@ -18,8 +18,9 @@ internal sealed class CoalescedQuery<T>(
     where T : class
 {
     /// <summary>
-    /// The maximum number of waiting callers. A caller keeps waiting after its connection has closed, so clients that
-    /// reconnect could otherwise pile up callers. Open connections alone never reach this limit.
+    /// The maximum number of waiting callers. Each caller is a REST request, which keeps waiting even after its HTTP
+    /// connection has closed. Without this limit, clients that keep reconnecting could add callers without bound. The
+    /// limit is higher than the number of connections that the REST API keeps open.
     /// </summary>
     public const int MaxWaiting = 4096;
 
@@ -28,7 +29,11 @@ internal sealed class CoalescedQuery<T>(
     private Task _current = Task.CompletedTask;
     private Task<T?>? _next;
 
-    /// <returns>The result of a query that started after this call; null if there is none in time.</returns>
+    /// <summary>Waits for the result of a query that starts after this call.</summary>
+    /// <returns>
+    /// The result. Null if the query has no result, a timeout expires, the agent is stopping, or
+    /// <see cref="MaxWaiting"/> callers are already waiting.
+    /// </returns>
     public async ValueTask<T?> GetAsync(TimeSpan timeout)
     {
         Task<T?> next;
@@ -67,7 +72,8 @@ internal sealed class CoalescedQuery<T>(
         await previous.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         lock (_lock)
         {
-            // _next is the task of this method, which now becomes the current query.
+            // _next holds the task that this call returned. Make that task the current query, so that later callers
+            // start a new one.
             (_current, _next) = (_next!, null);
         }
 

@@ -4,7 +4,7 @@ namespace HaAgent.Rest.Status;
 
 /// <summary>
 /// Provides the document of <c>GET /patroni</c>, with WAL positions that were read after the request arrived.
-/// Concurrent requests share one probe.
+/// Concurrent requests share one probe of PostgreSQL.
 /// </summary>
 internal sealed class FreshStatusProvider
 {
@@ -30,7 +30,10 @@ internal sealed class FreshStatusProvider
         _probe = new CoalescedQuery<byte[]>(ProbeAndRenderAsync, () => ProbeTimeout, clock, stoppingToken);
     }
 
-    /// <returns>Null until the HA loop has published its first status.</returns>
+    /// <summary>
+    /// Returns the status document. If the probe fails or times out, the document has no WAL positions.
+    /// </summary>
+    /// <returns>The JSON text; null until the HA loop has published its first status.</returns>
     public async ValueTask<byte[]?> GetDocumentAsync() =>
         _statusCache.Status is null
             ? null

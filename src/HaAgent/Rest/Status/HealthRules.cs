@@ -58,8 +58,9 @@ internal static class HealthRules
     }
 
     /// <summary>
-    /// <c>GET /liveness</c>: whether the next iteration of the HA loop is overdue by less than <c>ttl</c>, or by less
-    /// than twice <c>ttl</c> if no primary runs on this node. A paused node always counts as alive.
+    /// <c>GET /liveness</c>: returns false if the next iteration of the HA loop is overdue by <c>ttl</c> or more. The
+    /// limit is twice <c>ttl</c> if no primary runs on this node. While the cluster is paused, the node always counts
+    /// as alive.
     /// </summary>
     public static bool IsAlive(ReportedNodeState node, Instant now)
     {
@@ -69,7 +70,8 @@ internal static class HealthRules
     }
 
     /// <summary>
-    /// <c>GET /readiness</c>: whether the node is the leader, or a streaming replica within the allowed lag.
+    /// <c>GET /readiness</c>: whether the node is the leader, or a streaming replica that is safe to read from and
+    /// within the allowed lag. Returns false if the node's status is stale.
     /// </summary>
     public static bool IsReady(ReportedNodeState node, Instant now, RequestTarget target)
     {

@@ -14,7 +14,9 @@ internal sealed class ReportedNodeState
     private readonly bool _isStale;
 
     /// <param name="cluster">The cluster state if it is recent enough for health checks; otherwise null.</param>
-    /// <param name="freshReading">A reading taken for this request; null uses the published reading.</param>
+    /// <param name="freshReading">
+    /// A PostgreSQL reading taken for the current REST request; null uses the reading in <paramref name="status"/>.
+    /// </param>
     /// <param name="isStale">
     /// Whether <paramref name="status"/> is too old to be valid, because the HA loop has stopped publishing.
     /// </param>
@@ -31,7 +33,7 @@ internal sealed class ReportedNodeState
         Reading = freshReading ?? status.Postgres;
         Modes = ClusterModes.FromConfig(cluster?.Config, status.Settings);
 
-        // Patroni queries PostgreSQL only in these states. In any other state, it reports no query results.
+        // Patroni queries PostgreSQL only in these states, and reports no query results in the others. Do the same.
         var canBeQueried = status.State is PostgresState.Running or PostgresState.Restarting or PostgresState.Starting;
         Sql = canBeQueried && !isStale ? Reading.Sql as SqlReading.Answered : null;
         State = isStale || (status.State == PostgresState.Running && Sql is null) ? null : status.State;
@@ -58,10 +60,15 @@ internal sealed class ReportedNodeState
     public PostgresReading Reading { get; }
     public ClusterModes Modes { get; }
 
-    /// <summary>The result of the SQL probe; null if there is none.</summary>
+    /// <summary>
+    /// The result of the SQL probe. Null if the probe failed, the status is stale, or the server's state does not allow
+    /// queries.
+    /// </summary>
     public SqlReading.Answered? Sql { get; }
 
-    /// <summary>The published state; null if the status is stale or a running server cannot be queried.</summary>
+    /// <summary>
+    /// The published state of PostgreSQL; null if the status is stale or a running server cannot be queried.
+    /// </summary>
     public PostgresState? State { get; }
 
     /// <summary>
@@ -93,10 +100,11 @@ internal sealed class ReportedNodeState
     public Lsn ReceivedLsn => Sql is { InRecovery: true, Received.IsKnown: true } ? Sql.Received : ReplayedLsn;
 
     /// <summary>
-    /// Whether this is a standby cluster. The role is checked as well as the dynamic configuration, which may be
-    /// unknown.
+    /// Whether this is a standby cluster. The node's role counts as evidence too, because the dynamic configuration may
+    /// be unknown.
     /// </summary>
     public bool IsStandbyCluster => Modes.IsStandbyCluster || Status.Role == PostgresRole.StandbyLeader;
 
+    /// <summary>Whether no member holds the leader lock, or the cluster state is unknown.</summary>
     public bool IsUnlocked => Cluster is null or { IsUnlocked: true };
 }

@@ -12,7 +12,7 @@ namespace HaAgent.Rest.Status;
 
 /// <summary>
 /// Renders the node status document, which is the body of GET health checks and of <c>GET /patroni</c>. Other members
-/// read it during elections.
+/// read the document during elections.
 /// </summary>
 internal static class StatusDocument
 {
@@ -23,13 +23,14 @@ internal static class StatusDocument
     public static readonly string ProcessToken = RandomNumberGenerator.GetHexString(32, lowercase: true);
 
     /// <summary>
-    /// The key in <c>xlog</c> that marks a standby that is still replaying its local WAL after a start. Patroni does
-    /// not have this key.
+    /// The JSON key in the <c>xlog</c> object that marks a standby as still replaying its local WAL after a start.
+    /// Patroni does not have this key.
     /// </summary>
     public const string ReplayingLocalWalKey = "replays_own_wal";
 
     /// <summary>
-    /// The key in <c>haagent</c> for the timeline of the last known leader. The value is 0 if the timeline is unknown.
+    /// The JSON key in the <c>haagent</c> object for the timeline of the last known leader. The value is 0 if the
+    /// timeline is unknown.
     /// </summary>
     public const string ClusterTimelineKey = "cluster_timeline";
 
@@ -134,7 +135,10 @@ internal static class StatusDocument
         return extension;
     }
 
-    /// <summary>Identifies the sender of an HTTP body. Every status document has the key <c>patroni</c>.</summary>
+    /// <summary>
+    /// Determines whether an HTTP body is the status document of this process, that of another agent, or something
+    /// else. Every status document has the JSON key <c>patroni</c>.
+    /// </summary>
     public static ApiProbeResult Identify(ReadOnlySpan<byte> body)
     {
         if (body.IndexOf(Encoding.ASCII.GetBytes(ProcessToken)) >= 0)
@@ -203,8 +207,9 @@ internal static class StatusDocument
     }
 
     /// <summary>
-    /// Adds the WAL position. An unknown or withheld position is omitted, so that other members do not take this node
-    /// to be at LSN 0 (invariant S6 in docs/invariants.md).
+    /// Adds the WAL position, unless it is unknown or the HA loop withholds it from other members. The position is then
+    /// omitted rather than reported as 0, which other members would take for a real LSN (invariant S6 in
+    /// docs/invariants.md).
     /// </summary>
     private static void AddPosition(JsonObject document, ReportedNodeState node, SqlReading.Answered sql)
     {

@@ -45,7 +45,10 @@ internal sealed class StatusResponseCache(
     }
 
     /// <summary>Renders the status document for another member, with WAL positions from a fresh reading.</summary>
-    /// <param name="freshReading">Null if PostgreSQL did not respond in time. The positions are then omitted.</param>
+    /// <param name="freshReading">
+    /// Null if the query to PostgreSQL failed or timed out. The positions are then omitted.
+    /// </param>
+    /// <returns>The JSON text; null until the HA loop has published a status.</returns>
     /// <remarks>
     /// The positions are also omitted if the published status is stale, because a node whose HA loop has stopped must
     /// not influence an election.
@@ -79,7 +82,8 @@ internal sealed class StatusResponseCache(
     }
 
     /// <summary>
-    /// One published status. It has a cache entry for each case: with a recent cluster state, without one, and stale.
+    /// One published status. What is reported for it changes as it ages, so there are three cache entries: its cluster
+    /// state is still recent, its cluster state is missing or too old, and the status itself is stale.
     /// </summary>
     private sealed class Publication(NodeStatus status)
     {

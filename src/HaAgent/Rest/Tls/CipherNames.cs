@@ -38,7 +38,11 @@ internal static class CipherNames
         ["AES128-GCM-SHA256"] = TlsCipherSuite.TLS_RSA_WITH_AES_128_GCM_SHA256,
     };
 
-    /// <returns>Null if the list is empty or contains an unknown name.</returns>
+    /// <summary>
+    /// Returns a policy that allows the listed ciphers and the TLS 1.3 ciphers. Names that start with <c>TLS_</c> are
+    /// ignored.
+    /// </summary>
+    /// <returns>Null if the list is empty or contains any other unknown name.</returns>
     public static CipherSuitesPolicy? TryCreatePolicy(string list)
     {
         var names = list.Split([':', ',', ' '], StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);

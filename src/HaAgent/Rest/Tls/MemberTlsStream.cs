@@ -12,8 +12,8 @@ namespace HaAgent.Rest.Tls;
 internal sealed class MemberTlsStream : SslStream
 {
     private const string Remedy =
-        "Put the CA that signs this member's restapi.certfile into ctl.cacert, renew that "
-        + "certificate, or find out which other server answers at its address";
+        "Put the CA that signs that member's restapi.certfile into ctl.cacert, renew the member's "
+        + "certificate, or check whether a different server listens at the member's address";
 
     private bool _hasReceivedData;
 

@@ -20,8 +20,8 @@ internal sealed class PeerTlsException(string message, Exception inner) : IOExce
     }
 
     /// <summary>
-    /// Describes why a certificate was rejected. Only its serial number is quoted, because its other fields are
-    /// untrusted text.
+    /// Describes why a certificate was rejected. The description quotes only the serial number, because the other
+    /// fields of the certificate are untrusted text.
     /// </summary>
     public static string DescribeRejection(X509Certificate? certificate, X509Chain? chain)
     {

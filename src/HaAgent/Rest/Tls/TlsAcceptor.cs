@@ -14,8 +14,8 @@ namespace HaAgent.Rest.Tls;
 internal sealed class TlsAcceptor(TimeProvider clock, ILogger logger)
 {
     /// <summary>
-    /// The minimum time between handshake warnings. A load balancer that checks with plain HTTP would otherwise cause
-    /// one every second.
+    /// The minimum time between handshake warnings. A load balancer that sends plain HTTP health checks would otherwise
+    /// cause a warning every second.
     /// </summary>
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
 
@@ -27,7 +27,10 @@ internal sealed class TlsAcceptor(TimeProvider clock, ILogger logger)
     public TlsServerContext? Current => _current;
 
     /// <summary>Rereads the certificate files, and applies them if anything has changed.</summary>
-    /// <exception cref="ConfigurationException">A file is unusable. The previous settings stay in effect.</exception>
+    /// <param name="settings">Null turns TLS off.</param>
+    /// <exception cref="ConfigurationException">
+    /// A file is unusable, or an expired certificate would replace a valid one. The previous settings stay in effect.
+    /// </exception>
     public void ApplyOptions(RestTlsOptions? settings)
     {
         var loaded = settings is null ? null : TlsServerContext.Load(settings);
@@ -78,7 +81,8 @@ internal sealed class TlsAcceptor(TimeProvider clock, ILogger logger)
         }
         catch (ClientCertificateException e)
         {
-            // Throttled separately, so that plain HTTP health checks do not hide a rejected member.
+            // This warning has its own rate limit, so that warnings about plain HTTP health checks do not suppress the
+            // warning about a member's rejected certificate.
             LogRejection(client, e.Message, ref _nextCertificateWarningAt);
         }
         catch (AuthenticationException e)

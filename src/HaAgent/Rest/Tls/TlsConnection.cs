@@ -23,7 +23,7 @@ internal sealed class TlsConnection : IAsyncDisposable
 
     private TlsConnection(SslStream stream) => _stream = stream;
 
-    /// <summary>The decrypted data.</summary>
+    /// <summary>The stream that carries the plaintext in both directions.</summary>
     public Stream Stream => _stream;
 
     /// <summary>Whether the client has presented a valid certificate.</summary>
@@ -31,7 +31,10 @@ internal sealed class TlsConnection : IAsyncDisposable
 
     /// <summary>Performs the server side of the handshake.</summary>
     /// <exception cref="ClientCertificateException">The client certificate was rejected.</exception>
-    /// <exception cref="AuthenticationException">Client and server have no common protocol or cipher.</exception>
+    /// <exception cref="AuthenticationException">
+    /// The handshake failed for another reason, for example because client and server have no common protocol or
+    /// cipher.
+    /// </exception>
     /// <exception cref="IOException">The client disconnected.</exception>
     /// <exception cref="OperationCanceledException">The handshake timed out, or the connection was aborted.</exception>
     public static async Task<TlsConnection> OpenAsync(

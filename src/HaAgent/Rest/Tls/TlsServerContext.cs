@@ -79,9 +79,11 @@ internal sealed class TlsServerContext
         return new TlsServerContext(settings, serverCertificate, authorities);
     }
 
+    /// <summary>Makes the handshake request and validate a client certificate.</summary>
     /// <remarks>
     /// Only the configured CAs are trusted. Trusting the system CAs would admit any client with a publicly issued
-    /// certificate. Downloads are disabled, so that a client certificate cannot make this host contact the URLs in it.
+    /// certificate. Downloads of intermediate certificates are disabled, so that a client cannot make this host contact
+    /// URLs that the client's certificate names.
     /// </remarks>
     private static void RequestClientCertificate(
         SslServerAuthenticationOptions handshake,
@@ -97,7 +99,8 @@ internal sealed class TlsServerContext
         };
         trust.CustomTrustStore.AddRange(authorities);
         trust.ExtraStore.AddRange(authorities);
-        // Despite its name, this property only requests a certificate. The callback decides whether one is mandatory.
+        // Despite its name, this property only requests a certificate. The callback decides whether the certificate is
+        // mandatory.
         handshake.ClientCertificateRequired = true;
         handshake.AllowTlsResume = false; // A resumed session would reuse the result of an earlier validation.
         handshake.CertificateChainPolicy = trust;
