@@ -32,20 +32,26 @@ public abstract record Operation
     /// <summary>Whether the operation bootstraps a new cluster.</summary>
     public virtual bool CreatesCluster => false;
 
-    /// <summary>When the server completed a clean shutdown for this operation, or null if it has not.</summary>
+    /// <summary>
+    /// When the server completed a clean shutdown for this operation, or null if no such shutdown has completed.
+    /// </summary>
     public virtual Instant? ShutdownCompletedAt => null;
 
-    /// <summary>Returns the state to publish during the operation, or null to publish the observed state.</summary>
+    /// <summary>
+    /// Returns the state to publish in the member key during the operation, or null to publish the observed state.
+    /// </summary>
     public virtual PostgresState? GetPublishedState(NodeView view) => null;
 
-    /// <summary>Returns the role to publish during the operation, or null to publish the observed role.</summary>
+    /// <summary>
+    /// Returns the role to publish in the member key during the operation, or null to publish the observed role.
+    /// </summary>
     public virtual PostgresRole? GetPublishedRole(NodeView view) => null;
 
     /// <summary>Applies an event to the operation.</summary>
     /// <param name="nodeEvent">The event.</param>
     /// <param name="state">
-    /// The node's state, in which the event has been applied to everything but this operation.
+    /// The node's state. The event has already been applied to every part of that state except this operation.
     /// </param>
-    /// <returns>The updated operation, or null if it has ended without a result to keep.</returns>
+    /// <returns>The updated operation, or null if the operation has ended and has no result to keep.</returns>
     internal abstract Operation? Apply(NodeEvent nodeEvent, NodeState state);
 }

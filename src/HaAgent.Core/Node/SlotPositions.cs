@@ -7,8 +7,9 @@ namespace HaAgent.Core.Node;
 internal static class SlotPositions
 {
     /// <summary>
-    /// Returns the positions that the leader publishes in <c>/status</c>, by slot name. The result includes the
-    /// leader's current WAL position under the leader's own slot name.
+    /// Returns the slot positions that the leader publishes in <c>/status</c>, by slot name. The result includes the
+    /// leader's current WAL position under the leader's own slot name. If <c>member_slots_ttl</c> is 0, only the
+    /// permanent slots are returned.
     /// </summary>
     public static IEnumerable<KeyValuePair<string, Lsn>> GetPublished(NodeView view, SqlReading.Answered sql)
     {
@@ -26,8 +27,8 @@ internal static class SlotPositions
     }
 
     /// <summary>
-    /// Returns the last published position of each missing logical slot. That position must stay published, because it
-    /// is the only evidence that the slot was lost rather than never created.
+    /// Returns the last published position of each permanent logical slot that is missing on the server. That position
+    /// must stay published, because it is the only evidence that the slot was lost rather than never created.
     /// </summary>
     private static IEnumerable<KeyValuePair<string, Lsn>> GetLostLogicalSlots(NodeView view, SqlReading.Answered sql) =>
         from wanted in view.Settings.PermanentSlots
@@ -39,7 +40,7 @@ internal static class SlotPositions
         where last.IsKnown
         select KeyValuePair.Create(wanted.Name, last);
 
-    /// <summary>Limits a slot position to the WAL that the local server has.</summary>
+    /// <summary>Caps a slot position at the local replay LSN on a standby, or at the flush LSN on a primary.</summary>
     public static Lsn LimitToLocalWal(SqlReading.Answered sql, Lsn position) =>
         Lsn.Min(position, sql.InRecovery ? sql.Replayed : sql.Flushed);
 }

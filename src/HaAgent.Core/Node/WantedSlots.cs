@@ -10,19 +10,19 @@ namespace HaAgent.Core.Node;
 /// <summary>A physical replication slot that this node should have.</summary>
 /// <param name="IsConsumerDownstream">
 /// Whether the slot's consumer streams, or should stream, from this node. PostgreSQL then advances the slot, so the
-/// agent leaves it alone.
+/// agent does not.
 /// </param>
 /// <param name="ConsumedLsn">The LSN before which the consumer needs no WAL from this node.</param>
 internal sealed record WantedSlot(bool IsConsumerDownstream, Lsn ConsumedLsn);
 
 /// <summary>
-/// Determines which replication slots this node should have: one for each member, and the permanent slots of the
-/// configuration.
+/// Determines which replication slots this node should have: slots for the other members, and the permanent slots in
+/// the dynamic configuration.
 /// </summary>
 /// <remarks>See docs/adr/0021-slots.md.</remarks>
 internal static class WantedSlots
 {
-    /// <summary>Returns the physical slots by name.</summary>
+    /// <summary>Returns the physical slots that this node should have, by slot name.</summary>
     public static SortedDictionary<string, WantedSlot> GetPhysical(
         NodeView view,
         SqlReading.Answered sql,
@@ -64,7 +64,9 @@ internal static class WantedSlots
             ? []
             : GetPermanent(view, sql).Where(slot => !slot.IsPhysical && !ConflictsWithMemberSlot(slot, view, cluster));
 
-    /// <summary>Returns the leader's logical slots that this replica does not have.</summary>
+    /// <summary>
+    /// Returns the permanent logical slots that the leader publishes and that this replica should have but lacks.
+    /// </summary>
     public static IEnumerable<PermanentSlot> GetMissing(NodeView view)
     {
         var followsLeaderWithSlots = view.HasOtherLeader() && view.Settings.UseSlots;
@@ -79,7 +81,10 @@ internal static class WantedSlots
             );
     }
 
-    /// <summary>Returns the logical slots that this replica should copy now, which requires a restart.</summary>
+    /// <summary>
+    /// Returns the logical slots that this replica should copy from the leader now. Copying requires a restart of the
+    /// replica.
+    /// </summary>
     public static ImmutableArray<PermanentSlot> GetSlotsToCopy(NodeView view)
     {
         var slotsToCopy = view.State.Housekeeping.SlotsToCopy;
@@ -113,8 +118,8 @@ internal static class WantedSlots
         || view.Self.ToSlotName() == slot.Name;
 
     /// <summary>
-    /// Returns the names of the physical slots that are kept because their members have been absent for less than
-    /// <c>member_slots_ttl</c>.
+    /// Returns the names of the physical slots to keep even if their members are absent. Such a slot is kept until its
+    /// member has been absent for <c>member_slots_ttl</c>.
     /// </summary>
     public static ImmutableHashSet<string> GetRetained(NodeView view, SqlReading.Answered sql, ClusterState cluster)
     {
@@ -129,7 +134,8 @@ internal static class WantedSlots
 
     /// <summary>
     /// Returns the name of the slot on the primary through which this node gets its WAL, directly or through cascading
-    /// replicas. Returns null if there is none.
+    /// replicas. Returns null if the <c>replicatefrom</c> chain has a cycle or includes a member with the
+    /// <c>nostream</c> tag.
     /// </summary>
     public static string? FindSlotOnPrimary(NodeView view, ClusterState cluster)
     {
@@ -160,8 +166,8 @@ internal static class WantedSlots
     /// each has its own recurring wall-clock window and waits while another replica is restarting.
     /// </summary>
     /// <remarks>
-    /// A window lasts longer than a synchronous standby waits for its removal from <c>/sync</c>, so the restart can
-    /// begin within the window.
+    /// Before it restarts, a synchronous standby waits up to two <c>loop_wait</c> periods for its removal from
+    /// <c>/sync</c>. A window lasts three, so the restart can still begin within the window.
     /// </remarks>
     private static bool IsInRestartWindow(NodeView view)
     {
@@ -204,7 +210,7 @@ internal static class WantedSlots
 
     /// <summary>
     /// Returns the LSN before which the member needs no WAL. The value comes from <c>/status</c>. For a cascading
-    /// replica, or if <c>/status</c> has no value, the position in the member key also counts.
+    /// replica, or if <c>/status</c> has no value, the position in the member key is used if that position is higher.
     /// </summary>
     private static Lsn GetConsumedLsn(SqlReading.Answered sql, ClusterState cluster, Member member)
     {

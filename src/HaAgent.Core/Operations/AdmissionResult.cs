@@ -20,6 +20,6 @@ internal abstract record AdmissionResult
     /// <summary>The running job must be canceled first.</summary>
     public sealed record CancelJobFirst : AdmissionResult;
 
-    /// <summary>The request is checked again when a job that is being canceled has ended.</summary>
+    /// <summary>A job is being canceled. The request is checked again after that job has ended.</summary>
     public sealed record Deferred : AdmissionResult;
 }

@@ -7,7 +7,7 @@ namespace HaAgent.Core.Operations;
 
 /// <summary>
 /// The operation in which the node that holds the initialize key creates a new cluster. The operation lasts from initdb
-/// until the first leader key is written.
+/// until the node sends its first request for the leader lock.
 /// </summary>
 /// <remarks>
 /// The first member of a standby cluster takes a base backup of the remote primary instead of running initdb.

@@ -12,9 +12,13 @@ namespace HaAgent.Core.Operations;
 /// </summary>
 internal static class FailsafePromiseCheck
 {
-    /// <summary>Admits the request only if this node has no write authority and is not about to obtain any.</summary>
+    /// <summary>
+    /// Admits the request only if this node neither may accept writes nor is about to, and no member other than the
+    /// requester holds the leader lock.
+    /// </summary>
     /// <remarks>
-    /// While a request for the leader lock is pending, rule L05 (see docs/decisions.md) delays this check.
+    /// This node cannot win the lock unnoticed during the check: while its own request for the lock is pending, rule
+    /// L05 (see docs/decisions.md) delays the check.
     /// </remarks>
     public static AdmissionResult Evaluate(NodeView view, NodeName requester)
     {

@@ -13,16 +13,16 @@ namespace HaAgent.Core.Operations;
 internal static class JobDecisions
 {
     /// <summary>
-    /// Returns the decision to start the stopped server as primary. The lease must last long enough, the lease guard
-    /// must be running (except during a pause), and the checks of <see cref="WriteGate"/> must pass.
+    /// Decides how to start the stopped server as primary. The lease must last long enough, the lease guard must be
+    /// running (except during a pause), and the checks of <see cref="WriteGate"/> must pass.
     /// </summary>
     /// <param name="view">The current view.</param>
     /// <param name="timeout">How long the start may take.</param>
     /// <param name="label">The name of the job in the log and the REST API.</param>
-    /// <param name="reason">The reason to report if the server is started.</param>
+    /// <param name="reason">The reason to report if the server is started as primary.</param>
     /// <returns>
-    /// The decision to start the server, or the step that must come first. In a standby cluster, the server is started
-    /// as a standby.
+    /// The decision to start the server, or what to do instead if a condition is not met. In a standby cluster, the
+    /// checks are skipped and the server is started as a standby.
     /// </returns>
     public static Decision StartPrimary(NodeView view, TimeSpan timeout, string label, Reason reason)
     {
@@ -70,12 +70,14 @@ internal static class JobDecisions
             : null;
     }
 
-    /// <summary>Starts a job that checks, changes or creates the data directory.</summary>
-    /// <returns>Null during the backoff after a failed repair.</returns>
+    /// <summary>
+    /// Builds the decision to start a repair: a job that checks, changes or creates the data directory.
+    /// </summary>
+    /// <returns>The decision, or null during the backoff after a failed repair.</returns>
     public static Decision? StartRepair(NodeView view, JobSpec job, Reason reason) =>
         view.IsBackingOff(view.State.Server.RepairFailedAt) ? null : new StartJob(job, reason);
 
-    /// <summary>Waits until the backoff after a failed repair is over.</summary>
+    /// <summary>Returns a decision to wait until the backoff after a failed repair is over.</summary>
     public static Decision WaitForRepair(NodeView view, Reason reason) =>
         new Wait(reason, view.State.Server.RepairFailedAt + view.Settings.LoopWait);
 
@@ -96,7 +98,10 @@ internal static class JobDecisions
     public static TimeSpan? GetStopTimeout(NodeView view) =>
         view.Settings.PrimaryStopTimeout > TimeSpan.Zero ? view.Settings.PrimaryStopTimeout : null;
 
-    /// <summary>Returns the job label for a start as standby. It mentions a failure only after one.</summary>
+    /// <summary>
+    /// Returns the job label for a start as standby. The label mentions a failure only if the server stopped
+    /// unexpectedly.
+    /// </summary>
     public static string GetStandbyStartLabel(NodeView view)
     {
         if (view.State.Operation is Switchover)

@@ -13,13 +13,13 @@ namespace HaAgent.Core.Operations;
 /// docs/invariants.md).
 /// </summary>
 /// <remarks>
-/// docs/adr/0015-timeline-numbers-are-used-once.md explains why PostgreSQL's own choice is not enough.
+/// docs/adr/0015-timeline-numbers-are-used-once.md explains why PostgreSQL's own choice of the ID is not safe.
 /// </remarks>
 internal static class NextTimeline
 {
     /// <summary>
-    /// Returns whether an ID must be reserved in the DCS, because this node has no reservation or a higher ID has been
-    /// reserved in the meantime.
+    /// Returns whether a timeline ID must be reserved in the DCS, because this node has no reservation or a higher ID
+    /// has been reserved after this node's.
     /// </summary>
     /// <remarks>
     /// If the DCS denies the write, for example because the agent's DCS user may write only Patroni's keys, the
@@ -46,7 +46,7 @@ internal static class NextTimeline
         && view.Cluster?.Timelines.Highest == view.State.Promotion.ReservedTimeline;
 
     private static Timeline GetFirstUnused(NodeView view) =>
-        // Cap the ID: one above the limit could not be read back from the DCS, so its reservation would never complete.
+        // An ID above the maximum could not be read back from the DCS, so its reservation would never complete.
         new(Math.Min(GetHighestKnown(view).Value, Timeline.MaxId - 1) + 1);
 
     /// <summary>

@@ -19,8 +19,8 @@ internal static class PromotionCheck
             );
         }
 
-        // While the remote primary is down, divergence checks run back to back and each one times out. Cancel the
-        // running check, or this request would never be admitted.
+        // While the remote primary is down, divergence checks run back to back and each one times out. So if a
+        // divergence check is running, cancel it. Otherwise the node would stay busy and never admit this request.
         if (view.Job is { IsCancelRequested: false, Spec: JobSpec.CheckDivergence })
         {
             return new AdmissionResult.CancelJobFirst();
@@ -29,7 +29,9 @@ internal static class PromotionCheck
         return RequestAdmission.CheckBusy(view) ?? new AdmissionResult.Admitted();
     }
 
-    /// <summary>Converts the result of the check job to an outcome and a response text.</summary>
+    /// <summary>
+    /// Converts the result of the job that checks for missing commits to an outcome and a response text.
+    /// </summary>
     public static (RequestOutcome Outcome, string Text) ToResponse(JobResult result) =>
         result switch
         {

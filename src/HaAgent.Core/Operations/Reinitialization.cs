@@ -27,7 +27,10 @@ public sealed record Reinitialization(bool FromLeader) : Operation
 
     /// <summary>Decides whether a reinitialization may start.</summary>
     /// <param name="view">The current view.</param>
-    /// <param name="force">True to cancel a job that can be canceled, and to replace an earlier operation.</param>
+    /// <param name="force">
+    /// True to cancel the running job if it can be canceled, and to replace an earlier reinitialization or a restart
+    /// that has already stopped the server.
+    /// </param>
     internal static AdmissionResult Evaluate(NodeView view, bool force)
     {
         if (FindObstacle(view) is { } message)
@@ -74,22 +77,22 @@ public sealed record Reinitialization(bool FromLeader) : Operation
 
         if (view.MayBeWritable())
         {
-            return "PostgreSQL may run as primary here, can not reinitialize: stop it first";
+            return "PostgreSQL may be running as primary here, can not reinitialize. Stop PostgreSQL first";
         }
 
         if (view.GetRemotePrimary() is { HasAddress: false })
         {
-            return "standby_cluster has no host to verify the data, can not reinitialize: set standby_cluster.host";
+            return "No remote primary to verify the data against, can not reinitialize. Set standby_cluster.host first";
         }
 
         return view.IsForeignCluster()
-            ? "The data directory belongs to another cluster, can not reinitialize: move it away first"
+            ? "The data directory belongs to another cluster, can not reinitialize. Move the directory away first"
             : null;
     }
 
     /// <summary>
     /// Returns whether the reinitialization must be aborted, because this node is the leader or may be needed as the
-    /// next leader. The latter applies if the leader is lost before the data has been removed.
+    /// next leader. This node may be needed if the cluster loses its leader before the local data has been removed.
     /// </summary>
     private static bool MustAbort(NodeView view)
     {

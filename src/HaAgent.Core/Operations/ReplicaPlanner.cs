@@ -14,20 +14,25 @@ namespace HaAgent.Core.Operations;
 internal static class ReplicaPlanner
 {
     /// <summary>
-    /// Returns when the backoff after a failed attempt ends, or null if no attempt has failed. A new leader shortens
-    /// the backoff to one <c>loop_wait</c>.
+    /// Returns when the backoff after a failed replica creation ends, or null if no attempt has failed. If the leader
+    /// has changed since the failure, the backoff is only one <c>loop_wait</c>.
     /// </summary>
     public static Instant? GetRetryTime(NodeView view) =>
         view.State.Server.RepairFailedAt
         + view.State.Server.CreationBackoff.GetDelay(view.LeaderName(), view.Settings.LoopWait);
 
     /// <summary>
-    /// Creates a replica from a running member with the <c>clonefrom</c> tag, or else from the leader.
+    /// Builds the decision to create a replica from a running member with the <c>clonefrom</c> tag, or else from the
+    /// leader. In a standby cluster that has had no leader for one <c>ttl</c>, the source is the remote primary.
     /// </summary>
     /// <param name="view">The current view.</param>
-    /// <param name="leaderOnly">True to use only pg_basebackup, and only the leader as its source.</param>
-    /// <param name="isRequested">True if an operator has requested the reinitialization.</param>
-    /// <returns>Null if there is no source, or during the backoff after a failure.</returns>
+    /// <param name="leaderOnly">
+    /// True to use only pg_basebackup, and to ignore members with the <c>clonefrom</c> tag.
+    /// </param>
+    /// <param name="isRequested">
+    /// True if the replica is created because an operator has requested a reinitialization.
+    /// </param>
+    /// <returns>The decision, or null if there is no source or the backoff after a failure has not ended.</returns>
     public static Decision? TryCreate(NodeView view, bool leaderOnly = false, bool isRequested = false)
     {
         if (GetRetryTime(view) > view.At)
@@ -35,8 +40,8 @@ internal static class ReplicaPlanner
             return null;
         }
 
-        // A standby cluster that stays without a leader has probably lost all its data directories, so copy the remote
-        // primary.
+        // If a standby cluster has had no leader for one ttl, all its members have probably lost their data
+        // directories. Take the base backup from the remote primary in that case.
         if (
             view.GetRemotePrimary() is { HasAddress: true } remote
             && view.IsLeaderlessForTtl()
@@ -75,9 +80,10 @@ internal static class ReplicaPlanner
         return JobDecisions.StartRepair(view, backup, new Reason(reasonId, new Facts { Node = source.Name }));
     }
 
-    /// <summary>Creates a replica from a backup while the cluster has no leader.</summary>
+    /// <summary>Builds the decision to create a replica from a backup while the cluster has no leader.</summary>
     /// <returns>
-    /// Null if no replica creation method works without a leader, or during the backoff after a failure.
+    /// The decision. Null if the cluster has a leader or is not initialized, if no replica creation method works
+    /// without a leader, or during the backoff after a failure.
     /// </returns>
     public static Decision? TryCreateWithoutLeader(NodeView view)
     {

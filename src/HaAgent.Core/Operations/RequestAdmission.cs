@@ -4,8 +4,8 @@ using HaAgent.Core.Requests;
 namespace HaAgent.Core.Operations;
 
 /// <summary>
-/// Decides whether a request from the REST API can be carried out now. The rejection texts are Patroni's where Patroni
-/// has one.
+/// Decides whether a request from the REST API can be carried out now. If Patroni rejects a request in the same
+/// situation, the response text is the same as Patroni's.
 /// </summary>
 internal static class RequestAdmission
 {

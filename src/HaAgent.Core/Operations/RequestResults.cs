@@ -19,7 +19,7 @@ internal static class RequestResults
         };
 
     /// <summary>Derives the result of a switchover or manual failover from the state of the cluster.</summary>
-    /// <returns>Null while the request is still in progress.</returns>
+    /// <returns>The outcome and the response text, or null while the request is still in progress.</returns>
     public static (RequestOutcome Outcome, string Text)? ForLeaderChange(
         ClusterState cluster,
         OperatorRequest request,
@@ -42,7 +42,7 @@ internal static class RequestResults
             return null;
         }
 
-        // The request was cleared, but the leader has not changed.
+        // The request has been cleared from the DCS, but the leader has not changed.
         return (RequestOutcome.Failed, request is OperatorRequest.Switchover ? "Switchover failed" : "Failover failed");
     }
 

@@ -9,8 +9,10 @@ namespace HaAgent.Core.Operations;
 /// <summary>
 /// A restart of PostgreSQL at an operator's request: a clean shutdown, followed by a start in the same role.
 /// </summary>
-/// <param name="RequestId">The request that waits for the result, or 0 for a scheduled restart.</param>
-/// <param name="AsPrimary">Whether the server was the primary when the restart began.</param>
+/// <param name="RequestId">The ID of the request that waits for the result, or 0 for a scheduled restart.</param>
+/// <param name="AsPrimary">
+/// Whether the server must start as primary, because it was the primary or the stopped server of the leader.
+/// </param>
 /// <param name="Timeout">How long the start may take; null means <c>primary_start_timeout</c>.</param>
 public sealed record Restart(long RequestId, bool AsPrimary, TimeSpan? Timeout) : Operation
 {
@@ -58,7 +60,7 @@ public sealed record Restart(long RequestId, bool AsPrimary, TimeSpan? Timeout) 
             return busy;
         }
 
-        // Another member may have been promoted, so the agent does not start a primary without the lease.
+        // Without the lease, another member may have been promoted, so the agent must not start a primary.
         var isStoppedPrimary = !view.IsRunning() && view.Directory() is { HasStandbySignal: false };
         var wouldStartAsPrimary = view.MayBeWritable() || (view.IsPaused() && isStoppedPrimary);
         if (wouldStartAsPrimary && !view.HasLease())

@@ -8,15 +8,15 @@ namespace HaAgent.Core.Operations;
 
 /// <summary>
 /// The transfer of the leader lock to another member. The leader shuts down its server cleanly, releases the lock when
-/// a candidate has all WAL, and then starts as a replica.
+/// a candidate has all WAL, and then starts the server as a replica.
 /// </summary>
-/// <remarks>docs/operations.md describes the procedure, and docs/safety.md explains why no commit is lost.</remarks>
 /// <param name="Candidate">
 /// The member that should take over, or <see cref="NodeName.None"/> for any eligible member.
 /// </param>
 /// <param name="ForShutdown">
-/// True if the handover was caused by the shutdown of the agent rather than by a request.
+/// True if the switchover takes place because the agent is exiting, rather than because of a request.
 /// </param>
+/// <remarks>docs/operations.md describes the procedure, and docs/safety.md explains why no commit is lost.</remarks>
 public sealed record Switchover(NodeName Candidate, bool ForShutdown) : Operation
 {
     public SwitchoverStep Step { get; private init; }
@@ -24,15 +24,17 @@ public sealed record Switchover(NodeName Candidate, bool ForShutdown) : Operatio
     /// <summary>Whether this is a manual failover, whose candidate need not be a synchronous standby.</summary>
     public bool IsFailover { get; internal init; }
 
-    /// <summary>When the shutdown completed, or null while the server is stopping.</summary>
+    /// <summary>
+    /// When the server's clean shutdown completed; null while the server is stopping or if the shutdown failed.
+    /// </summary>
     public Instant? ShutDownAt { get; private init; }
 
     /// <summary>The LSN that a candidate must have reached. It is unknown until the server has shut down.</summary>
     public Lsn FinalPosition { get; private init; }
 
     /// <summary>
-    /// The LSN after the shutdown checkpoint, or unknown if it could not be read. No server on the same timeline can be
-    /// beyond it.
+    /// The LSN after the shutdown checkpoint, or unknown if that LSN could not be read. No server on the same timeline
+    /// can be beyond this LSN.
     /// </summary>
     public Lsn WalEnd { get; private init; }
 
@@ -91,7 +93,7 @@ public sealed record Switchover(NodeName Candidate, bool ForShutdown) : Operatio
             return view.Job is null ? null : this;
         }
 
-        // The server has been started again, by the agent or by hand, so there is nothing left to hand over.
+        // If the server has been started again, by the agent or by hand, there is nothing left to hand over.
         if (view.IsRunning() && !view.IsShuttingDown())
         {
             return null;
@@ -101,8 +103,8 @@ public sealed record Switchover(NodeName Candidate, bool ForShutdown) : Operatio
     }
 
     /// <summary>
-    /// Records that the lock was released. If the shutdown was not clean, the operation ends here and the usual rules
-    /// repair the server.
+    /// Records that the lock was released. If the shutdown was not clean, returns null to end the operation, and the
+    /// rules for a stopped server then repair and start the server.
     /// </summary>
     private Switchover? ApplyLockRelease() =>
         Step == SwitchoverStep.StopFailed ? null : this with { Step = SwitchoverStep.Released };

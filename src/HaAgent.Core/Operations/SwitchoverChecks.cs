@@ -21,7 +21,7 @@ internal static class SwitchoverChecks
 
     public static AdmissionResult Evaluate(NodeView view, RequestView request)
     {
-        // Reject a second request, because it would change the candidate of the first one.
+        // Reject a request while another one is in progress, because it would change the other request's candidate.
         if (GetActionInProgress(view) is { } action)
         {
             return new AdmissionResult.Rejected(RequestOutcome.Unavailable, $"{action} already in progress");
@@ -131,8 +131,11 @@ internal static class SwitchoverChecks
             );
     }
 
-    /// <summary>Checks the names in the request against the DCS.</summary>
-    /// <returns>The error message, or null if the names are valid.</returns>
+    /// <summary>
+    /// Checks the leader and the candidate of the request against the DCS. If the request names no candidate, checks
+    /// that the cluster has a member that could be one.
+    /// </summary>
+    /// <returns>The error message, or null if there is no problem.</returns>
     private static string? FindMemberProblem(
         NodeView view,
         ClusterState cluster,
@@ -175,8 +178,8 @@ internal static class SwitchoverChecks
     }
 
     /// <summary>
-    /// Rejects a switchover that would lose logical slots. The leader repeats the check later (rule P71 in
-    /// docs/decisions.md), but by then the reason can no longer be returned to the operator.
+    /// Rejects a switchover that would lose logical slots, unless the request allows the loss. The leader repeats the
+    /// check later (rule P71 in docs/decisions.md), but by then the reason can no longer be returned to the operator.
     /// </summary>
     private static AdmissionResult EvaluateSlots(NodeView view, RequestView request, ImmutableArray<PeerAddress> peers)
     {

@@ -19,8 +19,9 @@ namespace HaAgent.Core.Operations;
 internal static class WriteGate
 {
     /// <summary>
-    /// The timeout for polling the members, unless this node merely found its name in the leader key. The responses are
-    /// only additional evidence, and clients are waiting for a primary.
+    /// The timeout for polling the members. It is short because the responses are only additional evidence, and clients
+    /// are waiting for a primary. A node that merely found its name in the leader key uses the normal poll timeout
+    /// instead.
     /// </summary>
     private static readonly TimeSpan ShortPollTimeout = TimeSpan.FromMilliseconds(100);
 
@@ -65,8 +66,8 @@ internal static class WriteGate
     }
 
     /// <summary>
-    /// Returns whether the primary has just shut down cleanly for a restart. No member can then have more WAL, because
-    /// the shutdown checkpoint follows all WAL that the primary sent.
+    /// Returns whether the primary has just shut down cleanly for a restart. No other member can then have more WAL
+    /// than this server, because the shutdown checkpoint follows all WAL that the primary sent.
     /// </summary>
     private static bool IsPlannedRestart(NodeView view, Instant stoppedAt)
     {
@@ -85,11 +86,11 @@ internal static class WriteGate
 
         var abstainFor = reason.Id switch
         {
-            // The other primary is fenced because this node held the lock. Give that server time to restart as a
-            // replica and join the election.
+            // The other primary's agent fences it on seeing that this node holds the lock. Give that server time to
+            // restart as a replica and join the election.
             ReasonId.PeerIsPrimary => view.Settings.Ttl,
 
-            // Nothing is wrong with this node, and the election has its own wait after a rollback.
+            // Do not abstain: nothing is wrong with this node, and the election already waits after a DCS rollback.
             ReasonId.LockFromRollback => TimeSpan.Zero,
             _ => view.Settings.LoopWait,
         };
@@ -137,7 +138,9 @@ internal static class WriteGate
         );
 
     /// <summary>
-    /// Checks that no member has more WAL on the local timeline, or on a later timeline in the cluster's history.
+    /// Checks that no other member has more WAL. For a stopped server, only members on the same timeline are compared.
+    /// For a running replica, all members are compared except those on a branch that the cluster has abandoned. Members
+    /// that have diverged are ignored in both cases.
     /// </summary>
     private static Reason? CheckMembers(NodeView view, WalPosition local)
     {
@@ -185,9 +188,10 @@ internal static class WriteGate
     }
 
     /// <summary>
-    /// Starts the server as a standby unless it is proven to have the most WAL. The server is then promoted, which
-    /// starts a new timeline.
+    /// Decides to start the server as a standby if this node merely found its name in the leader key and cannot prove
+    /// that it has the most WAL. The server is promoted afterwards, which starts a new timeline.
     /// </summary>
+    /// <returns>The decision, or null if the server may start as primary. Always null during a pause.</returns>
     /// <remarks>
     /// An unreachable member may have more WAL on the current timeline. If this server continued that timeline, the
     /// member could stream from it and acknowledge commits that the member never received. On a new timeline, the

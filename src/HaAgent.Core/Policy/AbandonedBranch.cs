@@ -14,7 +14,7 @@ internal static class AbandonedBranch
 {
     /// <summary>Returns whether a member's position lies on an abandoned branch.</summary>
     /// <param name="view">The current view.</param>
-    /// <param name="name">This node, or a peer that has reported its position.</param>
+    /// <param name="name">The name of this node, or of a peer that has reported its position.</param>
     /// <param name="reportedTimeline">The timeline that was reported with the position.</param>
     /// <param name="position">The reported LSN.</param>
     /// <remarks>
@@ -33,8 +33,9 @@ internal static class AbandonedBranch
     }
 
     /// <summary>
-    /// Returns whether this replica must omit its position from REST responses during an election. Such a replica will
-    /// not acquire the lock, so the other candidates must not yield to it.
+    /// Returns whether this replica must omit its position from REST responses during an election, because it has
+    /// diverged, has missed a promotion, or has no lease guard. Such a replica will not acquire the lock, so the other
+    /// candidates must not yield to it.
     /// </summary>
     public static bool MustWithholdPosition(NodeView view)
     {
@@ -48,9 +49,9 @@ internal static class AbandonedBranch
     }
 
     /// <summary>
-    /// Returns whether this node missed a promotion that <c>/history</c> does not show, because the promoted leader
-    /// stopped before it could update the key. The evidence is a peer on a newer timeline with a lower LSN than this
-    /// node's.
+    /// Returns whether this node appears to have missed a promotion that <c>/history</c> does not show, because the
+    /// promoted leader stopped before it could update <c>/history</c>. The evidence is a peer on a newer timeline with
+    /// a lower LSN than this node's.
     /// </summary>
     /// <remarks>
     /// The result is true for at most one <c>ttl</c> after the loss of the leader, because the peer may have been
@@ -115,8 +116,8 @@ internal static class AbandonedBranch
     /// primary role. Any newer timeline is then assumed to come from that leader's promotion.
     /// </summary>
     /// <remarks>
-    /// There is no way to know whether that leader accepted a write. If it released the lock instead, its agent was
-    /// working, and the usual comparison of positions applies.
+    /// After an expiry, there is no way to know whether that leader accepted a write. If the leader released the lock
+    /// instead, its agent was working, and the usual comparison of positions applies.
     /// </remarks>
     private static bool HasLeaderExpiredDuringPromotion(NodeView view) =>
         view.State.Dcs

@@ -28,8 +28,8 @@ internal static class Candidates
     private static readonly TimeSpan FormerLeaderTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Returns the members that may be ahead of this node, sorted by name: the current members and those of the last
-    /// snapshot that had a leader.
+    /// Returns the other candidates of an election, sorted by name. They come from the current DCS snapshot and from
+    /// the last snapshot that had a leader.
     /// </summary>
     public static ImmutableArray<PeerAddress> GetOthers(NodeView view)
     {
@@ -40,7 +40,8 @@ internal static class Candidates
     }
 
     /// <summary>
-    /// Returns the other candidates that could be elected, and whose responses an election therefore waits for.
+    /// Returns the other candidates except those that synchronous mode excludes. An election waits only for the
+    /// responses of these members.
     /// </summary>
     public static ImmutableArray<PeerAddress> GetElectable(NodeView view) =>
         GetOthers(view).RemoveAll(peer => SyncElection.MayLackCommits(view, peer.Name));
@@ -74,12 +75,14 @@ internal static class Candidates
     public static ImmutableArray<PeerAddress> GetSwitchoverTargets(NodeView view, NodeName requested = default) =>
         GetFailoverTargets(view, requested).RemoveAll(peer => SyncElection.MayLackCommits(view, peer.Name));
 
-    /// <summary>Polls the members, or waits for a poll in progress.</summary>
+    /// <summary>
+    /// Returns a decision to poll the members if their responses are stale, or to wait for a poll in progress.
+    /// </summary>
     /// <param name="view">The current view.</param>
     /// <param name="peers">The members to poll.</param>
     /// <param name="since">Responses to polls before this instant are ignored.</param>
     /// <param name="reason">The reason for the returned decision.</param>
-    /// <returns>Null if there is a recent result for every member.</returns>
+    /// <returns>The decision, or null if there is no poll to wait for and every member has a recent result.</returns>
     public static Decision? PollIfStale(NodeView view, ImmutableArray<PeerAddress> peers, Instant since, Reason reason)
     {
         if (view.State.Peers.PollingSince is { } pollStart && view.At < pollStart + PollTimeout)
@@ -107,7 +110,8 @@ internal static class Candidates
 
     /// <summary>
     /// Returns whether the election can be decided: the local server and all electable peers have been polled at or
-    /// after <paramref name="since"/>.
+    /// after <paramref name="since"/>. A poll that failed also counts. The previous leader is skipped after
+    /// <see cref="FormerLeaderTimeout"/>.
     /// </summary>
     public static bool HaveAllResponded(NodeView view, Instant since)
     {
@@ -133,7 +137,7 @@ internal static class Candidates
             return pollStart + FormerLeaderTimeout;
         }
 
-        // A poll that was started by another rule may have a longer timeout.
+        // A poll that another rule started may outlast PollTimeout. In that case, keep checking at short intervals.
         return view.At < pollStart + PollTimeout ? pollStart + PollTimeout : view.At + MaxResponseAge;
     }
 
@@ -186,8 +190,8 @@ internal static class Candidates
             return false;
         }
 
-        // A peer that responds but has no member key cannot reach the DCS, and so cannot acquire the lock. Ignore the
-        // peer once it has had one ttl to reconnect.
+        // A peer that responds but has no member key cannot reach the DCS, and so cannot acquire the lock. Ignore such
+        // a peer once the cluster has had no leader for one ttl, which is enough time to reconnect.
         return view.Cluster?.FindMember(reading.Name) is not null || !view.IsLeaderlessForTtl();
     }
 

@@ -19,8 +19,8 @@ namespace HaAgent.Core.Policy;
 internal static class Eligibility
 {
     /// <summary>
-    /// A connected primary is presumed dead once no WAL has arrived for this time, or for a quarter of <c>ttl</c> if
-    /// that is shorter.
+    /// A primary to which this replica is still connected is presumed dead once no WAL has arrived for this long, or
+    /// for a quarter of <c>ttl</c> if that is shorter.
     /// </summary>
     private static readonly TimeSpan MaxWalIdleTime = TimeSpan.FromSeconds(5);
 
@@ -34,7 +34,8 @@ internal static class Eligibility
         || (view.Cluster?.Members.Any(member => member.ReportsDcsRollback && member.Name != view.Self) ?? false);
 
     /// <summary>
-    /// Checks whether this node may try to acquire the lock now. These checks also apply to a requested candidate.
+    /// Checks whether this node may try to acquire the lock now. These checks also apply to the candidate that a
+    /// switchover or failover request names, except that this candidate never has to abstain.
     /// </summary>
     public static Reason? CheckCandidacy(NodeView view)
     {
@@ -81,7 +82,8 @@ internal static class Eligibility
             return ReasonId.NotSynchronous;
         }
 
-        // In a standby cluster the lag is not checked, because the last leader's WAL may have been rewound since.
+        // In a standby cluster the lag is not checked, because the last leader may have been rewound after it published
+        // its position.
         var cluster = view.Cluster!;
         var optime = view.Settings.Standby is null ? cluster.Status.Optime : Lsn.Unknown;
         if (optime.IsKnown && optime.AheadOf(view.Position()) > view.Settings.MaximumLagOnFailover)
@@ -105,8 +107,8 @@ internal static class Eligibility
     }
 
     /// <summary>
-    /// Checks that the data has not been restored to an older state, and that the DCS has not lost track of a later
-    /// leader.
+    /// Checks that the local data has not been restored to an older state, and that no timeline exists that is newer
+    /// than both the local timeline and those recorded in the DCS. A standby cluster always passes.
     /// </summary>
     public static Reason? CheckData(NodeView view)
     {
@@ -125,8 +127,8 @@ internal static class Eligibility
             return ReasonId.DataUnverified;
         }
 
-        // Object only to a timeline that the DCS does not know. For a known timeline, /history, /sync and
-        // maximum_lag_on_failover decide.
+        // Reject the server only if the newest timeline is one that the DCS has not recorded. If the DCS has recorded
+        // that timeline, the checks of /history, /sync and maximum_lag_on_failover apply instead.
         var newest = GetNewestTimeline(view);
         return view.Timeline().IsKnown && newest > view.Cluster?.HighestTimeline
             ? CheckTimeline(view.Timeline(), newest)
@@ -166,8 +168,8 @@ internal static class Eligibility
             : null;
 
     /// <summary>
-    /// Returns the timeline of the most recent leader according to this node's record, the member keys, and the polled
-    /// members.
+    /// Returns the timeline of the most recent leader according to this node's persistent record, the member keys, and
+    /// the polled members.
     /// </summary>
     public static Timeline GetNewestTimeline(NodeView view)
     {
@@ -221,9 +223,9 @@ internal static class Eligibility
         select (reading.Name, (PeerResponse.Answered)reading.Response);
 
     /// <summary>
-    /// Returns the cluster's timeline according to a member. A Patroni member reports only its own timeline, which may
-    /// come from a manual promotion. That value is therefore used only if the DCS may have been rolled back, or if this
-    /// node found its name in the leader key without an election.
+    /// Returns the cluster's timeline according to a member's response. A Patroni member reports only its own timeline,
+    /// which may come from a manual promotion. A member's own timeline is therefore used only if the DCS may have been
+    /// rolled back, or if this node found its name in the leader key without an election.
     /// </summary>
     private static Timeline GetReportedClusterTimeline(NodeView view, PeerResponse.Answered response)
     {
@@ -241,7 +243,9 @@ internal static class Eligibility
     /// <summary>
     /// Returns whether the last leader is this node, is in recovery, or has released the lock and stopped its server.
     /// </summary>
-    /// <remarks>A leader key that was deleted by hand also looks like a release.</remarks>
+    /// <remarks>
+    /// The release is not sufficient evidence, because a leader key that was deleted by hand also looks like a release.
+    /// </remarks>
     private static bool HasSteppedDown(NodeView view)
     {
         if (view.State.Dcs.Loss is not { } loss)

@@ -17,13 +17,16 @@ internal static class FailsafePolicy
     /// <summary>The longest time to wait for the members' acknowledgements.</summary>
     private static readonly TimeSpan MaxRequestTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>Returns this node's failsafe promise, or null if it has none that is still valid.</summary>
+    /// <summary>
+    /// Returns this node's promise to another leader not to take over, or null if there is no promise or it has
+    /// expired.
+    /// </summary>
     public static FailsafePromise? GetFailsafePromise(this NodeView view) =>
         view.State.Failsafe.Promise is { } promise && view.At < promise.Until ? promise : null;
 
     /// <summary>
-    /// Returns whether WAL positions must come from the failsafe requests. That is the case when this node or the
-    /// leader cannot reach the DCS, so that the positions in the DCS are stale.
+    /// Returns whether WAL positions must come from the failsafe requests instead of the DCS. That is the case when
+    /// this node or the leader cannot reach the DCS, because the positions in the DCS are then stale.
     /// </summary>
     public static bool UsesPositionsFromMembers(NodeView view) =>
         view.IsDcsUnavailable() || (view.IsLeaderless() && view.GetFailsafePromise() is not null);
@@ -43,10 +46,11 @@ internal static class FailsafePolicy
         return view.State.Failsafe.IsUnlisted ? ReasonId.NotListedInFailsafe : null;
     }
 
-    /// <summary>Returns when to send the next failsafe request, or null if none is needed.</summary>
+    /// <summary>Returns when to send the next failsafe request, or null if none is needed or can be sent now.</summary>
     /// <remarks>
-    /// With a lease, the request is sent halfway between the first missed renewal and the fencing deadline. The members
-    /// then need not give a promise for a short DCS outage, and there is still time for a retry.
+    /// While the primary still relies on its lease, the request is sent halfway between the first missed renewal and
+    /// the fencing deadline. The members then need not give a promise for a short DCS outage, and there is still time
+    /// for a retry.
     /// </remarks>
     public static Instant? GetNextRequestTime(NodeView view)
     {
@@ -88,7 +92,8 @@ internal static class FailsafePolicy
         ];
 
     /// <summary>
-    /// Returns the timeout of a failsafe request, which is at most a quarter of the remaining write authority.
+    /// Returns the timeout of a failsafe request. The timeout is at most a quarter of the time for which this node may
+    /// still accept writes.
     /// </summary>
     public static TimeSpan GetRequestTimeout(NodeView view)
     {

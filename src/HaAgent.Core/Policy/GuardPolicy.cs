@@ -10,7 +10,7 @@ namespace HaAgent.Core.Policy;
 /// </summary>
 internal static class GuardPolicy
 {
-    /// <summary>Returns the command to send after each cycle of the HA loop.</summary>
+    /// <summary>Returns the command to send to the guard after each iteration of the HA loop.</summary>
     public static LeaseGuardCommand GetCommand(NodeView view)
     {
         if (view.Guard.HasFired)
@@ -30,7 +30,9 @@ internal static class GuardPolicy
             : new LeaseGuardCommand.Disarm(RequireNoServerProcesses: !view.IsRunning());
     }
 
-    /// <summary>Returns the command to send before a promotion or a start as primary.</summary>
+    /// <summary>
+    /// Returns the command for a server that may be writable, or is about to be promoted or started as primary.
+    /// </summary>
     public static LeaseGuardCommand GetCommandForPrimary(NodeView view) =>
         view.Authority switch
         {

@@ -22,7 +22,9 @@ internal static class LockReclaim
     /// Makes this node wait for one <c>ttl</c> after a DCS rollback. The DCS has lost the primary's lease, but the
     /// primary may rely on that lease for up to one <c>ttl</c>.
     /// </summary>
-    /// <returns>Null if there was no rollback, or if the time has passed.</returns>
+    /// <returns>
+    /// The decision to wait, or null if there was no rollback or it was noticed at least one <c>ttl</c> ago.
+    /// </returns>
     public static Decision.Wait? WaitForPrimary(NodeView view)
     {
         if (view.State.Dcs.Rollback?.NoticedAt + view.Settings.Ttl is not { } until || view.At >= until)

@@ -13,8 +13,8 @@ namespace HaAgent.Core.Policy;
 internal static class SlotCopies
 {
     /// <summary>
-    /// How long this node waits for a better candidate to acquire the lock. That candidate needs time for one round of
-    /// peer polls.
+    /// How long this node waits for a candidate with more slot copies to acquire the lock. That candidate needs time
+    /// for one round of peer polls.
     /// </summary>
     private static readonly TimeSpan YieldTimeout = TimeSpan.FromSeconds(5);
 
@@ -41,8 +41,8 @@ internal static class SlotCopies
     }
 
     /// <summary>
-    /// Returns the logical slots that a candidate should have. The primary uses its actual slots, because
-    /// <c>/status</c> lags by one cycle.
+    /// Returns the logical slots that a candidate should have. A replica reads them from <c>/status</c>. The primary
+    /// uses its actual slots, because <c>/status</c> lags by one iteration of the HA loop.
     /// </summary>
     public static RequiredSlots GetRequired(NodeView view)
     {
@@ -60,13 +60,13 @@ internal static class SlotCopies
 
     /// <summary>Finds a candidate that ties with this node in the election but has more slot copies.</summary>
     /// <returns>
-    /// The candidate and the time until which this node yields to it. Null if there is no such candidate, or if that
-    /// time has passed.
+    /// The candidate and the time until which this node yields to it. Null if there is no such candidate, if that time
+    /// has passed, or if an operator has named this node.
     /// </returns>
     /// <remarks>
     /// Slot copies rank below the WAL position, so preferring them never loses a commit. They also rank below
-    /// <c>failover_priority</c>: Patroni yields by priority alone, and any other order could make the candidates wait
-    /// for each other.
+    /// <c>failover_priority</c>: a Patroni member yields by priority and ignores slots, so any other order could make
+    /// the candidates wait for each other.
     /// </remarks>
     public static (NodeName Name, Instant Until)? FindBetterCandidate(NodeView view)
     {

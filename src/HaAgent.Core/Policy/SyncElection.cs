@@ -12,11 +12,12 @@ namespace HaAgent.Core.Policy;
 internal static class SyncElection
 {
     /// <summary>
-    /// Returns whether an election can rely on <c>/sync</c>, because the standbys that the key requires are guaranteed
-    /// to have every acknowledged commit.
+    /// Returns whether an election can rely on <c>/sync</c>, because the standbys that <c>/sync</c> requires are
+    /// guaranteed to have every acknowledged commit.
     /// </summary>
     /// <remarks>
-    /// The guarantee also holds in a cluster that has just become a standby cluster, until its leader deletes the key.
+    /// The guarantee also holds in a cluster that has just become a standby cluster, until its leader clears
+    /// <c>/sync</c>.
     /// </remarks>
     public static bool IsSyncKeyBinding(NodeView view) =>
         view.MustRespectSyncKey()
@@ -34,8 +35,9 @@ internal static class SyncElection
         IsSyncKeyBinding(view) && view.Cluster is { Sync: { Quorum: 0 } sync } && !sync.Lists(name);
 
     /// <summary>
-    /// Returns whether the peer is the leader that wrote <c>/sync</c> and has not followed a later leader. A peer that
-    /// has followed a later leader is excluded, because its additional WAL may contain acknowledged commits.
+    /// Returns whether the peer is the leader that wrote <c>/sync</c> and has not followed a later leader. If the peer
+    /// has followed a later leader, its additional WAL may contain acknowledged commits, so the election must not
+    /// ignore the peer.
     /// </summary>
     public static bool IsFormerSyncLeader(NodeView view, PeerReading peer)
     {
@@ -55,7 +57,8 @@ internal static class SyncElection
     /// </summary>
     /// <remarks>
     /// This node never counts toward the quorum of such a peer, so yielding to the peer could leave the cluster without
-    /// a leader. A timeline from a manual promotion does not qualify.
+    /// a leader. A manual promotion reserves no timeline ID in the DCS, so its timeline does not count as that of an
+    /// elected leader.
     /// </remarks>
     public static bool HasMissedLastLeader(NodeView view, PeerReading peer)
     {
@@ -79,11 +82,12 @@ internal static class SyncElection
     }
 
     /// <summary>
-    /// Returns how many more votes this node needs. A vote is a member of <c>/sync</c> that has confirmed that it is
-    /// not ahead of this node.
+    /// Returns how many more votes this node needs to be elected. Each member of <c>/sync</c> whose response shows that
+    /// it is not ahead of this node counts as one vote.
     /// </summary>
     /// <remarks>
-    /// The required number is large enough that every acknowledged commit is on at least one of the voting members.
+    /// The required number is large enough that every acknowledged commit is on this node or on at least one of the
+    /// voting members.
     /// </remarks>
     public static int CountMissingVotes(NodeView view)
     {
@@ -101,7 +105,8 @@ internal static class SyncElection
     {
         if (!sync.IsActive || WasLastLeader(view, sync))
         {
-            return 0; // The last leader has every acknowledged commit.
+            // No votes are needed without an active /sync, or for the last leader, which has every acknowledged commit.
+            return 0;
         }
 
         var votes = GetVoters(view).Count(name => sync.Lists(name));
@@ -113,8 +118,8 @@ internal static class SyncElection
     /// </summary>
     /// <remarks>
     /// Only the last leader knows whether the <c>/sync</c> that it remembers is newer than the one in the DCS, so every
-    /// other member needs a quorum under both. A node whose agent was down may have missed further changes, and needs
-    /// at least one vote.
+    /// other member needs a quorum under both versions. A node whose agent was down may have missed further changes,
+    /// and needs at least one vote.
     /// </remarks>
     private static int CountMissingVotesAfterRollback(NodeView view)
     {

@@ -34,7 +34,10 @@ internal static class SyncPolicy
         public sealed record SetStandbyNames(string Value) : SyncChange;
     }
 
-    /// <summary>Returns the next change, or null if none is needed or the last one has not been observed yet.</summary>
+    /// <summary>
+    /// Returns the next change, or null if no change is needed or none can be made now, for example because the last
+    /// change has not been observed yet.
+    /// </summary>
     /// <remarks>
     /// Planning continues while a job stops the server for a switchover or a restart. Such a job begins with a
     /// checkpoint, which can take a long time, and clients keep writing meanwhile.
@@ -95,8 +98,8 @@ internal static class SyncPolicy
                 : null;
         }
 
-        // Commits after a promotion wait for standbys only if the checkpointer has already loaded a non-empty value. So
-        // give the standby a placeholder value in advance.
+        // Commits after a promotion wait for standbys only if the checkpointer has already loaded a non-empty
+        // synchronous_standby_names. So give the standby a placeholder value in advance.
         return view.Settings.Sync.IsOn && sql.SynchronousStandbyNames.Length == 0
             ? new SyncChange.SetStandbyNames(SyncStandbyNamesSyntax.Placeholder)
             : null;
@@ -127,8 +130,8 @@ internal static class SyncPolicy
             && SyncPlan.QuorumsOverlap(situation.Election, situation.Commit)
         )
         {
-            // The configuration files may hold a different value than the server uses, and any reload would activate
-            // that value. Make the two agree before planning further.
+            // The configuration files may hold a different synchronous_standby_names than the server uses, and any
+            // reload would activate that value. Make the files and the server agree before planning further.
             return new SyncChange.SetStandbyNames(state.NamesWritten ?? sql.SynchronousStandbyNames);
         }
 
@@ -175,8 +178,8 @@ internal static class SyncPolicy
     /// Returns how soon the leader of a synchronous cluster probes its server again, or null for the normal interval.
     /// </summary>
     /// <remarks>
-    /// Commits block while a synchronous standby is missing, so the leader probes often, and most often while a change
-    /// is taking effect.
+    /// Commits block while a synchronous standby is missing, so the leader probes every second. It probes even more
+    /// often while a change is taking effect.
     /// </remarks>
     public static TimeSpan? GetProbeInterval(NodeView view)
     {
@@ -206,8 +209,8 @@ internal static class SyncPolicy
 
     /// <summary>
     /// Returns the <c>synchronous_standby_names</c> with which this node may start to accept writes, or null if
-    /// synchronous mode is off. With this value, every member that can win an election under the current <c>/sync</c>
-    /// has every commit.
+    /// synchronous mode is off or the DCS is unavailable. With this value, every member that can win an election under
+    /// the current <c>/sync</c> has every commit.
     /// </summary>
     public static string? GetInitialStandbyNames(NodeView view)
     {
@@ -237,7 +240,7 @@ internal static class SyncPolicy
         view.State.Replication.IsStepInProgress ? null : GetInitialStandbyNames(view);
 
     /// <summary>
-    /// Returns the standbys that can be synchronous. If the last such standby has just disconnected, it still counts
+    /// Returns the standbys that should be synchronous. If the last such standby has just disconnected, it still counts
     /// for one <c>loop_wait</c>, so that a short network interruption does not turn off synchronous replication. Strict
     /// mode needs no such delay, because it never falls back to asynchronous replication.
     /// </summary>

@@ -45,9 +45,9 @@ internal static class SyncRelease
     }
 
     /// <summary>
-    /// Returns the settings to publish. They include <c>nosync</c> if this node is about to stop. They also do so if
-    /// the node's data may lack acknowledged commits, so that the leader lists the node again only after it has caught
-    /// up.
+    /// Returns the settings to publish in the member key. In synchronous mode, the <c>nosync</c> tag is added if the
+    /// server is about to stop. The tag is also added if the local data may lack acknowledged commits, so that the
+    /// leader lists this node in <c>/sync</c> again only after the node has caught up.
     /// </summary>
     public static HaSettings GetPublishedSettings(HaSettings settings, NodeState state)
     {

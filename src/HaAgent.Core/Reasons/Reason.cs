@@ -14,7 +14,9 @@ public readonly record struct Reason(ReasonId Id, Facts Facts = default)
     public override string ToString() => Id.ToString();
 }
 
-/// <summary>The values that explain a <see cref="Reason"/>. Each reason sets only the ones that it needs.</summary>
+/// <summary>
+/// The values that explain a <see cref="Reason"/>. Each reason sets only the values that its message needs.
+/// </summary>
 public readonly record struct Facts
 {
     /// <summary>The other member concerned, such as the leader or a better candidate.</summary>
@@ -35,13 +37,13 @@ public readonly record struct Facts
     /// <summary>The value of <c>maximum_lag_on_failover</c>.</summary>
     public ByteCount MaximumLag { get; init; }
 
-    /// <summary>When the lease, the promise or the wait ends, on the monotonic clock.</summary>
+    /// <summary>When the lease, the failsafe promise or the wait ends, on the monotonic clock.</summary>
     public Instant Deadline { get; init; }
 
     /// <summary>The time left until a timeout.</summary>
     public TimeSpan Remaining { get; init; }
 
-    /// <summary>A job label, a system identifier, or an error message.</summary>
+    /// <summary>A text for the message, such as a job label, a system identifier or an error.</summary>
     public string? Text { get; init; }
 
     /// <summary>A second text, such as the other system identifier in a mismatch.</summary>

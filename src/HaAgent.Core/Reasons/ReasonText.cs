@@ -239,7 +239,7 @@ public static class ReasonText
                 $"no action. I am ({self}), a secondary, and not streaming from any member; the leader is {facts.Node}",
             (ReasonId.LogicalSlotsMissing, var facts) => $"Copying logical slots [{facts.Text}] from the primary",
             (ReasonId.DivergedNeedsReinit, var facts) =>
-                $"timeline {facts.LocalTimeline} has diverged from the leader {facts.Node}, so this replica neither streams nor serves reads. The settings allow no automatic repair: run haagentctl reinit",
+                $"timeline {facts.LocalTimeline} has diverged from the leader {facts.Node}, so this replica neither streams nor serves reads. The settings allow no automatic repair. Run haagentctl reinit",
             (ReasonId.ReadyToTakeOver, var facts) => $"ready to take over from {facts.Node}",
             (ReasonId.ReservingTimeline, var facts) =>
                 $"reserving timeline {facts.LocalTimeline} in the DCS before the promotion",
@@ -251,7 +251,7 @@ public static class ReasonText
             (ReasonId.RunningPrePromote, _) => "running the pre_promote script before the promotion",
             (ReasonId.PrePromoteFailed, _) => "Promotion cancelled because the pre-promote script failed",
             (ReasonId.PrePromoteCanceled, _) =>
-                "canceled the pre_promote script because this node will not be promoted now (during a pause, an operator must name it)",
+                "canceled the pre_promote script because this node will not be promoted now (during a pause, an operator must name this node as the candidate)",
             (ReasonId.PromotionInProgress, _) => "updated leader lock during promote",
             (ReasonId.PromotionAwaitsCheckpointer, _) =>
                 "delaying the promotion until the checkpointer has loaded synchronous_standby_names",
@@ -263,7 +263,7 @@ public static class ReasonText
         {
             (ReasonId.NoFailoverTag, _) => "following a different leader because I am not allowed to promote",
             (ReasonId.UnsupportedSettings, var facts) =>
-                $"not joining the election: this version does not support {facts.Text}, and ignoring that could lose commits",
+                $"not joining the election: this version does not support {facts.Text}, and ignoring the setting could lose commits",
             (ReasonId.PositionUnknown, _) => "not joining the election: the local WAL position is unknown",
             (ReasonId.Abstaining, _) =>
                 "not joining the election: this node has just lost or released the leader lock, or failed to acquire it",

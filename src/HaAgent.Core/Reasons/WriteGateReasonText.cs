@@ -6,7 +6,9 @@ namespace HaAgent.Core.Reasons;
 /// </summary>
 internal static class WriteGateReasonText
 {
-    /// <summary>Returns the text for a reason, or null if the reason belongs to another part.</summary>
+    /// <summary>
+    /// Returns the message for a reason, or null if the reason concerns neither the write gate nor a DCS rollback.
+    /// </summary>
     public static string? Render(Reason reason) =>
         (reason.Id, reason.Facts) switch
         {
@@ -19,7 +21,7 @@ internal static class WriteGateReasonText
                     + $"had reached {facts.OtherLsn} on timeline {facts.OtherTimeline}, so its data was restored or reverted",
             (ReasonId.DataUnverified, _) =>
                 "refusing to become primary: /sync names this node, but its data directory may have been replaced "
-                    + "since, and has not caught up with a primary",
+                    + "after /sync was written, and has not caught up with a primary",
             (ReasonId.NewerTimelineKnown, var facts) =>
                 $"refusing to become primary: the local data is on timeline {facts.LocalTimeline}, but the cluster has reached "
                     + $"timeline {facts.OtherTimeline}",

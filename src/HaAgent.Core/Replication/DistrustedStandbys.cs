@@ -22,13 +22,13 @@ public sealed record DistrustedStandbys
     public string? Problem { get; private init; }
 
     /// <summary>
-    /// By member name: since when a connection has streamed under that name although the member key shows that the
-    /// member is not streaming.
+    /// When a connection was first seen streaming under a member's name although the member key shows that the member
+    /// is not streaming, by member name.
     /// </summary>
     private ImmutableDictionary<string, Instant> ContradictedSince { get; init; } =
         ImmutableDictionary.Create<string, Instant>(Comparer);
 
-    /// <summary>Recomputes the distrusted names from a new probe.</summary>
+    /// <summary>Recomputes the distrusted names from a new probe of the local server.</summary>
     /// <param name="names">The names to check: the other members and the synchronous standbys.</param>
     internal DistrustedStandbys Update(
         SqlReading.Answered sql,

@@ -10,13 +10,14 @@ namespace HaAgent.Core.Replication;
 /// value.
 /// </summary>
 /// <remarks>
-/// If the local server is a standby, only the parameter and <see cref="CommitsWaitForStandbys"/> are tracked.
+/// If the local server is a standby, no catch-up is tracked, only the parameter value and
+/// <see cref="CommitsWaitForStandbys"/>.
 /// </remarks>
 public sealed record StandbyProgress
 {
     /// <summary>
-    /// The time that all backends and WAL senders are assumed to need to process a reload. Until then, a commit may
-    /// complete under the old value.
+    /// How long all backends and WAL senders are assumed to need to process a configuration reload. Until this delay
+    /// has passed, a commit may complete under the old <c>synchronous_standby_names</c>.
     /// </summary>
     public static readonly TimeSpan ReloadPropagationDelay = TimeSpan.FromMilliseconds(100);
 
@@ -33,25 +34,27 @@ public sealed record StandbyProgress
     public Instant NamesSince { get; private init; }
 
     /// <summary>
-    /// The value that this agent last wrote for this primary; null if none. The value may still take effect even if the
-    /// write was reported as failed.
+    /// The <c>synchronous_standby_names</c> that this agent last wrote for this primary; null if it has written none.
+    /// The value may still take effect even if the write was reported as failed.
     /// </summary>
     public string? NamesWritten { get; private init; }
 
     /// <summary>
-    /// Whether all server processes have reloaded <see cref="StandbyNames"/>. Until then, a commit may complete under a
-    /// mix of the old and new values.
+    /// Whether all server processes are assumed to have reloaded <see cref="StandbyNames"/>. While this is false, a
+    /// commit may complete under a mix of the old and new values.
     /// </summary>
     public bool IsReloadComplete { get; private init; }
 
     /// <summary>
-    /// Whether commits wait for standbys at all. They start to wait only after the checkpointer has reloaded a
-    /// non-empty value, which a checkpoint can delay for minutes. They keep waiting until the value becomes empty.
+    /// Whether commits wait for standbys at all. Commits start to wait only after the checkpointer has reloaded a
+    /// non-empty <c>synchronous_standby_names</c>, which a checkpoint can delay for minutes. They keep waiting until
+    /// the value becomes empty.
     /// </summary>
     public bool CommitsWaitForStandbys { get; private init; }
 
     /// <summary>
-    /// An LSN after every commit that was acknowledged under an earlier value; unknown until it is measured.
+    /// An LSN after every commit that was acknowledged under an earlier <c>synchronous_standby_names</c>; unknown until
+    /// the LSN has been measured.
     /// </summary>
     public Lsn CatchUpLsn { get; private init; }
 
@@ -65,8 +68,8 @@ public sealed record StandbyProgress
         ImmutableDictionary<string, Instant>.Empty.WithComparers(StringComparer.OrdinalIgnoreCase);
 
     /// <summary>
-    /// When the last step of the synchronous replication plan ended; null if none has. Older probes and snapshots do
-    /// not reflect that step.
+    /// When the last step of the <see cref="SyncPlan"/> ended; null if no step has ended. Older probes and DCS
+    /// snapshots do not reflect that step.
     /// </summary>
     public Instant? LastStepEndedAt { get; private init; }
 
@@ -98,8 +101,8 @@ public sealed record StandbyProgress
         ImmutableDictionary<string, (Lsn At, Instant Since)>.Empty.WithComparers(StringComparer.OrdinalIgnoreCase);
 
     /// <summary>
-    /// Returns whether a connected standby has stopped confirming WAL although it is behind. The standby's host is then
-    /// down, or the standby hangs.
+    /// Returns whether a connected standby has stopped confirming WAL although it is behind. The likely cause is that
+    /// the standby hangs or its host is down.
     /// </summary>
     public bool HasStalled(string name) =>
         ConfirmedPositions.TryGetValue(name, out var position) && ProbedAt >= position.Since + StallTimeout;
@@ -212,8 +215,9 @@ public sealed record StandbyProgress
             : (confirmed, sql.QueriedAt);
 
     /// <summary>
-    /// Resets the state when synchronous mode is off or the server is down. A step in progress stays recorded.
-    /// <see cref="StreamedAt"/> is also kept, so that standbys have time to reconnect after a crash.
+    /// Resets the state when synchronous mode is off or the server is down. A step in progress and
+    /// <see cref="MustEmptySyncKey"/> are kept. So is <see cref="StreamedAt"/>, which gives the standbys time to
+    /// reconnect after a crash.
     /// </summary>
     internal StandbyProgress Reset() =>
         None with

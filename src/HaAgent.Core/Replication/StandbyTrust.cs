@@ -6,8 +6,8 @@ using HaAgent.Core.Server;
 namespace HaAgent.Core.Replication;
 
 /// <summary>
-/// Decides whether an acknowledgement under a member's name proves that the member has the commit. PostgreSQL matches
-/// synchronous standbys by <c>application_name</c> alone, which any replication client can choose.
+/// Decides whether an acknowledgement under a member's name proves that the member has the commit. PostgreSQL
+/// identifies a synchronous standby only by its <c>application_name</c>, which any replication client can choose.
 /// </summary>
 internal static class StandbyTrust
 {
@@ -51,8 +51,8 @@ internal static class StandbyTrust
 
     /// <summary>Returns whether the member key shows that the member is not streaming.</summary>
     /// <remarks>
-    /// Older versions of Patroni publish no replication state, so the state of a running member is used only if it runs
-    /// HaAgent, which <c>SupportsShortTiming</c> indicates.
+    /// Older versions of Patroni publish no replication state. The replication state of a running member is therefore
+    /// used only if the member runs HaAgent, which <c>SupportsShortTiming</c> indicates.
     /// </remarks>
     public static bool ReportsNotStreaming(Member member) =>
         member
@@ -60,7 +60,8 @@ internal static class StandbyTrust
                 or { SupportsShortTiming: true, IsRunning: true, Position.IsKnown: true, IsStreaming: false };
 
     /// <summary>
-    /// Whether the member's data directory is being replaced or may lack commits that were acknowledged under its name.
+    /// Returns whether the member's data directory is being replaced or may lack commits that were acknowledged under
+    /// the member's name.
     /// </summary>
     public static bool HasUnverifiedData(Member member) =>
         member.IsDataUnverified || member.State == PostgresState.CreatingReplica;

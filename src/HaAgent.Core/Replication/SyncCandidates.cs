@@ -10,7 +10,8 @@ namespace HaAgent.Core.Replication;
 internal static class SyncCandidates
 {
     /// <summary>
-    /// A streaming standby and the LSN that it has confirmed at the level of <c>synchronous_commit</c>.
+    /// A streaming standby and the LSN that it has confirmed: the write, flush or replay LSN, depending on
+    /// <c>synchronous_commit</c>.
     /// </summary>
     private sealed record SyncCandidate(Member Member, WalSender Sender, Lsn ConfirmedLsn);
 
@@ -82,8 +83,8 @@ internal static class SyncCandidates
     }
 
     /// <summary>
-    /// Whether the member is about to switch to cascading replication, because its <c>replicatefrom</c> chain leads to
-    /// a standby that streams from this server.
+    /// Returns whether the member is about to switch to cascading replication, because its <c>replicatefrom</c> chain
+    /// leads to a standby that streams from this server.
     /// </summary>
     private static bool WillCascade(List<WalSender> streaming, ClusterState cluster, Member member, NodeName self)
     {
@@ -118,6 +119,7 @@ internal static class SyncCandidates
             return all;
         }
 
+        // Measure the lag from the most advanced standby. A single standby is compared with the primary instead.
         var reference = all.Count > 1 ? all.Max(candidate => candidate.ConfirmedLsn.Value) : primaryLsn.Value;
         return all.Where(candidate => new Lsn(reference).AheadOf(candidate.ConfirmedLsn) <= limit);
     }

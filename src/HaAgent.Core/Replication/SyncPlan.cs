@@ -1,8 +1,8 @@
 namespace HaAgent.Core.Replication;
 
 /// <summary>
-/// The content of <c>/sync</c>, which determines which members may succeed this leader. A voter may do so if it finds
-/// <see cref="Quorum"/> other voters that are not ahead of it.
+/// The content of <c>/sync</c>, which determines which members may succeed this leader. A voter may become leader if it
+/// finds <see cref="Quorum"/> other voters that are not ahead of it.
 /// </summary>
 /// <param name="Voters">The leader and the standbys listed in <c>/sync</c>, excluding this node.</param>
 public readonly record struct SyncElectionQuorum(MemberSet Voters, int Quorum)
@@ -25,10 +25,10 @@ public readonly record struct SyncCommitQuorum(MemberSet Standbys, int Confirmat
 /// <param name="Election">The current content of <c>/sync</c>.</param>
 /// <param name="Commit">The commit quorum in effect on the server.</param>
 /// <param name="Active">
-/// The standbys that should be synchronous. In mode <c>on</c>, these are at most <see cref="NodeCount"/>.
+/// The standbys that should be synchronous. In mode <c>on</c>, there are at most <see cref="NodeCount"/>.
 /// </param>
 /// <param name="CaughtUp">
-/// The standbys of <see cref="Commit"/> that have confirmed all WAL written before it took effect.
+/// The standbys of <see cref="Commit"/> that have confirmed all WAL written before that quorum took effect.
 /// </param>
 /// <param name="NodeCount"><c>synchronous_node_count</c>, at least 1.</param>
 /// <param name="RequiresAllStandbys">
@@ -98,14 +98,14 @@ public static class SyncPlan
     public static SyncCommitQuorum GetWeakestSafeQuorum(SyncElectionQuorum election, bool isQuorum) =>
         new(election.Voters, election.Voters.Count - election.Quorum, isQuorum && !election.Voters.IsEmpty);
 
-    /// <summary>Returns the next step toward the configured state.</summary>
-    /// <returns>Null if that state is reached, or if a standby must catch up first.</returns>
+    /// <summary>Returns the next step toward the configured synchronous replication.</summary>
+    /// <returns>The step, or null if no change is needed or a standby must catch up first.</returns>
     public static SyncStep? GetNextStep(in SyncSituation state)
     {
         if (!QuorumsOverlap(state.Election, state.Commit))
         {
-            // Something other than the agent changed /sync or the parameter. Fall back to the value that is always
-            // safe.
+            // Something other than the agent has changed /sync or synchronous_standby_names. Allow only this node to be
+            // leader, which is always safe.
             return new SyncStep.WriteElectionQuorum(SyncElectionQuorum.OnlyThisNode);
         }
 
@@ -192,9 +192,10 @@ public static class SyncPlan
         var voters = state.Active;
         for (var departed = state.Election.Voters - state.Active; ; departed -= departed.First)
         {
-            // The quorum must cover new commits, under both the current and the next parameter value, as well as old
-            // commits. Old commits are covered if at most a quorum of voters lacks them, or if every set that can elect
-            // a leader now could also do so before.
+            // The election quorum must cover new commits, under both the current and the next
+            // synchronous_standby_names. It must also cover old commits. Those are covered if no more voters than the
+            // quorum lack them, or if every set that can elect a leader under the new /sync could also do so under the
+            // old one.
             var quorumForNewCommits = Math.Max(
                 (voters | state.Commit.Standbys).Count - state.Commit.Confirmations,
                 (voters | duringReload.Standbys).Count - duringReload.Confirmations
@@ -211,7 +212,7 @@ public static class SyncPlan
 
             if (departed.IsEmpty)
             {
-                return state.Election; // no standby has caught up yet
+                return state.Election; // No standby has caught up yet, so keep /sync unchanged.
             }
 
             voters |= departed.First;

@@ -8,7 +8,9 @@ namespace HaAgent.Core.Replication;
 /// <param name="RequiredCount">
 /// How many standbys must confirm a commit. If this exceeds the number of names, commits block.
 /// </param>
-/// <param name="Names">The standby names, without case-insensitive duplicates and without the placeholder.</param>
+/// <param name="Names">
+/// The standby names, without case-insensitive duplicates and without <see cref="SyncStandbyNamesSyntax.Placeholder"/>.
+/// </param>
 /// <param name="IsQuorum">
 /// True for quorum-based replication (<c>ANY n</c>), false for priority-based replication (<c>FIRST n</c>).
 /// </param>
@@ -39,8 +41,8 @@ public static partial class SyncStandbyNamesSyntax
     /// Parses forms such as <c>a</c>, <c>a, b</c>, <c>2 (a, b)</c>, <c>FIRST 2 (a, b)</c> and <c>ANY 1 (a, b)</c>.
     /// </summary>
     /// <returns>
-    /// Null if PostgreSQL would reject the text. A list with <c>*</c> yields no required standbys, because any client
-    /// can then confirm a commit.
+    /// The parsed list, or null if PostgreSQL would reject the text. A list with <c>*</c> yields no required standbys,
+    /// because any client can then confirm a commit.
     /// </returns>
     public static SyncStandbyList? Parse(string text)
     {
@@ -78,10 +80,10 @@ public static partial class SyncStandbyNamesSyntax
             );
     }
 
-    /// <summary>Formats a parameter value.</summary>
+    /// <summary>Formats a value of <c>synchronous_standby_names</c>.</summary>
     /// <param name="names">The standbys, in any order.</param>
     /// <param name="isStrict">Whether commits must block if there are no standbys.</param>
-    /// <returns>The value; empty if commits do not wait.</returns>
+    /// <returns>The value; empty if commits do not wait for standbys.</returns>
     public static string Format(SyncStandbyList names, bool isStrict)
     {
         ArgumentNullException.ThrowIfNull(names);

@@ -10,7 +10,8 @@ public abstract record OperatorRequest
     private OperatorRequest() { }
 
     /// <summary>
-    /// <c>POST /switchover</c>, or <c>POST /failover</c> with a leader. A name that was not given is empty.
+    /// <c>POST /switchover</c>, or <c>POST /failover</c> that names a leader. A leader or candidate that the request
+    /// omits is <see cref="NodeName.None"/>.
     /// </summary>
     /// <param name="At">The scheduled time, or null for an immediate switchover.</param>
     /// <param name="AllowSlotLoss">Whether to accept a candidate without copies of the permanent logical slots.</param>
@@ -70,7 +71,7 @@ public abstract record RequestStatus
     public sealed record Admitted : RequestStatus;
 
     /// <summary>The request was rejected.</summary>
-    /// <param name="Text">The response text, which is Patroni's where Patroni has one.</param>
+    /// <param name="Text">The response text. It matches Patroni's if Patroni rejects the same request.</param>
     public sealed record Rejected(RequestOutcome Outcome, string Text) : RequestStatus;
 
     /// <summary>The client gave up before the request was evaluated, so the request will not be carried out.</summary>
@@ -101,7 +102,7 @@ public sealed class PendingRequest(long id, OperatorRequest request, Instant rec
     /// <summary>Completes when the request has been admitted, rejected or withdrawn.</summary>
     public Task<RequestStatus> Evaluated => _evaluated.Task;
 
-    /// <summary>Completes when the request has been rejected, withdrawn or finished.</summary>
+    /// <summary>Completes when the request has been rejected or withdrawn, or has finished.</summary>
     public Task<RequestStatus> Finished => _finished.Task;
 
     public bool IsAdmitted => _evaluated.Task is { IsCompletedSuccessfully: true, Result: RequestStatus.Admitted };
@@ -131,7 +132,9 @@ public sealed class PendingRequest(long id, OperatorRequest request, Instant rec
         _finished.TrySetResult(new RequestStatus.Finished(outcome, text));
     }
 
-    /// <summary>Runs work for this request. If the work throws, the request fails and the agent continues.</summary>
+    /// <summary>
+    /// Runs work for this request. If the work throws, the request fails and the agent keeps running.
+    /// </summary>
     internal async Task FailOnExceptionAsync(FaultBarrier faults, Func<Task> work)
     {
         if (!await faults.RunAsync($"a request ({Request.GetType().Name})", work))

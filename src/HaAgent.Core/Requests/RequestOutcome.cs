@@ -9,7 +9,9 @@ public enum RequestOutcome
     /// <summary>The request was recorded and will be carried out later.</summary>
     Scheduled,
 
-    /// <summary>The arguments of the request are not valid in the current mode of the cluster.</summary>
+    /// <summary>
+    /// The arguments of the request are not valid in the current mode of the cluster, for example during a pause.
+    /// </summary>
     Invalid,
 
     /// <summary>The action that the request cancels does not exist.</summary>
@@ -30,7 +32,7 @@ public enum RequestOutcome
     /// <summary>The node cannot carry out the request at present, and nothing was done.</summary>
     Unavailable,
 
-    /// <summary>The request was admitted, but it did not succeed or did not finish in time.</summary>
+    /// <summary>The request was admitted, but it failed or timed out.</summary>
     Failed,
 
     /// <summary>The agent threw an exception while it carried out the request.</summary>

@@ -5,7 +5,7 @@ namespace HaAgent.Core.Requests;
 /// <summary>The conditions of a restart request. They are checked when the restart is about to start.</summary>
 /// <param name="Role">The role that the server must have, or null for any role.</param>
 /// <param name="OlderThan">
-/// The version that the server must be older than, such as 150004 for 15.4, or 0 for any version.
+/// Restart only if the PostgreSQL version is lower than this one, such as 150004 for 15.4. 0 matches any version.
 /// </param>
 /// <param name="RequiresPendingRestart">Whether to restart only if a parameter change requires it.</param>
 public readonly record struct RestartFilter(PostgresRole? Role, int OlderThan, bool RequiresPendingRestart);
@@ -20,7 +20,7 @@ public readonly record struct RestartFilter(PostgresRole? Role, int OlderThan, b
 /// The JSON object for the member key and the REST status, with the fields of the request in their original order.
 /// </param>
 /// <param name="PostmasterStart">
-/// The start time of the postmaster when the restart was scheduled, or null if the start time was unknown.
+/// The start time of the postmaster when the restart was scheduled, or null if that time was unknown.
 /// </param>
 public sealed record ScheduledRestart(
     DateTimeOffset At,

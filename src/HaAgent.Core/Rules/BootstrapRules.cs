@@ -9,7 +9,10 @@ using static HaAgent.Core.Decisions.Decision;
 
 namespace HaAgent.Core.Rules;
 
-/// <summary>Rules for the node that holds the initialize key, from initdb to the first leader key.</summary>
+/// <summary>
+/// Rules for the node that holds the initialize key and bootstraps the cluster. They apply from initdb until the node
+/// requests its first leader lock.
+/// </summary>
 internal static class BootstrapRules
 {
     public static readonly ImmutableArray<Rule> All =

@@ -12,7 +12,7 @@ using static HaAgent.Core.Decisions.Decision;
 namespace HaAgent.Core.Rules;
 
 /// <summary>
-/// Rules for a replica when the cluster has no leader. They decide whether it may acquire the leader lock.
+/// Rules for a replica when the cluster has no leader. They decide whether the replica may acquire the leader lock.
 /// </summary>
 internal static class ElectionRules
 {
@@ -183,8 +183,8 @@ internal static class ElectionRules
 
     private static Decision? WaitForReclaim(NodeView view)
     {
-        // If this node was the last leader, the wait is for its own benefit. Skip it once every other member has
-        // reported that it is not a primary.
+        // The wait gives the last leader time to reclaim the lock. If this node was that leader, skip the wait once
+        // every other member has reported that it is not a primary.
         var areAllNonPrimary = Candidates.GetOthers(view).All(peer => IsKnownNotToBePrimary(view, peer.Name));
         if (view.State.Dcs.Rollback is { WasLeader: true } && areAllNonPrimary)
         {
@@ -204,8 +204,8 @@ internal static class ElectionRules
             return null;
         }
 
-        // A leader releases the lock when some member has received all of its WAL. This node has not, so wait for the
-        // members that have not responded yet.
+        // A leader releases the lock when some member has received all of the leader's WAL. This node lacks some of
+        // that WAL, so wait for the members that have not responded yet.
         var deadline = release.At + view.Settings.Ttl;
         if (view.At >= deadline || Candidates.GetElectable(view).All(peer => HasReportedPosition(view, peer.Name)))
         {
@@ -272,7 +272,8 @@ internal static class ElectionRules
 
     private static Decision? WaitForQuorum(NodeView view)
     {
-        // With quorum commit, an acknowledged commit may exist on only some of the synchronous standbys.
+        // With quorum commit, an acknowledged commit may exist on only some of the synchronous standbys. This node must
+        // therefore be compared with enough of them to be sure that it has every such commit.
         var missingVotes = SyncElection.CountMissingVotes(view);
         if (missingVotes <= 0)
         {
@@ -360,8 +361,8 @@ internal static class ElectionRules
 
         // A switchover candidate relies on the previous leader having verified that the candidate received all WAL.
         // That cannot be assumed if the lock expired, or if the lock was released at an LSN that this node has not
-        // reached. In quorum mode the leader may also have failed before the verification, so the quorum is still
-        // required.
+        // reached. In quorum mode the leader may also have failed before the verification, so the candidate still needs
+        // a quorum of votes.
         return view.State.Dcs.Loss is not { ByExpiry: true }
             && FindReleaseAheadOfThisNode(view) is null
             && SyncElection.CountMissingVotes(view) <= 0;
@@ -380,8 +381,8 @@ internal static class ElectionRules
             return false;
         }
 
-        // A switchover candidate with less WAL yields to this node. If this node yielded too, neither would take the
-        // lock.
+        // A switchover candidate with less WAL yields to this node, so this node must not yield to such a candidate.
+        // Otherwise neither would take the lock.
         return Candidates.IsRelevant(view, reading) && (!request.IsSwitchover || peer.Position >= view.Position());
     }
 
@@ -430,7 +431,7 @@ internal static class ElectionRules
 
     /// <summary>
     /// Applies <c>primary_race_backoff</c> after the leader's lease has expired. The replica first waits one
-    /// <c>loop_wait</c> to see whether WAL still arrives. If it does, the replica waits for the whole backoff.
+    /// <c>loop_wait</c> to see whether WAL still arrives. If WAL does arrive, the replica waits for the whole backoff.
     /// </summary>
     /// <returns>The end of the wait, or null if the replica need not wait.</returns>
     private static Instant? GetBackoffDeadline(NodeView view)
@@ -464,7 +465,7 @@ internal static class ElectionRules
     }
 
     /// <summary>
-    /// Returns the record of the lost leader if that leader released the lock at an LSN that this node has not reached;
+    /// Returns how the last leader was lost, if that leader released the lock at an LSN that this node has not reached;
     /// otherwise null.
     /// </summary>
     private static LeaderLoss? FindReleaseAheadOfThisNode(NodeView view)

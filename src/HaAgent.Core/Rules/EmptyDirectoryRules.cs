@@ -91,8 +91,8 @@ internal static class EmptyDirectoryRules
             return null;
         }
 
-        // The member key must exist first. The initialize key is tied to the member key, so that this node can still
-        // find out whether it owns the initialize key if the DCS response is lost.
+        // Wait until this node's member key exists. The creation of the initialize key is tied to the member key, so
+        // that this node can still find out whether it owns the initialize key if the DCS response is lost.
         return cluster.FindMember(view.Self) is null
             ? new Wait(ReasonId.AcquiringInitializeKey)
             : new CreateInitializeKey(ReasonId.AcquiringInitializeKey);

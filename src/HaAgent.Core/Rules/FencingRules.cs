@@ -52,8 +52,8 @@ internal static class FencingRules
 
     private static Decision? FenceIfGuardFired(NodeView view)
     {
-        // If the guard has fired, it has terminated the server or is about to. Fence even if a lease renewal has just
-        // succeeded.
+        // If the lease guard (the separate process that enforces the lease deadline) has fired, it has terminated the
+        // server or is about to. Fence even if a lease renewal has just succeeded.
         return view.Guard.HasFired && view.IsRunning() ? new Fence(view.At, ReasonId.GuardFired) : null;
     }
 
@@ -79,8 +79,8 @@ internal static class FencingRules
             return null;
         }
 
-        // A primary with less WAL than recorded has bypassed the write gate: it was started by hand, or its host was
-        // reverted to a snapshot.
+        // If a primary has less WAL than this node has recorded, it has bypassed the checks that precede a start as
+        // primary: the server was started by hand, or its host was reverted to a snapshot.
         return Eligibility.CheckPosition(view) is { } reason ? new Fence(view.At, reason) : null;
     }
 
@@ -118,8 +118,8 @@ internal static class FencingRules
 
     private static Decision? FenceIfAuthorityExpired(NodeView view)
     {
-        // A primary that may still acquire the lock has provisional write authority. Rule F20 enforces the deadline for
-        // that case.
+        // A primary whose lock is not confirmed yet still has provisional write authority, so rule F20 fences that
+        // primary, not this rule.
         if (!IsSubjectToFencing(view) || !view.Authority.HasExpired(view.At))
         {
             return null;

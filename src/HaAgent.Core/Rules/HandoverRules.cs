@@ -130,7 +130,7 @@ internal static class HandoverRules
             return null;
         }
 
-        // If the agent is exiting, the server will not be restarted, so its WAL senders may finish. Otherwise stop the
+        // If the agent is exiting, the server will not be restarted, so let its WAL senders finish. Otherwise stop the
         // server immediately, so that it can be started as primary again.
         return IsAgentExiting(view, handover)
             ? new StartJob(new JobSpec.Stop("shutdown", IsCheckpointComplete: true), ReasonId.WaitingForServerExit)
@@ -191,15 +191,16 @@ internal static class HandoverRules
             : null;
 
     /// <summary>
-    /// Returns whether the agent will exit after the handover. A shutdown may also be requested in the middle of a
-    /// switchover. Such a request is ignored here during a pause, because the agent must then leave a running primary
-    /// behind.
+    /// Returns whether the agent will exit after the handover. The agent's shutdown has either caused the handover or
+    /// been requested in the middle of it. The second case does not count during a pause, because a paused agent must
+    /// not leave the cluster without a running primary when it exits.
     /// </summary>
     private static bool IsAgentExiting(NodeView view, Switchover handover) =>
         handover.ForShutdown || (view.State.IsShutdownRequested && !view.IsPaused());
 
     /// <summary>
-    /// Returns whether an eligible candidate has reported, after the shutdown, that it has all WAL up to the final LSN.
+    /// Returns whether an eligible candidate has reported, after the primary's shutdown, that it has all WAL up to the
+    /// final LSN.
     /// </summary>
     private static bool IsConfirmed(NodeView view, Switchover handover) =>
         handover.FinalPosition.IsKnown
@@ -214,8 +215,9 @@ internal static class HandoverRules
             return false;
         }
 
-        // Two different timelines can have the same ID, and a standby that is not streaming may report the wrong ID. A
-        // position beyond the end of the local WAL proves that the candidate is on a different timeline.
+        // The timeline ID is not conclusive: two different timelines can have the same ID, and a standby that is not
+        // streaming may report the wrong ID. So also check the position. A position beyond the end of the local WAL
+        // proves that the candidate is on a different timeline.
         var isOnLocalTimeline =
             peer.Timeline == handover.Timeline && (!handover.WalEnd.IsKnown || peer.Position <= handover.WalEnd);
         return reading.PolledAt >= handover.ShutDownAt

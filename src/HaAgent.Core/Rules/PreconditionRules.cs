@@ -12,9 +12,9 @@ using static HaAgent.Core.Decisions.Decision;
 namespace HaAgent.Core.Rules;
 
 /// <summary>
-/// Checks the preconditions of all role decisions: a unique member name, a running lease guard, a usable data
-/// directory, and a DCS that describes the same cluster as the data directory. The lease guard is the process that
-/// stops PostgreSQL if the agent fails to renew its lease in time.
+/// Checks the preconditions for running as a primary or a replica: a unique member name, a running lease guard, a
+/// usable data directory, and a DCS that describes the same cluster as the data directory. The lease guard is the
+/// process that stops PostgreSQL if the agent fails to renew its lease before the deadline.
 /// </summary>
 internal static class PreconditionRules
 {
@@ -135,7 +135,8 @@ internal static class PreconditionRules
 
     private static Decision? ReleaseIfDirectoryUnusable(NodeView view)
     {
-        // A handover already knows the final LSN, so it can finish while the disk is briefly unavailable.
+        // Do not interrupt a handover. It already knows the final LSN, so it can finish while the disk is briefly
+        // unavailable.
         if (view.IsRunning() || IsHandingOver(view))
         {
             return null;
@@ -258,8 +259,8 @@ internal static class PreconditionRules
         }
 
         // During a pause no leader is elected, and an operator cannot end a pause that is missing from /config. Any
-        // member may therefore restore /config, but only after one ttl: a leader must get the chance to write first,
-        // because that leader may have seen the pause end.
+        // member may therefore restore /config, but only after one ttl without a leader. A leader must get the chance
+        // to write first, because it may know that the pause has already ended.
         var isPausedWithoutLeader = view.IsLeaderlessForTtl() && view.IsPaused();
         var mayRestoreWithoutLock = isPausedWithoutLeader && view.State.Dcs.HasJoined && cluster.Initialize != "";
         return view.HoldsLock() || mayRestoreWithoutLock
@@ -275,7 +276,7 @@ internal static class PreconditionRules
         }
 
         // Trust only a leader that has actually been the primary under this lock. A node that merely finds its name in
-        // a restored leader key may have missed changes.
+        // a restored leader key may have missed changes to the configuration.
         var isActiveLeader = view.HoldsLock() && view.State.Leadership.Origin == LockOrigin.Incumbent;
         var mayWriteConfig = isActiveLeader || (view.IsPaused() && view.IsLeaderlessForTtl());
         if (rollback.StaleConfig == cluster.ConfigVersion && mayWriteConfig)
@@ -295,8 +296,8 @@ internal static class PreconditionRules
             return view.HasLeaderKey() || IsFirstContactWithDcs(view);
         }
 
-        // An operator cannot end a pause while the initialize key is missing, so a node that has been a member restores
-        // the key.
+        // An operator cannot end a pause while the initialize key is missing, so a node that has already been a member
+        // of the cluster restores that key.
         var isKeyLost = view.State.Dcs.HasJoined && view.Cluster?.Initialize is null;
         return isKeyLost && (view.HoldsLock() || view.IsLeaderlessForTtl());
     }

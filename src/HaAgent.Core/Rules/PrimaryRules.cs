@@ -56,7 +56,8 @@ internal static class PrimaryRules
             return null;
         }
 
-        // The deadline selects a text that does not claim that all members are accessible.
+        // If the last failsafe request failed, pass the deadline. The message then reports that failure instead of
+        // claiming that all members are accessible.
         var facts = view.State.Failsafe.HasLastRequestFailed ? new Facts { Deadline = view.Authority.Until } : default;
         var reason = new Reason(ReasonId.FailsafeActive, facts);
         if (view.IsDcsUnavailable())
@@ -116,8 +117,8 @@ internal static class PrimaryRules
             return null;
         }
 
-        // Outside a pause this primary would have been fenced. Either another member holds the lock, or the last
-        // attempt to acquire it has just failed.
+        // This point is reached only during a pause, because otherwise this primary would have been fenced. Either
+        // another member holds the lock, or the last attempt to acquire the lock has just failed.
         return new Wait(ReasonId.PausePrimaryWithoutLock, view.IsLeaderless() ? view.State.Leadership.RenewAt : null);
     }
 
@@ -128,8 +129,8 @@ internal static class PrimaryRules
             return null;
         }
 
-        // The remote primary may already accept writes. A clean shutdown first sends all acknowledged commits to the
-        // servers that stream from this one.
+        // The remote primary may already accept writes, so this server must stop. Use a clean shutdown, which first
+        // sends all acknowledged commits to the servers that stream from this one.
         var reason = new Reason(ReasonId.DemotingInStandbyCluster, new Facts { Node = remote.Name });
         return new StartJob(new JobSpec.StopForDemotion(), reason);
     }

@@ -150,7 +150,8 @@ internal static class PromotionRules
             return null;
         }
 
-        // The remote primary may have acknowledged commits that cannot be received after the promotion.
+        // The former remote primary may have acknowledged commits that this server still lacks. Receive them now,
+        // because that is impossible after the promotion.
         var reason = new Reason(ReasonId.ReceivingRemainingWal, new Facts { Node = remote.Name });
         return new StartJob(new JobSpec.ReceiveRemainingWal(remote), reason);
     }
@@ -213,7 +214,7 @@ internal static class PromotionRules
     }
 
     /// <summary>
-    /// Returns whether this node may promote. Only the holder of the leader lock may (invariant S3 of
+    /// Returns whether this node may promote its server. Only the holder of the leader lock may do so (invariant S3 of
     /// docs/invariants.md).
     /// </summary>
     private static bool MayPromote(NodeView view)

@@ -13,8 +13,8 @@ namespace HaAgent.Core.Rules;
 /// Rules for <c>haagentctl reinit</c>: stop the server, remove the data directory, and create a new replica.
 /// </summary>
 /// <remarks>
-/// Nothing is changed unless the DCS shows another member as the running primary. Before the job removes any data, it
-/// also connects to that member to confirm its role (invariant S5 of docs/invariants.md).
+/// The server is stopped and its data is removed only if the DCS shows another member as the running primary. The job
+/// that removes the data first connects to that member to confirm its role (invariant S5 of docs/invariants.md).
 /// </remarks>
 internal static class ReinitializationRules
 {

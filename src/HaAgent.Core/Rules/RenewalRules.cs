@@ -11,7 +11,7 @@ using static HaAgent.Core.Decisions.Decision;
 
 namespace HaAgent.Core.Rules;
 
-/// <summary>Renews or releases the lease of the leader lock. Only fencing has a higher priority.</summary>
+/// <summary>Rules that renew or release the lease of the leader lock. Only the fencing rules run before them.</summary>
 internal static class RenewalRules
 {
     public static readonly ImmutableArray<Rule> All =
@@ -58,8 +58,8 @@ internal static class RenewalRules
 
     private static Decision? ReleaseAfterGuardFired(NodeView view)
     {
-        // The server must be gone before the lock is released. The guard's report is not enough, because a server that
-        // is being started may not have a process yet.
+        // The server must be gone before the lock is released. The lease guard's report is not enough, because a server
+        // that is being started may not have a process yet. So also check that no job is running.
         var isServerGone = view.Guard is { HasFired: true, IsServerGone: true } && view.IsStoppedAndIdle();
         if (!isServerGone || !HasUnreleasedLeaderKey(view))
         {
@@ -71,8 +71,8 @@ internal static class RenewalRules
 
     private static Decision? ReleaseIfPromised(NodeView view)
     {
-        // A request to acquire the lock that was sent before the failsafe promise can succeed after it. This node has
-        // promised not to lead, so it must not use that lock.
+        // This node may have requested the lock before it gave the failsafe promise, and that request can succeed
+        // afterwards. The node has promised not to lead, so it must not use that lock.
         if (view.GetFailsafePromise() is not { } promise || !HasUnreleasedLeaderKey(view))
         {
             return null;
@@ -110,8 +110,8 @@ internal static class RenewalRules
             return null;
         }
 
-        // The state of the lease is unknown; the lease is not known to be lost. This agent has never confirmed the
-        // lease, so it may create the leader key again. That is not allowed after the loss of a confirmed lease.
+        // The lease is unconfirmed, but not known to be lost. Because this agent has never confirmed the lease, it may
+        // create the leader key again. An agent that has lost a confirmed lease must not do that.
         var reason = new Reason(ReasonId.ConfirmingLock, new Facts { Deadline = view.Authority.Until });
         return new RenewLease(MayCreate: view.HasLeaderKey(), reason);
     }

@@ -74,7 +74,7 @@ internal static class RepairRules
     /// <remarks>
     /// The comparison must come first if both timelines have the same ID. PostgreSQL requests WAL from the start of a
     /// segment, so streaming would overwrite the records that show a divergence. If the comparison fails, the replica
-    /// may connect anyway.
+    /// may connect without a result.
     /// </remarks>
     public static bool MustCompareFirst(NodeView view)
     {
@@ -109,7 +109,7 @@ internal static class RepairRules
             return null;
         }
 
-        // The timeline of a crashed server is known only from its WAL files.
+        // The timeline of a crashed server is known only from its WAL files, so the divergence check needs them.
         return new Wait(ReasonId.ReadingWalEnd);
     }
 
@@ -196,8 +196,8 @@ internal static class RepairRules
             return null;
         }
 
-        // A promotion usually takes moments, and a server that is started now might have to be stopped again for
-        // pg_rewind.
+        // Wait for the promotion, which is usually quick. A server that is started now might have to be stopped again
+        // for pg_rewind.
         var reason = new Reason(ReasonId.CheckingDivergence, new Facts { Node = view.LeaderName() });
         if (!HasConsistentControlFile(view))
         {
@@ -275,7 +275,7 @@ internal static class RepairRules
 
     /// <summary>
     /// Returns whether the local WAL ends before the point at which the cluster switched from the local timeline to a
-    /// newer one.
+    /// newer one. A server that has less WAL than this node once had is treated the same way.
     /// </summary>
     /// <remarks>
     /// Such a server must recover as a standby. Crash recovery would append a checkpoint record that the leader does
@@ -302,7 +302,8 @@ internal static class RepairRules
         }
 
         // Even if the settings allow no repair, the comparison decides whether the replica may serve reads. A streaming
-        // replica may serve reads without a comparison, unless its timeline ID is ambiguous.
+        // replica may serve reads without a comparison, unless it has the leader's timeline ID, which could hide a
+        // divergence.
         return MayRewindOrRemove(view)
             || HasLeadersTimelineId(view)
             || view.Sql() is { InRecovery: true, IsStreaming: false };
@@ -347,8 +348,8 @@ internal static class RepairRules
     }
 
     /// <summary>
-    /// Returns whether a diverged data directory may be removed. Always false in a standby cluster: when its source
-    /// changes, all members may diverge at once, and every copy of the data would be removed.
+    /// Returns whether a diverged data directory may be removed. Always false in a standby cluster: when the remote
+    /// primary changes, all members may diverge at once, and every copy of the data would be removed.
     /// </summary>
     private static bool MayRemoveDivergedData(NodeView view) =>
         view.Settings.RemoveDataDirectoryOnDivergedTimelines

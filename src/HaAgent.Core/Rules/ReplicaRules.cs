@@ -10,7 +10,7 @@ using static HaAgent.Core.Decisions.Decision;
 namespace HaAgent.Core.Rules;
 
 /// <summary>
-/// Rules for a node whose server runs in recovery: promote it, follow the leader, or take part in the election.
+/// Rules for a node whose server runs in recovery: promote the server, follow the leader, or take part in the election.
 /// </summary>
 internal static class ReplicaRules
 {
@@ -54,7 +54,7 @@ internal static class ReplicaRules
             return null;
         }
 
-        // Keep the following rules from starting a job, which would delay the takeover.
+        // Waiting here keeps the later rules from starting a job, which would delay the takeover.
         return new Wait(new Reason(ReasonId.ReadyToTakeOver, new Facts { Node = view.LeaderName() }));
     }
 

@@ -66,8 +66,8 @@ internal static class RestartRules
             );
         }
 
-        // A primary that has lost its lease starts as a standby, which is safe and can be promoted later. While the DCS
-        // is unavailable, wait instead: the lease may still be confirmed.
+        // A primary that has lost its lease starts as a standby. That is safe, and the server can be promoted later.
+        // While the DCS is unavailable, do not start the server yet, because the lease may still be confirmed.
         if (restart.AsPrimary && view.IsDcsUnavailable())
         {
             return null;

@@ -59,8 +59,8 @@ internal static class RunningJobRules
             return null;
         }
 
-        // This node can hold the lock during a repair only if the leader key was written by hand. The node cannot lead,
-        // and the members with intact data would keep waiting for it.
+        // This node can hold the lock during a repair only if the leader key was written by hand. Release the lock:
+        // this node cannot lead, and the members with intact data would keep waiting for it.
         var reason = new Reason(ReasonId.LockHeldDuringRepair, new Facts { Text = job.Label });
         return new ReleaseLock(Lsn.Unknown, view.Settings.Ttl, reason);
     }
@@ -87,8 +87,8 @@ internal static class RunningJobRules
             case JobSpec.PrePromote script when PromotionRules.IsPrePromoteObsolete(view, script):
                 return ReasonId.PrePromoteCanceled;
 
-            // This node began to bootstrap because the DCS had lost its data, and now a member of the existing cluster
-            // is back. Continuing would create a second primary.
+            // This node began to bootstrap, probably because the DCS had lost its data, and now the DCS shows an
+            // existing cluster. Continuing would create a second primary.
             case JobSpec.Bootstrap
             or JobSpec.BaseBackup when IsBootstrapSuperseded(view):
                 return new Reason(
@@ -111,8 +111,9 @@ internal static class RunningJobRules
         view.State.Operation is Bootstrap && (view.HasOtherLeader() || view.Cluster is { HasValidInitialize: true });
 
     /// <summary>
-    /// Returns whether another member is the running primary and the cluster has the same system identifier as the
-    /// local data directory (invariant S5 of docs/invariants.md).
+    /// Returns whether the job may change the data directory. Another member must be the running primary, and the
+    /// cluster must have the same system identifier as the local data (invariant S5 of docs/invariants.md). Data that
+    /// may be newer than the leader's is removed only at an operator's request.
     /// </summary>
     private static bool MayChangeDataDirectory(NodeView view, JobView job)
     {
@@ -126,7 +127,7 @@ internal static class RunningJobRules
             return false;
         }
 
-        // The leader may have changed since the job started.
+        // Deny a rewind if the leader has changed since the job started.
         if (job.Spec is JobSpec.Rewind { Leader.Name: var source } && source != primary.Name)
         {
             return false;
@@ -138,8 +139,8 @@ internal static class RunningJobRules
     }
 
     /// <summary>
-    /// Returns whether the directory holds no database, and an operator has asked to replace it with a replica of this
-    /// cluster.
+    /// Returns whether the data directory has no readable control file, and an operator has asked to replace the
+    /// directory with a replica of this cluster.
     /// </summary>
     private static bool IsReinitializingInvalidDirectory(NodeView view, JobView job, ClusterState cluster) =>
         view.Postgres.Directory is DataDirectory.Foreign

@@ -46,7 +46,9 @@ internal static class ScheduledRestartRules
         return new ResolveScheduledRestart(Restart: true, reason);
     }
 
-    /// <summary>Returns an explanation for the log, or null if the restart stays scheduled.</summary>
+    /// <summary>
+    /// Returns why the scheduled restart must be dropped, as text for the log, or null if the restart stays scheduled.
+    /// </summary>
     private static string? FindReasonToDrop(NodeView view, ScheduledRestart restart)
     {
         if (
@@ -69,7 +71,8 @@ internal static class ScheduledRestartRules
 
     private static bool MayRestart(NodeView view)
     {
-        // Scheduled actions do not start during a pause. Without a leader, this node may be needed in the election.
+        // Scheduled actions do not start during a pause. They also wait while the cluster has no leader, because this
+        // node may be needed in the election.
         if (view.IsPaused() || view.LeaderName().IsNone)
         {
             return false;

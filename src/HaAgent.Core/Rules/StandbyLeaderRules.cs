@@ -8,7 +8,7 @@ using static HaAgent.Core.Decisions.Decision;
 namespace HaAgent.Core.Rules;
 
 /// <summary>
-/// Rules for the leader of a standby cluster. Its server follows the remote primary and is never promoted.
+/// Rules for the leader of a standby cluster. The leader's server follows the remote primary and is never promoted.
 /// </summary>
 /// <remarks>See docs/adr/0024-standby-clusters.md.</remarks>
 internal static class StandbyLeaderRules

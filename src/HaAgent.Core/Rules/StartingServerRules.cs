@@ -48,7 +48,8 @@ internal static class StartingServerRules
             return null;
         }
 
-        // A standby leader gets its WAL from the remote primary, so it is given the full start timeout.
+        // A standby leader gets its WAL from the remote primary and does not depend on the other members, so it keeps
+        // the lock until primary_start_timeout.
         if (view.Settings.Standby is not null && view.At < GetStartDeadline(view))
         {
             return null;

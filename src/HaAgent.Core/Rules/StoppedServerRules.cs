@@ -14,8 +14,8 @@ namespace HaAgent.Core.Rules;
 internal static class StoppedServerRules
 {
     /// <summary>
-    /// The number of crashes shortly after a start that triggers a failover. One crash is not enough, because a client
-    /// or an operator may have caused it.
+    /// How many times the primary must crash shortly after starting before the leader fails over. One crash is not
+    /// enough, because a client or an operator may have caused it.
     /// </summary>
     private const int CrashLoopThreshold = 2;
 

@@ -20,7 +20,8 @@ namespace HaAgent.Core.Rules;
 internal static class SwitchoverRules
 {
     /// <summary>
-    /// How long replicas may take to reconnect after a start: twice the default <c>wal_retrieve_retry_interval</c>.
+    /// How long replicas may take to reconnect after the primary starts: twice the default
+    /// <c>wal_retrieve_retry_interval</c>.
     /// </summary>
     private static readonly TimeSpan ReconnectTimeout = TimeSpan.FromSeconds(10);
 
@@ -138,7 +139,7 @@ internal static class SwitchoverRules
             return null;
         }
 
-        // The consumer of a lost logical slot would miss the changes that it has not read yet.
+        // Avoid losing a logical slot, because its consumer would miss the changes that it has not read yet.
         return SlotCopies.GetRequired(view).CheckSwitchover(GetHealthyCandidates(view, request)) is { } message
             ? new ClearFailoverRequest(
                 request.Version,
@@ -172,7 +173,8 @@ internal static class SwitchoverRules
 
     private static Decision? WaitForStreamingCandidate(NodeView view)
     {
-        // Stopping before any candidate streams would leave the most recent commits on this node only.
+        // If the primary stopped before any candidate streams from it, the most recent commits would exist only on this
+        // node.
         if (
             GetDueRequest(view) is not { } request
             || view.Sql() is not { } sql
@@ -265,7 +267,7 @@ internal static class SwitchoverRules
 
     /// <summary>
     /// Returns whether the candidate streams from this server or reports the same timeline. LSNs are comparable only
-    /// within one timeline.
+    /// within one timeline. Also returns true if the local server cannot be queried.
     /// </summary>
     private static bool IsOnLocalTimeline(NodeView view, NodeName candidate)
     {

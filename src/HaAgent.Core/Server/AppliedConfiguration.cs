@@ -1,10 +1,11 @@
 namespace HaAgent.Core.Server;
 
-/// <summary>The configuration that was last applied to the running server.</summary>
+/// <summary>The PostgreSQL configuration that was last applied to the running server.</summary>
 /// <param name="Follow">The server that a standby streams from; null for none.</param>
 /// <param name="SettingsVersion">A counter that increases with each change of the effective settings.</param>
 /// <param name="WasStarting">
-/// Whether the server was not yet accepting connections. The parameters that are pending a restart are then unknown.
+/// Whether the server was not yet accepting connections. In that case, it is unknown which parameters require a
+/// restart.
 /// </param>
 public sealed record AppliedConfiguration(
     int Pid,

@@ -10,7 +10,8 @@ namespace HaAgent.Core.Server;
 public sealed record DataEvidence
 {
     /// <summary>
-    /// The record that the node persists. It is empty until the agent has seen a data directory and the DCS.
+    /// The record in which the node persists what it knows about its data. The record is empty until the agent has seen
+    /// a data directory and the DCS.
     /// </summary>
     public NodeRecord Record { get; private init; } = new();
 
@@ -28,8 +29,8 @@ public sealed record DataEvidence
     internal DataEvidence With(NodeRecord record) => this with { Record = record };
 
     /// <summary>
-    /// Records which copy of the data is in the data directory. A different copy, such as a restored backup, starts out
-    /// unverified.
+    /// Records which copy of the data is in the data directory. If the copy differs from the recorded one, for example
+    /// because a backup was restored, the data is marked as unverified.
     /// </summary>
     internal DataEvidence WithCopyId(string copyId)
     {
@@ -56,8 +57,13 @@ public sealed record DataEvidence
             };
     }
 
-    /// <summary>Compares the end of the local WAL with the record.</summary>
-    /// <param name="measuredAt">When <paramref name="end"/> was read; null if the server may have more WAL.</param>
+    /// <summary>
+    /// Compares the end of the local WAL with the recorded position. Either advances the recorded position or notes
+    /// that WAL is missing.
+    /// </summary>
+    /// <param name="measuredAt">
+    /// When <paramref name="end"/> was read; null if the server may have more WAL than that.
+    /// </param>
     /// <param name="durable">
     /// The LSN up to which the local WAL survives a power loss; unknown if no such LSN is certain.
     /// </param>
@@ -68,7 +74,8 @@ public sealed record DataEvidence
             return this;
         }
 
-        // A newer timeline was started by a later leader and supersedes any missing WAL.
+        // The data is not behind if it reaches the recorded LSN or is on a newer timeline. A later leader has started
+        // that timeline, which supersedes any WAL that is missing from the old one.
         if (end.Timeline > Record.Reached.Timeline || end.Lsn >= Record.Reached.Lsn)
         {
             var reached = durable.IsRecordEnd
@@ -81,7 +88,9 @@ public sealed record DataEvidence
         return isProven ? With(Record with { IsUnverified = true }) with { WalEndIfBehind = end } : this;
     }
 
-    /// <summary>Forgets the recorded position, because it is on a timeline that the cluster has abandoned.</summary>
+    /// <summary>
+    /// Forgets the recorded position. Used when that position is on a timeline that the cluster has abandoned.
+    /// </summary>
     internal DataEvidence WithoutPosition() => With(Record with { Reached = default }) with { WalEndIfBehind = null };
 
     internal DataEvidence WithRewindCompleted() => With(Record with { IsUnverified = true }).WithoutPosition();

@@ -13,8 +13,7 @@ internal static class DivergenceDetector
     /// docs/invariants.md), but another tool or a manual promotion can.
     /// </summary>
     /// <param name="lastPrimaryTimeline">
-    /// For a standby, the timeline on which it was last primary; unknown if it has streamed from another server after
-    /// that.
+    /// For a standby, the timeline on which it was last primary; unknown if it has since streamed from another server.
     /// </param>
     public static bool HasTimelineCollision(DivergenceFacts facts, Timeline lastPrimaryTimeline) =>
         !facts.LeaderInRecovery
@@ -35,7 +34,7 @@ internal static class DivergenceDetector
         && (facts.LocalInRecovery ? lastPrimaryTimeline : facts.Local.Timeline) == facts.LeaderTimeline;
 
     /// <summary>Decides whether the local server has diverged and needs a rewind or a reinitialization.</summary>
-    /// <returns>Null if the facts are insufficient.</returns>
+    /// <returns>Whether the server has diverged, or null if the facts are insufficient.</returns>
     public static bool? HasDiverged(DivergenceFacts facts)
     {
         var isLeaderTimelineKnown = !facts.LeaderInRecovery && facts.LeaderTimeline.IsKnown;
@@ -80,7 +79,7 @@ internal static class DivergenceDetector
             return true;
         }
 
-        // If that record ends at or before the switch point, the local WAL is a prefix of the leader's.
+        // If the checkpoint record ends at or before the switch point, the local WAL is a prefix of the leader's.
         return facts.LocalEndOfCheckpoint.IsKnown ? facts.LocalEndOfCheckpoint > switchPoint : null;
     }
 }

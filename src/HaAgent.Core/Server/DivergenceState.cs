@@ -28,7 +28,8 @@ public sealed record DivergenceState
     public bool HasTimelineCollision { get; private init; }
 
     /// <summary>
-    /// Whether a check has proven the divergence. A failed rewind alone is no proof, because pg_rewind may be missing.
+    /// Whether a check has proven the divergence. A failed rewind is not sufficient proof, because it also fails if
+    /// pg_rewind is not installed.
     /// </summary>
     private bool IsProven => State == RewindState.Needed || (State == RewindState.Failed && WasProven);
 
@@ -45,8 +46,8 @@ public sealed record DivergenceState
     public bool MayHaveUnreplicatedWal { get; private init; }
 
     /// <summary>
-    /// Since when this replica has failed to stream from a running primary; null if it is not failing. The time
-    /// restarts whenever the failure schedules a divergence check.
+    /// When this replica began to fail to stream from a running primary; null if it is not failing. The time is reset
+    /// whenever the streaming failure causes a divergence check to be scheduled.
     /// </summary>
     public Instant? NotStreamingSince { get; private init; }
 
@@ -93,15 +94,15 @@ public sealed record DivergenceState
         };
 
     /// <summary>
-    /// Records that the server is streaming. An earlier failed rewind may then have had a cause other than divergence,
-    /// so the divergence check is repeated.
+    /// Records that the server is streaming. Streaming suggests that the server has not diverged after all, so the
+    /// divergence check may be repeated, for example after a failed rewind.
     /// </summary>
     /// <param name="reachedTimeline">
     /// The leader and its timeline if the server has reached that timeline; otherwise null.
     /// </param>
     /// <remarks>
-    /// PostgreSQL also reports "streaming" during attempts that fail. A proven divergence therefore stands until the
-    /// server follows a leader or timeline other than the one it was checked against.
+    /// PostgreSQL also reports "streaming" during connection attempts that fail. A proven divergence is therefore
+    /// checked again only when the server follows a leader or timeline other than the one it was checked against.
     /// </remarks>
     internal DivergenceState WithStreaming((NodeName Leader, Timeline Number)? reachedTimeline)
     {
@@ -158,7 +159,8 @@ public sealed record DivergenceState
         var isChecked =
             LastCheck.Leader == leader && (LastCheck.Reported == published || LastCheck.Published == published);
         var check = LastCheck;
-        // If the checked leader reported another timeline than the local one, the published timeline is outdated.
+        // If the leader reported a timeline other than the local one in the last check, a published timeline that
+        // equals the local one is outdated.
         var isPublishedStale = isChecked && LastCheck.Reported != local;
         if (published == local && !isPublishedStale)
         {

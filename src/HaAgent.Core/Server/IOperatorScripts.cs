@@ -4,7 +4,8 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Core.Server;
 
 /// <summary>
-/// Runs the operator's callbacks and scripts. A failing or hanging script neither throws nor blocks the caller.
+/// Runs the operator's callbacks and scripts. A script that fails or hangs causes no exception and does not block the
+/// calling thread.
 /// </summary>
 public interface IOperatorScripts
 {

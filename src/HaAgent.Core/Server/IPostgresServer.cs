@@ -24,18 +24,21 @@ public interface IPostgresServer : IAsyncDisposable
     /// </summary>
     event Action? Changed;
 
-    /// <summary>Starts a probe unless one is running. The result appears in <see cref="Latest"/>.</summary>
+    /// <summary>
+    /// Starts a probe of the server unless a probe is already running. The result appears in <see cref="Latest"/>.
+    /// </summary>
     void RequestProbe();
 
     /// <summary>Returns a reading taken after this call began. Concurrent callers share one probe.</summary>
     /// <returns>
-    /// A reading with <see cref="SqlReading.Unknown"/> if the server does not respond before the deadline.
+    /// The reading. Its SQL part is <see cref="SqlReading.Unknown"/> if the server does not respond before the
+    /// deadline.
     /// </returns>
     Task<PostgresReading> ProbeAsync(Instant deadline, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Creates a new cluster by running initdb or the configured bootstrap method. On failure, at most a renamed data
-    /// directory is left behind.
+    /// Creates a new cluster by running initdb or the configured bootstrap method. On failure, the data directory is
+    /// removed or renamed.
     /// </summary>
     Task<StepResult> InitializeAsync(CancellationToken cancellationToken);
 
@@ -109,12 +112,12 @@ public interface IPostgresServer : IAsyncDisposable
     /// <summary>
     /// Reads what a handover or a rewind needs to know from <c>pg_control</c> and the last WAL records.
     /// </summary>
-    /// <returns>Null if the data cannot be read.</returns>
+    /// <returns>The facts, or null if they cannot be read.</returns>
     Task<ControlFacts?> ReadControlAsync(CancellationToken cancellationToken);
 
     /// <summary>
-    /// Requests a promotion and returns when it has begun, or after 2 s. Use <see cref="WaitForControlStateAsync"/> to
-    /// wait for the end of recovery.
+    /// Requests a promotion and returns when the promotion has begun, or after 2 s. Use
+    /// <see cref="WaitForControlStateAsync"/> to wait for the end of recovery.
     /// </summary>
     /// <param name="next">
     /// The ID of the new timeline. The IDs between the server's current timeline and this one are skipped, because
@@ -136,11 +139,13 @@ public interface IPostgresServer : IAsyncDisposable
     /// </summary>
     Task<DivergenceFacts> CollectDivergenceFactsAsync(Upstream leader, CancellationToken cancellationToken);
 
-    /// <summary>Queries every host of a standby cluster's source, then reads the end of the local WAL.</summary>
+    /// <summary>
+    /// Queries every host of the cluster that a standby cluster replicates from, then reads the end of the local WAL.
+    /// </summary>
     Task<SourceSurvey> SurveySourceAsync(Upstream source, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Saves a copy of the local WAL that the leader lacks, outside the data directory. The call is idempotent and is
+    /// Copies the local WAL that the leader lacks to a place outside the data directory. The call is idempotent and is
     /// safe while a standby runs. <see cref="RewindAsync"/> saves this WAL automatically.
     /// </summary>
     /// <param name="facts">The result of <see cref="CollectDivergenceFactsAsync"/>.</param>
@@ -183,7 +188,7 @@ public interface IPostgresServer : IAsyncDisposable
     /// </returns>
     /// <remarks>
     /// A standby starts with a placeholder name and gets the real names just before its promotion, so even its first
-    /// commit waits for standbys.
+    /// commit as primary waits for standbys.
     /// </remarks>
     Task<StepResult> SetSyncStandbyNamesAsync(string names, CancellationToken cancellationToken);
 
@@ -223,7 +228,7 @@ public interface IPostgresServer : IAsyncDisposable
     );
 
     /// <summary>
-    /// Returns the free space on the file system of <c>pg_wal</c>; null if it could not be read in time.
+    /// Returns the free space on the file system of <c>pg_wal</c>; null if reading it failed or timed out.
     /// </summary>
     Task<ByteCount?> GetFreeWalSpaceAsync(CancellationToken cancellationToken);
 
@@ -234,7 +239,7 @@ public interface IPostgresServer : IAsyncDisposable
     Task<StepResult> ResumeReplayAsync(CancellationToken cancellationToken);
 
     /// <summary>Reads the history file of a timeline.</summary>
-    /// <returns>Its lines and modification time; null if the file does not exist.</returns>
+    /// <returns>The file's lines and modification time; null if the file does not exist.</returns>
     Task<HistoryFile?> ReadHistoryAsync(Timeline timeline, CancellationToken cancellationToken);
 }
 
@@ -300,7 +305,7 @@ public sealed record StartPlan(
 /// <param name="Follow">The server that a standby streams from; null for none. Ignored on a primary.</param>
 /// <param name="Force">Whether to rewrite the files and reload even if nothing changed, as after SIGHUP.</param>
 /// <param name="IsStarting">
-/// Whether the server does not accept connections yet. It is then reloaded but not queried.
+/// Whether the server does not accept connections yet. If so, the server is reloaded but not queried.
 /// </param>
 public sealed record ApplyPlan(bool IsPrimary, Upstream? Follow, bool Force, bool IsStarting = false);
 
@@ -316,10 +321,10 @@ public sealed record ApplyResult(
 
 public sealed record PendingParameter(string Name, string OldValue, string NewValue);
 
-/// <summary>Another server to stream from, copy or rewind against.</summary>
+/// <summary>Another server, used as the source for streaming, a base backup or pg_rewind.</summary>
 /// <param name="ConnUrl">The server's PostgreSQL URL. For a member, the URL comes from its member key.</param>
 /// <param name="Remote">
-/// Set if the server is the source of a standby cluster. <see cref="ConnUrl"/> may then list several hosts.
+/// Set if the server is the remote primary of a standby cluster. <see cref="ConnUrl"/> may then list several hosts.
 /// </param>
 public sealed record Upstream(NodeName Name, string ConnUrl, StandbyCluster? Remote = null)
 {
