@@ -17,7 +17,7 @@ internal static class SwitchoverRequestParser
         "Unable to parse scheduled timestamp. It should be in an unambiguous format, e.g. ISO 8601";
 
     public const string TimestampOutOfRangeMessage =
-        $"The scheduled timestamp is out of range: give {ScheduleRange.Description}";
+        $"The scheduled timestamp is out of range. Use {ScheduleRange.Description}";
 
     private static readonly string[] TextFields = ["leader", "candidate", "member", "scheduled_at"];
 
