@@ -173,7 +173,7 @@ public sealed class EtcdRestoreTests : IAsyncLifetime
     public async Task ReplacesToken_WhenEtcdNoLongerKnowsIt(bool wipe)
     {
         await _etcd.EnableAuthAsync("haagent", "secret");
-        await EtcdCtl.RunAsync(_etcd.Hosts, "--user", "root:of the tests alone", "snapshot", "save", Snapshot);
+        await EtcdCtl.RunAsync(_etcd.Hosts, "--user", "root:test-root-password", "snapshot", "save", Snapshot);
         ServiceUser.TakeOwnership(Snapshot);
         var section = new JsonObject { ["username"] = "haagent", ["password"] = "secret" };
         await using var agent = await StartLeaderAsync("a", section);
