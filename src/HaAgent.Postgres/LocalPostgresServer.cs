@@ -47,7 +47,7 @@ public sealed class LocalPostgresServer : IPostgresServer
     private readonly ServerMonitor _monitor;
     private readonly PostmasterStarter _starter;
     private readonly ConfigurationApplier _applier;
-    private readonly SyncStandbyNamesUpdater _syncStandbyNames;
+    private readonly SyncStandbyNamesUpdater _syncStandbyNamesUpdater;
     private readonly ServerWaiter _waiter;
     private readonly ServerCommands _commands;
     private readonly ClusterBootstrapper _bootstrapper;
@@ -56,8 +56,8 @@ public sealed class LocalPostgresServer : IPostgresServer
     private readonly LogicalSlotCopier _slotCopier;
     private readonly DivergenceInspector _divergenceInspector;
     private readonly DataDirectoryManager _directoryManager;
-    private readonly RemotePrimaryLocator _remotePrimary;
-    private readonly DivergedWalSaver _divergedWal;
+    private readonly RemotePrimaryLocator _remotePrimaryLocator;
+    private readonly DivergedWalSaver _divergedWalSaver;
 
     private LocalPostgresServer(ServerContext context)
     {
@@ -67,7 +67,7 @@ public sealed class LocalPostgresServer : IPostgresServer
         var planner = new FilePlanner(context);
         _starter = new PostmasterStarter(context, _monitor, _catalogs, planner);
         _applier = new ConfigurationApplier(context, _catalogs, planner);
-        _syncStandbyNames = new SyncStandbyNamesUpdater(context, _monitor);
+        _syncStandbyNamesUpdater = new SyncStandbyNamesUpdater(context, _monitor);
         _waiter = new ServerWaiter(context);
         _commands = new ServerCommands(context);
         _directoryManager = new DataDirectoryManager(context);
@@ -78,10 +78,10 @@ public sealed class LocalPostgresServer : IPostgresServer
         );
         _replicaCreator = new ReplicaCreator(context, _directoryManager);
         _divergenceInspector = new DivergenceInspector(context);
-        _divergedWal = new DivergedWalSaver(context);
+        _divergedWalSaver = new DivergedWalSaver(context);
         _rewind = new PgRewind(context, SaveDivergedWalAsync);
         _slotCopier = new LogicalSlotCopier(context);
-        _remotePrimary = new RemotePrimaryLocator(context);
+        _remotePrimaryLocator = new RemotePrimaryLocator(context);
     }
 
     public PostgresReading Latest => _context.Readings.Latest;
@@ -170,7 +170,7 @@ public sealed class LocalPostgresServer : IPostgresServer
         RunJobAsync(() => _bootstrapper.InitializeAsync(cancellationToken));
 
     public Task<StepResult> CompleteBootstrapAsync(CancellationToken cancellationToken) =>
-        RunJobAsync(() => _bootstrapper.FinishInitializeAsync(cancellationToken));
+        RunJobAsync(() => _bootstrapper.CompleteBootstrapAsync(cancellationToken));
 
     public Task<StartResult> StartAsync(
         StartPlan plan,
@@ -223,7 +223,7 @@ public sealed class LocalPostgresServer : IPostgresServer
             var result = await _commands.PromoteAsync(next, deadline, cancellationToken);
             if (result.Succeeded)
             {
-                await _waiter.WaitForPromotionAsync();
+                await _waiter.WakeUntilPromotedAsync();
             }
 
             return result;
@@ -238,7 +238,7 @@ public sealed class LocalPostgresServer : IPostgresServer
             var resolved = plan.Source is { } source
                 ? plan with
                 {
-                    Source = await _remotePrimary.FindAsync(source, cancellationToken),
+                    Source = await _remotePrimaryLocator.FindAsync(source, cancellationToken),
                 }
                 : plan;
             return await _replicaCreator.CreateAsync(resolved, cancellationToken);
@@ -248,7 +248,7 @@ public sealed class LocalPostgresServer : IPostgresServer
         Task.Run(
             async () =>
                 await _divergenceInspector.CollectFactsAsync(
-                    await _remotePrimary.FindAsync(leader, cancellationToken),
+                    await _remotePrimaryLocator.FindAsync(leader, cancellationToken),
                     cancellationToken
                 ),
             CancellationToken.None
@@ -261,14 +261,14 @@ public sealed class LocalPostgresServer : IPostgresServer
         );
 
     public Task<StepResult> SaveDivergedWalAsync(DivergenceFacts facts, CancellationToken cancellationToken) =>
-        Task.Run(() => _divergedWal.SaveAsync(facts, cancellationToken), CancellationToken.None);
+        Task.Run(() => _divergedWalSaver.SaveAsync(facts, cancellationToken), CancellationToken.None);
 
     public Task<RewindResult?> PrepareRewindAsync(CancellationToken cancellationToken) =>
         RunJobAndPollAsync(() => _rewind.PrepareAsync(cancellationToken));
 
     public Task<RewindResult> RewindAsync(Upstream leader, CancellationToken cancellationToken) =>
         RunJobAndPollAsync(async () =>
-            await _rewind.RunAsync(await _remotePrimary.FindAsync(leader, cancellationToken), cancellationToken)
+            await _rewind.RunAsync(await _remotePrimaryLocator.FindAsync(leader, cancellationToken), cancellationToken)
         );
 
     public Task<StepResult> DiscardDataDirectoryAsync(DiscardReason reason, CancellationToken cancellationToken) =>
@@ -278,7 +278,7 @@ public sealed class LocalPostgresServer : IPostgresServer
         RunJobAsync(() => _applier.RunAsync(plan, cancellationToken));
 
     public Task<StepResult> SetSyncStandbyNamesAsync(string names, CancellationToken cancellationToken) =>
-        RunJobAsync(() => _syncStandbyNames.RunAsync(names, cancellationToken));
+        RunJobAsync(() => _syncStandbyNamesUpdater.RunAsync(names, cancellationToken));
 
     public Task<StepResult> ChangeSlotsAsync(ImmutableArray<SlotChange> changes, CancellationToken cancellationToken) =>
         RunJobAsync(() => _commands.ChangeSlotsAsync(changes, cancellationToken));
@@ -329,7 +329,7 @@ public sealed class LocalPostgresServer : IPostgresServer
 
     public async ValueTask DisposeAsync()
     {
-        _divergedWal.Dispose();
+        _divergedWalSaver.Dispose();
         await _monitor.DisposeAsync().ConfigureAwait(false);
         _context.Dispose();
     }

@@ -140,8 +140,8 @@ public static class ConfigurationTemplate
         }
 
         return new (string Parent, string Pattern)[] { ("/usr/lib/postgresql", "*"), ("/usr", "pgsql-*") }
-            .Where(place => Directory.Exists(place.Parent))
-            .SelectMany(place => Directory.EnumerateDirectories(place.Parent, place.Pattern))
+            .Where(location => Directory.Exists(location.Parent))
+            .SelectMany(location => Directory.EnumerateDirectories(location.Parent, location.Pattern))
             .Select(directory => Path.Combine(directory, "bin"))
             .Where(directory => File.Exists(Path.Combine(directory, "postgres")))
             .MaxBy(directory => ValueParsers.ParseInteger(new string([.. directory.Where(char.IsAsciiDigit)])))

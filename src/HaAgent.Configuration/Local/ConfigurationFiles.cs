@@ -70,9 +70,7 @@ internal static class ConfigurationFiles
         }
         catch (DecoderFallbackException)
         {
-            throw new ConfigurationException(
-                $"invalid config file {file}: it is not UTF-8 text. Save it as UTF-8."
-            );
+            throw new ConfigurationException($"invalid config file {file}: it is not UTF-8 text. Save it as UTF-8.");
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
@@ -83,12 +81,12 @@ internal static class ConfigurationFiles
     }
 
     /// <summary>
-    /// Parses the text of a configuration. <paramref name="name"/> identifies the source in error messages.
+    /// Parses the text of a configuration. <paramref name="source"/> identifies the source in error messages.
     /// </summary>
     /// <exception cref="ConfigurationException">The YAML is malformed, or its root is not a map.</exception>
-    public static JsonObject Parse(string text, string name) =>
-        Yaml11.Parse(text, name, SecurityKeys.CheckRepeatedSection) as JsonObject
-        ?? throw new ConfigurationException($"invalid config file {name}");
+    public static JsonObject Parse(string text, string source) =>
+        Yaml11.Parse(text, source, SecurityKeys.CheckRepeatedSection) as JsonObject
+        ?? throw new ConfigurationException($"invalid config file {source}");
 
     private static byte[] ReadBytes(string file)
     {

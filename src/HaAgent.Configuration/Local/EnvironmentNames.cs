@@ -30,7 +30,7 @@ internal static class EnvironmentNames
     /// Maps each variable that is listed by its full name to its setting. The other variables match a suffix in
     /// <see cref="Generic"/>.
     /// </summary>
-    public static readonly FrozenDictionary<string, VariableTarget> Fixed = Build().ToFrozenDictionary();
+    public static readonly FrozenDictionary<string, VariableTarget> Fixed = BuildFixedNames().ToFrozenDictionary();
 
     /// <summary>Maps deprecated names to current ones. The current name takes precedence if both are set.</summary>
     public static readonly FrozenDictionary<string, string> Legacy = new Dictionary<string, string>
@@ -80,7 +80,7 @@ internal static class EnvironmentNames
             _ => Generic.TryGetValue(suffix, out var type) ? type : null,
         };
 
-    private static Dictionary<string, VariableTarget> Build()
+    private static Dictionary<string, VariableTarget> BuildFixedNames()
     {
         var names = new Dictionary<string, VariableTarget>();
 

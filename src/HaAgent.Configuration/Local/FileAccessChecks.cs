@@ -21,13 +21,13 @@ internal static class FileAccessChecks
     /// symbolic links.
     /// </summary>
     public static bool IsPrivateDirectory(string path) =>
-        Stat(path, followLinks: false) is { IsDirectory: true } found
-        && found.Owner == EffectiveUser
-        && (found.Mode & (Libc.S_IRWXG | Libc.S_IRWXO)) == 0;
+        Stat(path, followLinks: false) is { IsDirectory: true } status
+        && status.Owner == EffectiveUser
+        && (status.Mode & (Libc.S_IRWXG | Libc.S_IRWXO)) == 0;
 
     /// <summary>Returns whether every user can read the file. Follows symbolic links.</summary>
     public static bool IsReadableByAll(string path) =>
-        Stat(path, followLinks: true) is { } found && (found.Mode & Libc.S_IROTH) != 0;
+        Stat(path, followLinks: true) is { } status && (status.Mode & Libc.S_IROTH) != 0;
 
     public static bool CanCreateIn(string directory) => Libc.access(directory, Libc.W_OK | Libc.X_OK) == 0;
 
@@ -41,6 +41,6 @@ internal static class FileAccessChecks
     private static StatxBuffer? Stat(string path, bool followLinks)
     {
         var flags = followLinks ? 0 : Libc.AT_SYMLINK_NOFOLLOW;
-        return Libc.statx(Libc.AT_FDCWD, path, flags, Libc.STATX_BASIC_STATS, out var found) == 0 ? found : null;
+        return Libc.statx(Libc.AT_FDCWD, path, flags, Libc.STATX_BASIC_STATS, out var status) == 0 ? status : null;
     }
 }

@@ -20,14 +20,14 @@ public sealed class LocalConfiguration
         string? path,
         IReadOnlyDictionary<string, string> environment,
         JsonObject root,
-        ImmutableArray<string> recognized,
+        ImmutableArray<string> recognizedVariables,
         ImmutableArray<string> warnings
     )
     {
         _path = path;
         _environment = environment;
         Root = root;
-        RecognizedVariables = recognized;
+        RecognizedVariables = recognizedVariables;
         Warnings = warnings;
     }
 

@@ -43,12 +43,12 @@ public static class RunDirectoryLocator
             return SystemDirectory;
         }
 
-        var session = environment.GetValueOrDefault("XDG_RUNTIME_DIR") is { Length: > 0 } directory
+        var userDirectory = environment.GetValueOrDefault("XDG_RUNTIME_DIR") is { Length: > 0 } directory
             ? Path.Combine(directory, "haagent")
             : null;
-        if (session is not null && TryEnsureWritable(session))
+        if (userDirectory is not null && TryEnsureWritable(userDirectory))
         {
-            return session;
+            return userDirectory;
         }
 
         return EnsurePrivateDirectory(FormattableString.Invariant($"/tmp/haagent-{FileAccessChecks.EffectiveUser}"));

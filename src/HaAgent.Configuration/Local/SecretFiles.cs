@@ -20,7 +20,7 @@ public static class SecretFiles
     /// The credentials directory of the packaged systemd unit. This directory is used if <c>$CREDENTIALS_DIRECTORY</c>
     /// is not set, as in a command that runs outside the unit.
     /// </summary>
-    private const string ServiceCredentials = "/run/credentials/haagent.service";
+    private const string ServiceCredentialsDirectory = "/run/credentials/haagent.service";
 
     private const int MaxBytes = 4096;
 
@@ -56,7 +56,7 @@ public static class SecretFiles
             var dot = setting.LastIndexOf('.');
             if (SettingTree.Find(resolved, setting[..dot]) is JsonObject section)
             {
-                ResolveOne(section, setting[..dot], setting[(dot + 1)..], environment, warnings);
+                ResolveSecret(section, setting[..dot], setting[(dot + 1)..], environment, warnings);
             }
         }
 
@@ -82,7 +82,7 @@ public static class SecretFiles
         yield return "etcd3.password";
     }
 
-    private static void ResolveOne(
+    private static void ResolveSecret(
         JsonObject section,
         string sectionPath,
         string key,
@@ -90,19 +90,19 @@ public static class SecretFiles
         ICollection<string>? warnings
     )
     {
-        var given = GetKeyVariants(key)
+        var configuredKeys = GetKeyVariants(key)
             .Where(variant => section[variant] is { } value && ValueParsers.GetText(value) != "")
             .ToList();
-        if (given.Count > 1)
+        if (configuredKeys.Count > 1)
         {
             throw new ConfigurationException(
-                $"{sectionPath}.{given[1]}",
+                $"{sectionPath}.{configuredKeys[1]}",
                 value: null,
-                $"{given[0]} is set too, in the configuration file or in the environment. Remove one of the two settings."
+                $"{configuredKeys[0]} is set too, in the configuration file or in the environment. Remove one of the two settings."
             );
         }
 
-        if (given is [var reference] && reference != key)
+        if (configuredKeys is [var reference] && reference != key)
         {
             var setting = $"{sectionPath}.{reference}";
             var text = ValueParsers.GetText(section[reference])
@@ -135,7 +135,7 @@ public static class SecretFiles
         }
 
         var directory = environment.GetValueOrDefault(CredentialsVariable);
-        var path = Path.Join(string.IsNullOrEmpty(directory) ? ServiceCredentials : directory, name);
+        var path = Path.Join(string.IsNullOrEmpty(directory) ? ServiceCredentialsDirectory : directory, name);
         return File.Exists(path)
             ? path
             : throw new ConfigurationException(

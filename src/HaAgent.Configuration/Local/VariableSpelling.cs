@@ -20,9 +20,9 @@ internal static class VariableSpelling
         "PASSWORD_CREDENTIAL",
     ];
 
-    private static readonly string[] Groups = ["RESTAPI_", "CTL_", "SUPERUSER_", "REPLICATION_", "REWIND_"];
+    private static readonly string[] SectionPrefixes = ["RESTAPI_", "CTL_", "SUPERUSER_", "REPLICATION_", "REWIND_"];
 
-    private static readonly string[] EtcdGroups = ["ETCD_", "ETCD3_"];
+    private static readonly string[] EtcdPrefixes = ["ETCD_", "ETCD3_"];
 
     /// <summary>
     /// The known variable names in the sections that have security settings, without the <c>PATRONI_</c> or
@@ -30,8 +30,8 @@ internal static class VariableSpelling
     /// </summary>
     private static readonly string[] Known =
     [
-        .. EnvironmentNames.Fixed.Keys.Where(name => FindGroup(name) is not null).Order(StringComparer.Ordinal),
-        .. EtcdGroups.SelectMany(group => EtcdSuffixes.Select(suffix => group + suffix)),
+        .. EnvironmentNames.Fixed.Keys.Where(name => FindSectionPrefix(name) is not null).Order(StringComparer.Ordinal),
+        .. EtcdPrefixes.SelectMany(sectionPrefix => EtcdSuffixes.Select(suffix => sectionPrefix + suffix)),
     ];
 
     /// <summary>
@@ -42,17 +42,19 @@ internal static class VariableSpelling
     public static VariableError? Check(string prefix, string name)
     {
         var suggestion = KeySpelling.FindIntendedKey(name, Known);
-        var group = FindGroup(suggestion ?? name);
-        if (group is null || (suggestion is null && !KeySpelling.LooksLikeSecuritySetting(name)))
+        var sectionPrefix = FindSectionPrefix(suggestion ?? name);
+        if (sectionPrefix is null || (suggestion is null && !KeySpelling.LooksLikeSecuritySetting(name)))
         {
             return null;
         }
 
         var advice = suggestion is null ? "Remove it, or correct its name." : $"Did you mean {prefix}{suggestion}?";
         var error = new ConfigurationException(prefix + name, value: null, $"is not a known variable. {advice}");
-        return new(group.TrimEnd('_').ToLowerInvariant(), error);
+        return new(sectionPrefix.TrimEnd('_').ToLowerInvariant(), error);
     }
 
-    private static string? FindGroup(string name) =>
-        Groups.Concat(EtcdGroups).FirstOrDefault(group => name.StartsWith(group, StringComparison.Ordinal));
+    private static string? FindSectionPrefix(string name) =>
+        SectionPrefixes
+            .Concat(EtcdPrefixes)
+            .FirstOrDefault(sectionPrefix => name.StartsWith(sectionPrefix, StringComparison.Ordinal));
 }

@@ -51,8 +51,10 @@ public static partial class AllowlistEntry
     {
         // Check the pattern first, because IPAddress.TryParse also accepts forms that are not allowed here: "10.1",
         // octal numbers, and an address with a port.
-        var bare = text is ['[', .. var inner, ']'] ? inner : text;
-        return AddressPattern().IsMatch(bare) && IPAddress.TryParse(bare, out var address) ? address : null;
+        var unbracketed = text is ['[', .. var inner, ']'] ? inner : text;
+        return AddressPattern().IsMatch(unbracketed) && IPAddress.TryParse(unbracketed, out var address)
+            ? address
+            : null;
     }
 
     private static int? ParsePrefixLength(string text, int bits)

@@ -36,16 +36,16 @@ public sealed record BootstrapOptions(bool IsPresent, JsonObject Dcs)
         }
 
         var dcs = CheckedConfig.Validate(section["dcs"] as JsonObject ?? []);
-        var byIsBelowMinimum = dcs.Invalid.ToLookup(
+        var problemsByIsWarning = dcs.Invalid.ToLookup(
             invalid => invalid.IsBelowMinimum,
             invalid => invalid.ToException(DcsPath + ".")
         );
         return new BootstrapOptions(IsPresent: true, dcs.Document)
         {
-            Errors = [.. byIsBelowMinimum[false]],
+            Errors = [.. problemsByIsWarning[false]],
             Warnings =
             [
-                .. byIsBelowMinimum[true].Select(warning => warning.Message + " The configured value is not used."),
+                .. problemsByIsWarning[true].Select(warning => warning.Message + " The configured value is not used."),
             ],
         };
     }

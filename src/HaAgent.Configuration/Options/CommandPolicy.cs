@@ -29,7 +29,7 @@ public sealed record CommandPolicy
     /// </summary>
     public bool AllowsFromDcs { get; private init; } = true;
 
-    private JsonObject? Bootstrap { get; init; }
+    private JsonObject? BootstrapDcs { get; init; }
 
     /// <summary>Reads the policy from the local configuration.</summary>
     /// <exception cref="HaAgent.Core.Settings.ConfigurationException">
@@ -42,7 +42,7 @@ public sealed record CommandPolicy
         {
             AllowsUnauthenticated = RestAccessReader.ReadBoolean(section, "haagent", AllowUnauthenticatedKey) ?? false,
             AllowsFromDcs = RestAccessReader.ReadBoolean(section, "haagent", FromDcsKey) ?? true,
-            Bootstrap = (root["bootstrap"] as JsonObject)?["dcs"] as JsonObject,
+            BootstrapDcs = (root["bootstrap"] as JsonObject)?["dcs"] as JsonObject,
         };
     }
 
@@ -58,5 +58,7 @@ public sealed record CommandPolicy
     public IEnumerable<CommandSetting> FindForbiddenSettings(JsonObject document) =>
         AllowsFromDcs
             ? []
-            : CommandSettings.FindAll(document).Where(setting => !setting.IsSourceAddress && !setting.IsIn(Bootstrap));
+            : CommandSettings
+                .FindAll(document)
+                .Where(setting => !setting.IsSourceAddress && !setting.IsIn(BootstrapDcs));
 }

@@ -51,7 +51,7 @@ internal static class SecurityKeys
         CommandPolicy.FromDcsKey,
     ];
 
-    private static readonly string[] Sections = ["restapi", "haagent"];
+    private static readonly string[] SecuritySections = ["restapi", "haagent"];
 
     /// <summary>Checks the whole configuration.</summary>
     /// <exception cref="ConfigurationException">A security setting is misspelled or misplaced.</exception>
@@ -85,7 +85,7 @@ internal static class SecurityKeys
     /// </exception>
     public static void CheckIgnoredVariables(JsonObject fromVariables, JsonObject inline, string inlineName)
     {
-        foreach (var section in Sections)
+        foreach (var section in SecuritySections)
         {
             if (FindLostSecurityKey(fromVariables[section], inline[section]) is { } lost)
             {
@@ -105,7 +105,7 @@ internal static class SecurityKeys
     /// <exception cref="ConfigurationException">Only the earlier section contains a security setting.</exception>
     public static void CheckRepeatedSection(string name, JsonNode? earlier, JsonNode? later)
     {
-        var hasSecuritySettings = Sections.Contains(name) || name is "ctl" or "etcd" or "etcd3";
+        var hasSecuritySettings = SecuritySections.Contains(name) || name is "ctl" or "etcd" or "etcd3";
         if (hasSecuritySettings && FindLostSecurityKey(earlier, later) is { } lost)
         {
             throw new ConfigurationException(
@@ -151,7 +151,9 @@ internal static class SecurityKeys
     /// treats the path as one unknown key, so the setting would have no effect.
     /// </summary>
     private static bool IsDottedPath(string key) =>
-        key.Split('.', 2) is [var section, var setting] && Sections.Contains(section) && ResemblesSecurityKey(setting);
+        key.Split('.', 2) is [var section, var setting]
+        && SecuritySections.Contains(section)
+        && ResemblesSecurityKey(setting);
 
     /// <summary>
     /// Returns the key of an access restriction that appears only in an unrelated section; null if there is none. A
@@ -159,20 +161,20 @@ internal static class SecurityKeys
     /// </summary>
     private static string? FindMisplacedRestriction(string name, JsonNode? section, JsonObject root)
     {
-        if (name is "tags" || Sections.Contains(name) || section is not JsonObject settings)
+        if (name is "tags" || SecuritySections.Contains(name) || section is not JsonObject settings)
         {
             return null;
         }
 
         return RestrictionKeys.FirstOrDefault(key =>
             settings.ContainsKey(key)
-            && !Sections.Any(securitySection => (root[securitySection] as JsonObject)?.ContainsKey(key) == true)
+            && !SecuritySections.Any(securitySection => (root[securitySection] as JsonObject)?.ContainsKey(key) == true)
         );
     }
 
     private static bool IsMisspelledSection(string key, JsonNode? value) =>
-        !Sections.Contains(key)
-        && KeySpelling.FindIntendedKey(key, Sections) is not null
+        !SecuritySections.Contains(key)
+        && KeySpelling.FindIntendedKey(key, SecuritySections) is not null
         && value is JsonObject section
         && section.Any(pair => ResemblesSecurityKey(pair.Key));
 

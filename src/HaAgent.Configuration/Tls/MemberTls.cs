@@ -19,8 +19,8 @@ public static class MemberTls
     public static SslClientAuthenticationOptions CreateForCtl(CtlOptions settings)
     {
         ArgumentNullException.ThrowIfNull(settings);
-        var verifies = !settings.Insecure || settings.CertificateFile is not null;
-        return Create(settings, verifies, checksName: !settings.Insecure);
+        var verifiesChain = !settings.Insecure || settings.CertificateFile is not null;
+        return Create(settings, verifiesChain, checksHostName: !settings.Insecure);
     }
 
     /// <summary>
@@ -32,7 +32,7 @@ public static class MemberTls
     public static SslClientAuthenticationOptions CreateForAgent(CtlOptions settings)
     {
         ArgumentNullException.ThrowIfNull(settings);
-        return Create(settings, DoesAgentVerify(settings), checksName: false);
+        return Create(settings, DoesAgentVerify(settings), checksHostName: false);
     }
 
     /// <summary>
@@ -45,13 +45,13 @@ public static class MemberTls
         ArgumentNullException.ThrowIfNull(settings);
         try
         {
-            return Create(settings with { CertificateFile = null }, DoesAgentVerify(settings), checksName: false);
+            return Create(settings with { CertificateFile = null }, DoesAgentVerify(settings), checksHostName: false);
         }
         catch (ConfigurationException)
         {
             return new SslClientAuthenticationOptions
             {
-                CertificateChainPolicy = CreateChainPolicy(caFile: null, settings.CaSetting, trustsSystem: false),
+                CertificateChainPolicy = CreateChainPolicy(caFile: null, settings.CaSetting, trustsSystemCas: false),
             };
         }
     }
@@ -60,14 +60,14 @@ public static class MemberTls
     public static bool DoesAgentVerify(CtlOptions settings) =>
         settings is { CertificateFile: not null } or { CaCertificateFile: not null, Insecure: false };
 
-    private static SslClientAuthenticationOptions Create(CtlOptions settings, bool verifies, bool checksName)
+    private static SslClientAuthenticationOptions Create(CtlOptions settings, bool verifiesChain, bool checksHostName)
     {
         var options = new SslClientAuthenticationOptions
         {
             CertificateChainPolicy = CreateChainPolicy(
-                verifies ? settings.CaCertificateFile : null,
+                verifiesChain ? settings.CaCertificateFile : null,
                 settings.CaSetting,
-                trustsSystem: verifies
+                trustsSystemCas: verifiesChain
             ),
         };
         if (settings.CertificateFile is { } certificate)
@@ -85,9 +85,9 @@ public static class MemberTls
             );
         }
 
-        if (!checksName)
+        if (!checksHostName)
         {
-            var ignoredErrors = verifies
+            var ignoredErrors = verifiesChain
                 ? SslPolicyErrors.RemoteCertificateNameMismatch
                 : SslPolicyErrors.RemoteCertificateChainErrors
                     | SslPolicyErrors.RemoteCertificateNameMismatch
@@ -103,7 +103,7 @@ public static class MemberTls
     /// Creates a policy that never downloads intermediate certificates or revocation lists, because a download could
     /// delay the handshake beyond the request's timeout.
     /// </summary>
-    private static X509ChainPolicy CreateChainPolicy(string? caFile, string setting, bool trustsSystem)
+    private static X509ChainPolicy CreateChainPolicy(string? caFile, string setting, bool trustsSystemCas)
     {
         var policy = new X509ChainPolicy
         {
@@ -117,7 +117,7 @@ public static class MemberTls
             policy.ExtraStore.AddRange(trusted);
         }
 
-        if (caFile is not null || !trustsSystem)
+        if (caFile is not null || !trustsSystemCas)
         {
             policy.TrustMode = X509ChainTrustMode.CustomRootTrust;
         }

@@ -39,10 +39,10 @@ internal static class ConnectionSecurityChecks
     public static IEnumerable<ConfigurationException> CheckClient(JsonObject root) =>
         [
             .. FindMisspelledSections(root, "", "ctl"),
-            .. FindUnknownKeys(root, "etcd", EtcdKeys),
-            .. FindUnknownKeys(root, "etcd3", EtcdKeys),
-            .. FindUnknownKeys(root, "ctl", CtlKeys),
-            .. FindUnknownKeys(root, "ctl.authentication", ["username", .. SecretFiles.GetKeyVariants("password")]),
+            .. FindSuspiciousKeys(root, "etcd", EtcdKeys),
+            .. FindSuspiciousKeys(root, "etcd3", EtcdKeys),
+            .. FindSuspiciousKeys(root, "ctl", CtlKeys),
+            .. FindSuspiciousKeys(root, "ctl.authentication", ["username", .. SecretFiles.GetKeyVariants("password")]),
         ];
 
     /// <summary>Checks the sections that only the agent uses.</summary>
@@ -50,9 +50,9 @@ internal static class ConnectionSecurityChecks
         [
             .. FindMisspelledSections(root, "", "haagent"),
             .. FindMisspelledSections(root["postgresql"] as JsonObject, "postgresql.", "authentication"),
-            .. FindUnknownKeys(root, "postgresql.authentication", PostgresAuthenticationKeys.Users),
+            .. FindSuspiciousKeys(root, "postgresql.authentication", PostgresAuthenticationKeys.Users),
             .. GetUserSections(root)
-                .SelectMany(user => FindUnknownKeys(root, user.Path, PostgresAuthenticationKeys.Keys)),
+                .SelectMany(user => FindSuspiciousKeys(root, user.Path, PostgresAuthenticationKeys.Keys)),
             .. GetUserSections(root).SelectMany(user => FindIneffectiveTls(user.Path, user.Section)),
         ];
 
@@ -91,11 +91,11 @@ internal static class ConnectionSecurityChecks
         }
 
         // If the sslrootcert or sslcrl file is missing, libpq skips the corresponding check without an error.
-        if (mode == "require" && FindMissingFile(user, "sslrootcert") is { } root and not "system")
+        if (mode == "require" && FindMissingFile(user, "sslrootcert") is { } rootCertificateFile and not "system")
         {
             yield return new ConfigurationException(
                 $"{path}.sslrootcert",
-                root,
+                rootCertificateFile,
                 "there is no such file, so the server would not be verified. Correct the path."
             );
         }
@@ -113,7 +113,7 @@ internal static class ConnectionSecurityChecks
     private static string? FindMissingFile(JsonObject user, string key) =>
         ValueParsers.GetText(user[key]) is { Length: > 0 } file && !File.Exists(file) ? file : null;
 
-    private static IEnumerable<ConfigurationException> FindUnknownKeys(JsonObject root, string path, string[] known)
+    private static IEnumerable<ConfigurationException> FindSuspiciousKeys(JsonObject root, string path, string[] known)
     {
         foreach (var (key, value) in SettingTree.Find(root, path) as JsonObject ?? [])
         {

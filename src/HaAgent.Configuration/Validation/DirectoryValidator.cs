@@ -11,19 +11,19 @@ internal static class DirectoryValidator
     {
         // The log directory must already exist, because the agent does not create it.
         if (
-            validation.Find("log.dir") is { } log
+            validation.Find("log.dir") is { } node
             && validation.CheckString("log.dir") is { Length: > 0 } directory
             && FindProblem(directory) is { } problem
         )
         {
-            validation.Report("log.dir", log, problem);
+            validation.Report("log.dir", node, problem);
         }
 
-        CheckCreatable(validation, "haagent.run_dir");
-        CheckCreatable(validation, "haagent.diverged_wal.dir");
+        CheckWritableOrCreatable(validation, "haagent.run_dir");
+        CheckWritableOrCreatable(validation, "haagent.diverged_wal.dir");
     }
 
-    private static void CheckCreatable(ValidationContext validation, string setting)
+    private static void CheckWritableOrCreatable(ValidationContext validation, string setting)
     {
         if (
             validation.Find(setting) is { } node

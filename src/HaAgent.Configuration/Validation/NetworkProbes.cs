@@ -24,11 +24,11 @@ internal static class NetworkProbes
         Unknown,
     }
 
-    public static bool IsAnyAddress(string host) => host is "" or "*" or "0.0.0.0" or "::";
+    public static bool IsWildcardAddress(string host) => host is "" or "*" or "0.0.0.0" or "::";
 
     public static async Task<Resolution> ResolveAsync(string host, CancellationToken cancellationToken)
     {
-        if (IsAnyAddress(host) || IPAddress.TryParse(host, out _))
+        if (IsWildcardAddress(host) || IPAddress.TryParse(host, out _))
         {
             return Resolution.Resolved;
         }

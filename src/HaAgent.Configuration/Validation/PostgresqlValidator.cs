@@ -45,7 +45,7 @@ internal static class PostgresqlValidator
         _ = validation.CheckMap("postgresql.parameters");
         foreach (var path in new[] { "postgresql.pg_hba", "postgresql.pg_ident", "bootstrap.pg_hba" })
         {
-            CheckLines(validation, path);
+            CheckLineList(validation, path);
         }
 
         validation.CheckInteger("postgresql.pg_ctl_timeout", min: 0);
@@ -104,7 +104,7 @@ internal static class PostgresqlValidator
     }
 
     /// <summary>Checks a setting that is either a list of lines or one multi-line string.</summary>
-    private static void CheckLines(ValidationContext validation, string path)
+    private static void CheckLineList(ValidationContext validation, string path)
     {
         if (validation.Find(path)?.GetValueKind() != JsonValueKind.String)
         {

@@ -29,7 +29,7 @@ internal sealed class SettingTypeChecker(JsonObject root)
         checker.CheckEtcd("etcd");
         checker.CheckEtcd("etcd3");
         checker.CheckCtl();
-        checker.GetSection("restapi").CheckScalars("certfile", "cafile");
+        checker.CheckSection("restapi").CheckScalars("certfile", "cafile");
         return checker._errors;
     }
 
@@ -45,11 +45,11 @@ internal sealed class SettingTypeChecker(JsonObject root)
         checker.CheckBootstrap();
         checker.CheckLog();
         checker.CheckTags();
-        checker.GetSection("haagent").CheckScalars("run_dir");
-        var watchdog = checker.GetSection("watchdog");
+        checker.CheckSection("haagent").CheckScalars("run_dir");
+        var watchdog = checker.CheckSection("watchdog");
         watchdog.CheckScalars("mode", "device");
         watchdog.CheckInteger("safety_margin", min: -1, max: 86_400);
-        var restapi = checker.GetSection("restapi", isKnownToBeMap: true);
+        var restapi = checker.CheckSection("restapi", isAlreadyChecked: true);
         restapi.CheckScalars("listen", "connect_address", "keyfile", "keyfile_password");
         restapi.CheckInteger("request_queue_size", 0, int.MaxValue);
         restapi.CheckInteger("thread_pool_size", 0, int.MaxValue);
@@ -64,11 +64,13 @@ internal sealed class SettingTypeChecker(JsonObject root)
     /// <summary>
     /// Returns the checker for a top-level section, and records an error if the section is not a map.
     /// </summary>
-    /// <param name="isKnownToBeMap">
+    /// <param name="isAlreadyChecked">
     /// True to skip that check, because <see cref="CheckClient"/> has already made it.
     /// </param>
-    private SectionChecker GetSection(string name, bool isKnownToBeMap = false) =>
-        isKnownToBeMap ? new SectionChecker(root[name] as JsonObject, name + ".", _errors) : RootChecker.CheckMap(name);
+    private SectionChecker CheckSection(string name, bool isAlreadyChecked = false) =>
+        isAlreadyChecked
+            ? new SectionChecker(root[name] as JsonObject, name + ".", _errors)
+            : RootChecker.CheckMap(name);
 
     private void CheckName(string key)
     {
@@ -96,7 +98,7 @@ internal sealed class SettingTypeChecker(JsonObject root)
 
     private void CheckEtcd(string name)
     {
-        var etcd = GetSection(name);
+        var etcd = CheckSection(name);
         etcd.CheckScalars("host", "url", "proxy", "srv", "srv_suffix", "discovery_srv", "srv_domain");
         etcd.CheckScalars("protocol", "cacert", "cert", "key", "username", "password");
         etcd.CheckLists("hosts");
@@ -106,7 +108,7 @@ internal sealed class SettingTypeChecker(JsonObject root)
 
     private void CheckCtl()
     {
-        var ctl = GetSection("ctl");
+        var ctl = CheckSection("ctl");
         ctl.CheckScalars("cacert", "certfile", "keyfile", "keyfile_password", "auth");
         ctl.CheckBooleans("insecure");
         ctl.CheckMap("authentication").CheckScalars("username", "password");
@@ -114,7 +116,7 @@ internal sealed class SettingTypeChecker(JsonObject root)
 
     private void CheckPostgresql()
     {
-        var section = GetSection("postgresql");
+        var section = CheckSection("postgresql");
         section.CheckScalars(
             "listen",
             "connect_address",
@@ -147,19 +149,19 @@ internal sealed class SettingTypeChecker(JsonObject root)
         var methods = ValueParsers.ParseList(section["create_replica_methods"] ?? section["create_replica_method"]);
         foreach (var method in methods.Where(method => method != ReplicaMethod.BaseBackup.Name))
         {
-            section.CheckMethod(method).CheckScalars("command");
+            section.CheckMethodSection(method).CheckScalars("command");
         }
     }
 
     private void CheckBootstrap()
     {
-        var section = GetSection("bootstrap");
+        var section = CheckSection("bootstrap");
         _ = section.CheckMap("dcs");
         section.CheckScalars("method", "post_bootstrap", "post_init");
         section.CheckLists("pg_hba");
         if (ValueParsers.GetText(section["method"]) is { Length: > 0 } name and not "initdb")
         {
-            var method = section.CheckMethod(name);
+            var method = section.CheckMethodSection(name);
             method.CheckScalars("command");
             method.CheckParameters("recovery_conf");
         }
@@ -167,7 +169,7 @@ internal sealed class SettingTypeChecker(JsonObject root)
 
     private void CheckLog()
     {
-        var log = GetSection("log");
+        var log = CheckSection("log");
         log.CheckScalars("type", "level", "traceback_level", "dateformat", "dir");
         log.CheckInteger("max_queue_size", 0, int.MaxValue);
         log.CheckInteger("file_num", 0, int.MaxValue);
@@ -182,7 +184,7 @@ internal sealed class SettingTypeChecker(JsonObject root)
 
     private void CheckTags()
     {
-        var tags = GetSection("tags");
+        var tags = CheckSection("tags");
         tags.CheckBooleans("nofailover", "nosync", "noloadbalance", "clonefrom", "nostream");
         tags.CheckInteger("failover_priority", int.MinValue, int.MaxValue);
         tags.CheckInteger("sync_priority", int.MinValue, int.MaxValue);
@@ -229,7 +231,7 @@ internal sealed class SettingTypeChecker(JsonObject root)
         /// Checks that the section of a custom bootstrap or replica creation method is a map, and returns its checker.
         /// An invalid value is not printed, because it may contain a secret.
         /// </summary>
-        public SectionChecker CheckMethod(string key)
+        public SectionChecker CheckMethodSection(string key)
         {
             if (this[key] is { } node and not JsonObject && PythonTruth.IsTruthy(node))
             {

@@ -31,8 +31,8 @@ public static class StartupCheck
     )
     {
         var root = configuration.Root;
-        Require(root, "name", "Specify a node name that is unique in the cluster.");
-        Require(root, "scope", "Specify the cluster name, which must be the same on all nodes.");
+        RequireSetting(root, "name", "Specify a node name that is unique in the cluster.");
+        RequireSetting(root, "scope", "Specify the cluster name, which must be the same on all nodes.");
         var report = UnsupportedFeatureCheck.Check(root);
         if (report.Errors.Length > 0)
         {
@@ -42,8 +42,12 @@ public static class StartupCheck
         LocalConfigurationChecks.ThrowFirst(LocalConfigurationChecks.GetAgentErrors(root));
         var restapi = RestApiOptions.Read(root);
         var log = LogOptions.Read(root);
-        Require(root, "postgresql.data_dir", "Specify the path of PostgreSQL's data directory.");
-        Require(root, "postgresql.listen", "Specify the addresses and the port of PostgreSQL, e.g. 0.0.0.0:5432.");
+        RequireSetting(root, "postgresql.data_dir", "Specify the path of PostgreSQL's data directory.");
+        RequireSetting(
+            root,
+            "postgresql.listen",
+            "Specify the addresses and the port of PostgreSQL, e.g. 0.0.0.0:5432."
+        );
         var postgresql = ParseAddress(root, "postgresql.listen", DefaultPostgresPort);
         CheckTimingSettings(root);
         var notices = ImmutableArray.CreateBuilder<string>();
@@ -70,7 +74,7 @@ public static class StartupCheck
         return notices.ToImmutable();
     }
 
-    private static void Require(JsonObject root, string path, string remedy)
+    private static void RequireSetting(JsonObject root, string path, string remedy)
     {
         var node = SettingTree.Find(root, path);
         if (node is JsonObject or JsonArray)
@@ -235,7 +239,7 @@ public static class StartupCheck
     )
     {
         var state = await NetworkProbes.ProbePortAsync(restapi.ListenHost, restapi.ListenPort, cancellationToken);
-        if (DescribeProblem(state, restapi.ListenPort) is { } restProblem)
+        if (DescribePortProblem(state, restapi.ListenPort) is { } restProblem)
         {
             throw ConfigurationException.WithMessage(
                 "restapi.listen",
@@ -255,7 +259,7 @@ public static class StartupCheck
         foreach (var host in postgresql.Host.Split(','))
         {
             if (
-                DescribeProblem(
+                DescribePortProblem(
                     await NetworkProbes.ProbePortAsync(host, postgresql.Port, cancellationToken),
                     postgresql.Port
                 ) is
@@ -283,7 +287,7 @@ public static class StartupCheck
             Path.Combine(ValueParsers.GetText(SettingTree.Find(root, "postgresql.data_dir")) ?? "", "postmaster.pid")
         );
 
-    private static string? DescribeProblem(NetworkProbes.PortState state, int port) =>
+    private static string? DescribePortProblem(NetworkProbes.PortState state, int port) =>
         state switch
         {
             NetworkProbes.PortState.InUse => FormattableString.Invariant(

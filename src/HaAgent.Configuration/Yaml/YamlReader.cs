@@ -9,10 +9,11 @@ namespace HaAgent.Configuration.Yaml;
 internal sealed class YamlReader(Parser events, Action<string, JsonNode?, JsonNode?>? onRepeatedKey)
 {
     private readonly Dictionary<AnchorName, (JsonNode? Node, YamlScalarKind Kind)> _anchors = [];
+
     /// <summary>The anchors whose nodes are still being read. An alias to one of them would be recursive.</summary>
     private readonly HashSet<AnchorName> _openAnchors = [];
-    private int _nodes;
-    private long _characters;
+    private int _nodeCount;
+    private long _characterCount;
 
     public JsonNode? ReadDocument()
     {
@@ -42,7 +43,7 @@ internal sealed class YamlReader(Parser events, Action<string, JsonNode?, JsonNo
     {
         if (events.TryConsume<AnchorAlias>(out var alias))
         {
-            return Resolve(alias, depth);
+            return ResolveAlias(alias, depth);
         }
 
         if (!events.Accept<NodeEvent>(out var start))
@@ -50,7 +51,7 @@ internal sealed class YamlReader(Parser events, Action<string, JsonNode?, JsonNo
             throw new SemanticErrorException(events.Current!.Start, events.Current.End, "expected a value.");
         }
 
-        RequireDepth(depth, start);
+        CheckDepth(depth, start);
         var anchor = start.Anchor;
         if (!anchor.IsEmpty)
         {
@@ -154,7 +155,7 @@ internal sealed class YamlReader(Parser events, Action<string, JsonNode?, JsonNo
             _ => throw new SemanticErrorException(position.Start, position.End, "'<<' takes a map or a list of maps."),
         };
 
-    private (JsonNode? Node, YamlScalarKind Kind) Resolve(AnchorAlias alias, int depth)
+    private (JsonNode? Node, YamlScalarKind Kind) ResolveAlias(AnchorAlias alias, int depth)
     {
         if (_openAnchors.Contains(alias.Value))
         {
@@ -179,7 +180,7 @@ internal sealed class YamlReader(Parser events, Action<string, JsonNode?, JsonNo
         return (found.Node?.DeepClone(), found.Kind);
     }
 
-    private static void RequireDepth(int depth, ParsingEvent position)
+    private static void CheckDepth(int depth, ParsingEvent position)
     {
         if (depth > Yaml11.MaxDepth)
         {
@@ -193,14 +194,14 @@ internal sealed class YamlReader(Parser events, Action<string, JsonNode?, JsonNo
 
     private void AddToTotals(int nodes, int characters, ParsingEvent position)
     {
-        _characters += characters;
-        if (_characters > Yaml11.MaxCharacters)
+        _characterCount += characters;
+        if (_characterCount > Yaml11.MaxCharacters)
         {
             throw new SemanticErrorException(position.Start, position.End, "the document has more than 16 MB of text.");
         }
 
-        _nodes += nodes;
-        if (_nodes > Yaml11.MaxNodes)
+        _nodeCount += nodes;
+        if (_nodeCount > Yaml11.MaxNodes)
         {
             throw new SemanticErrorException(
                 position.Start,
@@ -213,7 +214,7 @@ internal sealed class YamlReader(Parser events, Action<string, JsonNode?, JsonNo
     /// <summary>Applies the size limits to an alias as if its content were written out in its place.</summary>
     private void CountAliasCopy(JsonNode? node, int depth, AnchorAlias alias)
     {
-        RequireDepth(depth, alias);
+        CheckDepth(depth, alias);
         AddToTotals(1, ValueParsers.GetText(node)?.Length ?? 0, alias);
         foreach (var item in node as JsonArray ?? [])
         {

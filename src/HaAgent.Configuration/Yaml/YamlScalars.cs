@@ -18,8 +18,10 @@ internal enum YamlScalarKind
     Integer,
     Real,
     Timestamp,
+
     /// <summary>The merge key, <c>&lt;&lt;</c>.</summary>
     Merge,
+
     /// <summary>The default-value key, <c>=</c>.</summary>
     Value,
 }

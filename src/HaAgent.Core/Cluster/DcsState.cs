@@ -78,10 +78,10 @@ public sealed record DcsState
 
         // An expiring lease deletes all its keys in one revision, whereas a release deletes only the leader key. So the
         // lease has expired if the former leader's member key is gone too.
-        var isUnknown =
+        var isCauseUnknown =
             LastWithLeader.FindMember(formerLeader) is null
             || cluster.FindMember(formerLeader) is { IsUnreadable: true };
-        bool? byExpiry = isUnknown ? null : cluster.FindMember(formerLeader) is null;
+        bool? byExpiry = isCauseUnknown ? null : cluster.FindMember(formerLeader) is null;
         var isEarly =
             byExpiry == true
             && formerLeader != self

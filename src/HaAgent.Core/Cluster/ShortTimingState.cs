@@ -65,7 +65,7 @@ public sealed record ShortTimingState(
     /// <summary>
     /// Returns when a leader may switch to short timing; null if not all members are known to support short timing.
     /// </summary>
-    public Instant? GetActivationTime(TimeSpan longerTtl) => SupportedSince + (WaitingPeriodInTtls * longerTtl);
+    public Instant? GetActivationTime(TimeSpan currentTtl) => SupportedSince + (WaitingPeriodInTtls * currentTtl);
 
     /// <summary>Returns the state after a new DCS reading.</summary>
     /// <param name="cluster">The snapshot; null while the DCS is unavailable.</param>

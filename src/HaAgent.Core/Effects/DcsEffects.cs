@@ -72,7 +72,7 @@ internal sealed class DcsEffects(
     /// node's permission to accept writes) gets a deadline, and the lease guard is armed to enforce that deadline. If
     /// the guard cannot be armed, no request is sent.
     /// </summary>
-    public void ForceAcquire(NodeView view)
+    public void CreateFirstLock(NodeView view)
     {
         var ttl =
             view.State.Leadership.DcsTiming is { } timing && timing.Ttl < view.Settings.Ttl
@@ -255,10 +255,10 @@ internal sealed class DcsEffects(
         }
 
         // A switchover to another candidate is obsolete, because the leader that it named is gone.
-        var keep = view.Settings.Pause && request.Candidate == view.Self;
+        var keepCandidate = view.Settings.Pause && request.Candidate == view.Self;
         var value = FailoverRecordWriter.Write(
             NodeName.None,
-            keep ? request.Candidate : NodeName.None,
+            keepCandidate ? request.Candidate : NodeName.None,
             scheduledAt: null
         );
         var outcome = await dcs.WriteAsync(
@@ -273,11 +273,11 @@ internal sealed class DcsEffects(
 
     private async Task WriteFinalRecordsAsync(NodeView view, Decision.ReleaseLock release)
     {
-        if (HistoryTask.GetIfDueBeforeRelease(view) is { } missing)
+        if (HistoryTask.GetIfDueBeforeRelease(view) is { } dueHistory)
         {
             var (historyOutcome, timelinesOutcome) = await history.WriteAsync(
                 view,
-                missing,
+                dueHistory,
                 GetDeadline(view),
                 CancellationToken.None
             );
@@ -314,7 +314,7 @@ internal sealed class DcsEffects(
         }
         else
         {
-            EffectsLog.LeaseNotReleased(loop.Logger, GetLevel(outcome), outcome.Describe());
+            EffectsLog.LeaseNotReleased(loop.Logger, GetLogLevel(outcome), outcome.Describe());
         }
 
         if (outcome == WriteOutcome.Unknown)
@@ -359,14 +359,14 @@ internal sealed class DcsEffects(
     /// Returns the log level for a failed write. A conflict is normal when several members compete, as they do for the
     /// initialize key.
     /// </summary>
-    private static LogLevel GetLevel(WriteOutcome outcome) =>
+    private static LogLevel GetLogLevel(WriteOutcome outcome) =>
         outcome == WriteOutcome.Conflict ? LogLevel.Information : LogLevel.Warning;
 
     private void LogIfNotWritten(string record, WriteOutcome outcome)
     {
         if (outcome != WriteOutcome.Written)
         {
-            EffectsLog.RecordNotWritten(loop.Logger, GetLevel(outcome), record, outcome.Describe());
+            EffectsLog.RecordNotWritten(loop.Logger, GetLogLevel(outcome), record, outcome.Describe());
         }
     }
 

@@ -24,7 +24,7 @@ internal sealed class DecisionExecutor(
     /// </summary>
     public void Execute(NodeView view, Decision decision)
     {
-        handlers.Failsafe.Update(view.State);
+        handlers.Failsafe.DeleteObsoletePromise(view.State);
         switch (decision)
         {
             case Decision.Wait:
@@ -81,7 +81,7 @@ internal sealed class DecisionExecutor(
                 dcs.Reclaim(view, reclaim.ExpectedVersion);
                 break;
             case Decision.CreateFirstLock:
-                dcs.ForceAcquire(view);
+                dcs.CreateFirstLock(view);
                 break;
             case Decision.ReleaseLock release:
                 dcs.Release(view, release);
@@ -104,8 +104,8 @@ internal sealed class DecisionExecutor(
             case Decision.ReserveTimeline reserve:
                 dcs.ReserveTimeline(view, reserve.Next);
                 break;
-            case Decision.SetSwitchoverCandidate choice:
-                dcs.SetCandidate(view, choice.Candidate);
+            case Decision.SetSwitchoverCandidate setCandidate:
+                dcs.SetCandidate(view, setCandidate.Candidate);
                 break;
             case Decision.StartScheduledSwitchover:
                 dcs.StartScheduledSwitchover(view);
@@ -143,12 +143,12 @@ internal sealed class DecisionExecutor(
             handlers.Jobs.Cancel(job.Id);
         }
 
-        var timedOut = fence.Reason.Id == ReasonId.StartTimedOut;
+        var hasStartTimedOut = fence.Reason.Id == ReasonId.StartTimedOut;
 
         // After fencing for a start timeout or for a lease that is only close to expiry, the lease may still be renewed
         // and reused. In the other cases the lease must not be reused.
-        var mayKeepLease = timedOut || fence.Reason.Id == ReasonId.LeaseAboutToExpire;
-        loop.Node.Apply(new FenceStarted(timedOut, view.At));
+        var mayKeepLease = hasStartTimedOut || fence.Reason.Id == ReasonId.LeaseAboutToExpire;
+        loop.Node.Apply(new FenceStarted(hasStartTimedOut, view.At));
         loop.Background.Run(FenceAsync(view, fence.Deadline, mayKeepLease));
     }
 

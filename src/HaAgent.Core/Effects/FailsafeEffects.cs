@@ -27,10 +27,10 @@ internal sealed class FailsafeEffects(
 {
     private const string Activity = "the failsafe promise file";
 
-    private readonly RepeatFilter _refusals = new(clock, LogLevel.Warning, TimeSpan.FromSeconds(30));
+    private readonly RepeatFilter _refusalLogFilter = new(clock, LogLevel.Warning, TimeSpan.FromSeconds(30));
 
     /// <summary>The last promise that was saved to disk; null if there is none.</summary>
-    private FailsafePromise? _saved;
+    private FailsafePromise? _savedPromise;
 
     /// <summary>Loads the promise that the previous agent process saved. That promise binds this process too.</summary>
     public void LoadPromise()
@@ -46,11 +46,11 @@ internal sealed class FailsafeEffects(
     /// Deletes the saved promise if the node's state no longer contains a promise. Otherwise the saved promise would
     /// bind the next agent process, although this node may be the leader by then.
     /// </summary>
-    public void Update(NodeState state)
+    public void DeleteObsoletePromise(NodeState state)
     {
-        if (_saved is { } saved && state.Failsafe.Promise is null)
+        if (_savedPromise is { } saved && state.Failsafe.Promise is null)
         {
-            _saved = null;
+            _savedPromise = null;
             background.RunWithFaultBarrier(Activity, () => file.DeleteAsync(saved, CancellationToken.None));
         }
     }
@@ -76,7 +76,9 @@ internal sealed class FailsafeEffects(
 
         node.Apply(new PromiseGiven(promise));
         node.Apply(new SlotPositionsReceived(request.Slots));
-        background.Run(pending.FailOnExceptionAsync(background.Faults, () => SaveAsync(pending, promise)));
+        background.Run(
+            pending.FailOnExceptionAsync(background.Faults, () => SaveAndAcknowledgeAsync(pending, promise))
+        );
     }
 
     private async Task RequestPromisesAsync(NodeView view, Decision.RequestFailsafe decision)
@@ -91,7 +93,7 @@ internal sealed class FailsafeEffects(
             : await peers.RequestFailsafeAsync(decision.Members, body, decision.Timeout, CancellationToken.None);
         foreach (var refusal in responses.Where(response => response.PromisedFor is null))
         {
-            var level = _refusals.GetLevel(refusal.Name.Value, refusal.Detail);
+            var level = _refusalLogFilter.GetLevel(refusal.Name.Value, refusal.Detail);
             EffectsLog.FailsafeRefused(logger, level, refusal.Name, refusal.Detail);
         }
 
@@ -111,7 +113,7 @@ internal sealed class FailsafeEffects(
         node.ApplyAndWake(new FailsafeResponsesReceived(view.At, promisedFor, Instant.Now(clock)));
     }
 
-    private async Task SaveAsync(PendingRequest pending, FailsafePromise promise)
+    private async Task SaveAndAcknowledgeAsync(PendingRequest pending, FailsafePromise promise)
     {
         if (!await file.SaveAsync(promise, CancellationToken.None))
         {
@@ -125,7 +127,7 @@ internal sealed class FailsafeEffects(
 
     private async Task DeleteWhenExpiredAsync(FailsafePromise promise)
     {
-        _saved = promise;
+        _savedPromise = promise;
         await Task.Delay(promise.Until.DelayFrom(Instant.Now(clock)), clock);
         await file.DeleteAsync(promise, CancellationToken.None);
     }

@@ -180,7 +180,7 @@ internal sealed class JobRunner(
             case JobSpec.Discard discard:
                 return discard.Leader is null || await RequestPermissionAsync(PermissionKind.DiscardDataDirectory)
                     ? await _steps.DiscardAsync(discard, GetExpectedSystemIdentifier(discard), cancellationToken)
-                    : new JobResult.Failed(JobSteps.PermissionDenied);
+                    : new JobResult.Failed(JobSteps.PermissionDeniedMessage);
             default:
                 throw new System.Diagnostics.UnreachableException();
         }
@@ -193,16 +193,16 @@ internal sealed class JobRunner(
     /// <returns>False if the server must not become writable.</returns>
     private bool TryArmGuard(JobSpec spec)
     {
-        var order = GetGuardCommand();
+        var command = GetGuardCommand();
         if (
-            order is LeaseGuardCommand.Arm arm
+            command is LeaseGuardCommand.Arm arm
             && (arm.Deadline <= Instant.Now(loop.Clock) || guard.Latest.MissingSince is not null)
         )
         {
             return false;
         }
 
-        if (!order.ApplyTo(guard))
+        if (!command.ApplyTo(guard))
         {
             return false;
         }

@@ -11,7 +11,7 @@ namespace HaAgent.Core.Effects;
 /// </summary>
 internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript beforeStop, TimeProvider clock)
 {
-    public const string PermissionDenied = "not permitted: no other running primary of this cluster is known";
+    public const string PermissionDeniedMessage = "not permitted: no other running primary of this cluster is known";
 
     /// <summary>
     /// If a checkpoint before a handover takes longer than this, a second checkpoint follows, so that the shutdown has
@@ -25,6 +25,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
     private static readonly TimeSpan FirstStartTimeout = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(10);
+
     /// <summary>
     /// If saving the diverged WAL takes longer than this, the leader is checked again before the data directory is
     /// discarded.
@@ -41,7 +42,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
     /// How many times a promotion tries to set <c>synchronous_standby_names</c>. A busy host may take seconds to reload
     /// the setting, and failing the promotion is costly because there may be no other candidate.
     /// </summary>
-    private const int MaxSetNamesAttempts = 3;
+    private const int MaxSetSyncStandbyNamesAttempts = 3;
 
     private Instant Now => Instant.Now(clock);
 
@@ -133,7 +134,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
             attempt++
         )
         {
-            if (attempt == MaxSetNamesAttempts || Now >= promote.Deadline)
+            if (attempt == MaxSetSyncStandbyNamesAttempts || Now >= promote.Deadline)
             {
                 // Without the setting, the new primary could acknowledge commits that no standby has.
                 return new JobResult.Failed(failure.Detail);
@@ -440,7 +441,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
 
         if (!await requestPermission())
         {
-            return new JobResult.Failed(PermissionDenied);
+            return new JobResult.Failed(PermissionDeniedMessage);
         }
 
         var result = await postgres.RewindAsync(rewind.Leader, cancellationToken);

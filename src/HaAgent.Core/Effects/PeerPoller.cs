@@ -10,7 +10,7 @@ namespace HaAgent.Core.Effects;
 /// <summary>Polls the other members for their WAL positions, and reports each response as an event.</summary>
 internal sealed class PeerPoller(IPeers peers, IPostgresServer postgres, LoopServices loop)
 {
-    private readonly RepeatFilter _statuses = new(loop.Clock, LogLevel.Information, TimeSpan.FromSeconds(30));
+    private readonly RepeatFilter _statusLogFilter = new(loop.Clock, LogLevel.Information, TimeSpan.FromSeconds(30));
 
     /// <summary>Starts a poll in the background.</summary>
     public void Start(NodeView view, ImmutableArray<PeerAddress> addresses, TimeSpan timeout)
@@ -48,7 +48,12 @@ internal sealed class PeerPoller(IPeers peers, IPostgresServer postgres, LoopSer
         foreach (var reading in readings)
         {
             var status = Describe(reading.Response);
-            EffectsLog.PeerStatus(loop.Logger, _statuses.GetLevel(reading.Name.Value, status), reading.Name, status);
+            EffectsLog.PeerStatus(
+                loop.Logger,
+                _statusLogFilter.GetLevel(reading.Name.Value, status),
+                reading.Name,
+                status
+            );
             loop.Node.ApplyAndWake(new PeerResponded(reading));
         }
     }

@@ -27,19 +27,19 @@ internal sealed class RequestEffects(
     /// The requests that were written to <c>/failover</c> and have not finished. Each maps to the member that was the
     /// leader when the request was admitted.
     /// </summary>
-    private readonly Dictionary<PendingRequest, NodeName> _written = [];
+    private readonly Dictionary<PendingRequest, NodeName> _handoverRequests = [];
 
     public void Admit(NodeView view, long id)
     {
         // Skip a request that the client has withdrawn: that client expects nothing to happen.
-        if (Find(id) is { } pending && pending.Admit())
+        if (FindPending(id) is { } pending && pending.Admit())
         {
             loop.Background.Run(pending.FailOnExceptionAsync(loop.Faults, () => ExecuteAsync(view, pending)));
         }
     }
 
     public void Reject(Decision.RejectRequest rejection) =>
-        Find(rejection.RequestId)?.Reject(rejection.Outcome, rejection.Text);
+        FindPending(rejection.RequestId)?.Reject(rejection.Outcome, rejection.Text);
 
     /// <summary>Responds to the request that started the job, if any.</summary>
     public void OnJobEnded(JobSpec job, JobResult result)
@@ -47,7 +47,7 @@ internal sealed class RequestEffects(
         if (job is JobSpec.CheckPromotion check)
         {
             var (outcome, text) = PromotionCheck.ToResponse(result);
-            Find(check.RequestId)?.Finish(outcome, text);
+            FindPending(check.RequestId)?.Finish(outcome, text);
         }
     }
 
@@ -55,23 +55,23 @@ internal sealed class RequestEffects(
     /// Responds to restart, switchover and failover requests that have finished or timed out. Called in each iteration
     /// of the HA loop.
     /// </summary>
-    public void Update(NodeView view)
+    public void CompleteFinishedRequests(NodeView view)
     {
         CompleteRestarts(view);
-        foreach (var (pending, leader) in _written)
+        foreach (var (pending, leader) in _handoverRequests)
         {
             if (
                 view.Cluster is { } cluster
                 && RequestResults.ForLeaderChange(cluster, pending.Request, leader) is var (outcome, text)
             )
             {
-                _written.Remove(pending);
+                _handoverRequests.Remove(pending);
                 pending.Finish(outcome, text);
             }
             else if (view.At - pending.ReceivedAt > HandoverTimeout)
             {
                 // The client has timed out by now, so stop tracking the request.
-                _written.Remove(pending);
+                _handoverRequests.Remove(pending);
                 pending.Finish(RequestOutcome.Failed, "status unknown: the request did not finish within 5 minutes");
             }
         }
@@ -92,10 +92,16 @@ internal sealed class RequestEffects(
                     at,
                     scheduled.AllowSlotLoss
                 );
-                await ScheduleAsync(view, pending, record);
+                await ScheduleSwitchoverAsync(view, pending, record);
                 break;
             case OperatorRequest.Switchover switchover:
-                await WriteAsync(view, pending, switchover.Leader, switchover.Candidate, switchover.AllowSlotLoss);
+                await RequestHandoverAsync(
+                    view,
+                    pending,
+                    switchover.Leader,
+                    switchover.Candidate,
+                    switchover.AllowSlotLoss
+                );
                 break;
             case OperatorRequest.Restart restart:
                 loop.Node.Apply(new OperationStarted(Restart.Create(view, pending.Id, restart.Timeout)));
@@ -122,7 +128,7 @@ internal sealed class RequestEffects(
                 failsafe.GivePromise(pending, promise);
                 break;
             case OperatorRequest.Failover failover:
-                await WriteAsync(view, pending, NodeName.None, failover.Candidate, allowSlotLoss: false);
+                await RequestHandoverAsync(view, pending, NodeName.None, failover.Candidate, allowSlotLoss: false);
                 break;
         }
     }
@@ -150,16 +156,16 @@ internal sealed class RequestEffects(
         }
     }
 
-    private async Task ScheduleAsync(NodeView view, PendingRequest pending, string value)
+    private async Task ScheduleSwitchoverAsync(NodeView view, PendingRequest pending, string value)
     {
-        var outcome = await PutAsync(view, value);
+        var outcome = await WriteFailoverKeyAsync(view, value);
         pending.Finish(
             outcome == WriteOutcome.Written ? RequestOutcome.Scheduled : RequestOutcome.Failed,
             outcome == WriteOutcome.Written ? "Switchover scheduled" : DescribeFailure(outcome)
         );
     }
 
-    private async Task WriteAsync(
+    private async Task RequestHandoverAsync(
         NodeView view,
         PendingRequest pending,
         NodeName leader,
@@ -167,13 +173,13 @@ internal sealed class RequestEffects(
         bool allowSlotLoss
     )
     {
-        var outcome = await PutAsync(
+        var outcome = await WriteFailoverKeyAsync(
             view,
             FailoverRecordWriter.Write(leader, candidate, scheduledAt: null, allowSlotLoss)
         );
         if (outcome == WriteOutcome.Written)
         {
-            _written[pending] = view.Cluster?.LeaderName ?? NodeName.None;
+            _handoverRequests[pending] = view.Cluster?.LeaderName ?? NodeName.None;
         }
         else
         {
@@ -187,7 +193,7 @@ internal sealed class RequestEffects(
     /// Writes <c>/failover</c> only if the key is unchanged since the request was admitted. Another member may have
     /// admitted a request at the same time.
     /// </summary>
-    private Task<WriteOutcome> PutAsync(NodeView view, string value) =>
+    private Task<WriteOutcome> WriteFailoverKeyAsync(NodeView view, string value) =>
         dcs.WriteAsync(
             DcsRecord.Failover,
             value,
@@ -205,5 +211,5 @@ internal sealed class RequestEffects(
             ? "another switchover or failover already in progress"
             : "The DCS did not confirm the request, but it may still be executed. Check GET /cluster before retrying";
 
-    private PendingRequest? Find(long id) => Array.Find(queue.GetPending(), pending => pending.Id == id);
+    private PendingRequest? FindPending(long id) => Array.Find(queue.GetPending(), pending => pending.Id == id);
 }

@@ -10,6 +10,7 @@ namespace HaAgent.Core.Effects;
 internal sealed class SourceCatchUp(IPostgresServer postgres, TimeProvider clock)
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(10);
+
     /// <summary>If no WAL arrives for this long, the standby is pointed at the source host that is ahead.</summary>
     private static readonly TimeSpan RedirectDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
@@ -31,7 +32,7 @@ internal sealed class SourceCatchUp(IPostgresServer postgres, TimeProvider clock
 
         // Catch up only once, and only if no source host is a primary. While a primary accepts writes, its standbys
         // would be ahead again after each attempt.
-        if (!IsWritable(survey) && SourceLossCheck.FindHostAhead(survey) is { } ahead)
+        if (!HasPrimary(survey) && SourceLossCheck.FindHostAhead(survey) is { } ahead)
         {
             var received = await CatchUpAsync(ahead.Address, ahead.Position, cancellationToken);
             survey =
@@ -54,7 +55,7 @@ internal sealed class SourceCatchUp(IPostgresServer postgres, TimeProvider clock
     /// </summary>
     private static bool IsWorthRetrying(SourceSurvey survey)
     {
-        if (IsWritable(survey) || SourceLossCheck.Describe(survey) is null)
+        if (HasPrimary(survey) || SourceLossCheck.Describe(survey) is null)
         {
             return false;
         }
@@ -63,7 +64,7 @@ internal sealed class SourceCatchUp(IPostgresServer postgres, TimeProvider clock
         return !survey.Received.IsKnown || (hasUnresponsiveHost && SourceLossCheck.FindHostAhead(survey) is null);
     }
 
-    private static bool IsWritable(SourceSurvey survey) =>
+    private static bool HasPrimary(SourceSurvey survey) =>
         SourceLossCheck.FindHost(survey, SourceHostState.Primary) is not null;
 
     /// <summary>Waits until the local server has received WAL up to <paramref name="target"/>.</summary>

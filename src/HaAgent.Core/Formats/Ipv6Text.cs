@@ -8,17 +8,17 @@ internal static class Ipv6Text
 {
     public static bool IsAddress(string text)
     {
-        var zone = text.IndexOf('%', StringComparison.Ordinal);
-        var address = zone < 0 ? text : text[..zone];
-        var gap = address.IndexOf("::", StringComparison.Ordinal);
-        if (gap < 0)
+        var zoneIndex = text.IndexOf('%', StringComparison.Ordinal);
+        var address = zoneIndex < 0 ? text : text[..zoneIndex];
+        var gapIndex = address.IndexOf("::", StringComparison.Ordinal);
+        if (gapIndex < 0)
         {
             return CountGroups(address) == 8;
         }
 
-        var head = CountGroups(address[..gap]);
-        var tail = CountGroups(address[(gap + 2)..]);
-        return head is not null && tail is not null && head + tail <= 7;
+        var groupsBeforeGap = CountGroups(address[..gapIndex]);
+        var groupsAfterGap = CountGroups(address[(gapIndex + 2)..]);
+        return groupsBeforeGap is not null && groupsAfterGap is not null && groupsBeforeGap + groupsAfterGap <= 7;
     }
 
     /// <summary>
@@ -33,11 +33,11 @@ internal static class Ipv6Text
 
         var groups = text.Split(':');
         var endsWithIpv4 = groups[^1].Contains('.', StringComparison.Ordinal);
-        var hexadecimal = endsWithIpv4 ? groups[..^1] : groups;
+        var hexGroups = endsWithIpv4 ? groups[..^1] : groups;
         var wellFormed =
-            hexadecimal.All(group => group.Length is >= 1 and <= 4 && group.All(char.IsAsciiHexDigit))
+            hexGroups.All(group => group.Length is >= 1 and <= 4 && group.All(char.IsAsciiHexDigit))
             && (!endsWithIpv4 || IsIpv4(groups[^1]));
-        var count = hexadecimal.Length + (endsWithIpv4 ? 2 : 0);
+        var count = hexGroups.Length + (endsWithIpv4 ? 2 : 0);
         return wellFormed ? count : null;
     }
 

@@ -145,13 +145,13 @@ public static class JsonInput
 
             // Messages show only the beginning of a path, so stop extending a long path. Copying a long path for every
             // property would take quadratic time.
-            var inner = path.Length > PrintableText.ExcerptLength ? path : Join(path, name);
+            var memberPath = path.Length > PrintableText.ExcerptLength ? path : Join(path, name);
             if (names?.Add(name) == false)
             {
-                return $"{Describe(inner)} is given twice";
+                return $"{Describe(memberPath)} is given twice";
             }
 
-            if (FindProblem(member.Value, inner, allowDuplicates) is { } problem)
+            if (FindProblem(member.Value, memberPath, allowDuplicates) is { } problem)
             {
                 return problem;
             }

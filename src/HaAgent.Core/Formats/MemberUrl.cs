@@ -50,12 +50,12 @@ public static class MemberUrl
     public static string? BracketIpv6Host(string? url)
     {
         const string SchemeEnd = "://";
-        if (url is null || url.IndexOf(SchemeEnd, StringComparison.Ordinal) is not (>= 0 and var scheme))
+        if (url is null || url.IndexOf(SchemeEnd, StringComparison.Ordinal) is not (>= 0 and var schemeLength))
         {
             return url;
         }
 
-        var start = scheme + SchemeEnd.Length;
+        var start = schemeLength + SchemeEnd.Length;
         var length = url.AsSpan(start).IndexOfAny('/', '?', '#');
         var end = length < 0 ? url.Length : start + length;
         start += url[start..end].LastIndexOf('@') + 1; // skips any user info

@@ -116,9 +116,9 @@ internal static class NumberText
         // "e".
         if (end > 0 && end < text.Length && text[end] is 'e' or 'E')
         {
-            var digits = end + 1 < text.Length && text[end + 1] is '+' or '-' ? end + 2 : end + 1;
-            var exponentEnd = SkipDigits(text, digits);
-            end = exponentEnd > digits ? exponentEnd : end;
+            var exponentStart = end + 1 < text.Length && text[end + 1] is '+' or '-' ? end + 2 : end + 1;
+            var exponentEnd = SkipDigits(text, exponentStart);
+            end = exponentEnd > exponentStart ? exponentEnd : end;
         }
 
         return text.AsSpan(0, end).IndexOfAnyInRange('0', '9') < 0 ? 0 : end;

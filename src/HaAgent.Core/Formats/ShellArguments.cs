@@ -40,8 +40,8 @@ public static class ShellArguments
             inArgument = true;
             i = c switch
             {
-                '\'' => TakeQuoted(command, i, '\'', escapes: false, current),
-                '"' => TakeQuoted(command, i, '"', escapes: true, current),
+                '\'' => TakeQuoted(command, i, '\'', allowEscapes: false, current),
+                '"' => TakeQuoted(command, i, '"', allowEscapes: true, current),
                 '\\' => TakeEscaped(command, i, current),
                 _ => Take(c, i, current),
             };
@@ -92,7 +92,7 @@ public static class ShellArguments
         return at + 1;
     }
 
-    private static int TakeQuoted(string command, int at, char quote, bool escapes, StringBuilder current)
+    private static int TakeQuoted(string command, int at, char quote, bool allowEscapes, StringBuilder current)
     {
         for (var i = at + 1; i < command.Length; i++)
         {
@@ -101,7 +101,7 @@ public static class ShellArguments
                 return i;
             }
 
-            if (escapes && command[i] == '\\' && i + 1 < command.Length && command[i + 1] is '"' or '\\')
+            if (allowEscapes && command[i] == '\\' && i + 1 < command.Length && command[i + 1] is '"' or '\\')
             {
                 i++;
             }

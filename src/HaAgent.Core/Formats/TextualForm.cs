@@ -67,10 +67,10 @@ public static class TextualForm
             }
         }
 
-        return FormatDigits(shortest);
+        return ToPythonNotation(shortest);
     }
 
-    private static string FormatDigits(string scientific)
+    private static string ToPythonNotation(string scientific)
     {
         var e = scientific.IndexOf('E', StringComparison.Ordinal);
         var exponent = int.Parse(scientific.AsSpan(e + 1), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);

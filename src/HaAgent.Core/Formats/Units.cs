@@ -36,10 +36,10 @@ internal static class Units
     /// </summary>
     public static double? Convert(double value, string unit, string baseUnit)
     {
-        var nameAt = baseUnit.AsSpan().IndexOfAnyExceptInRange('0', '9');
-        var name = nameAt < 0 ? "" : baseUnit[nameAt..];
-        var multiple = nameAt > 0 ? double.Parse(baseUnit.AsSpan(0, nameAt), CultureInfo.InvariantCulture) : 1;
-        return Convert(Memory, value, unit, name, multiple) ?? Convert(Time, value, unit, name, multiple);
+        var nameStart = baseUnit.AsSpan().IndexOfAnyExceptInRange('0', '9');
+        var name = nameStart < 0 ? "" : baseUnit[nameStart..];
+        var baseFactor = nameStart > 0 ? double.Parse(baseUnit.AsSpan(0, nameStart), CultureInfo.InvariantCulture) : 1;
+        return Convert(Memory, value, unit, name, baseFactor) ?? Convert(Time, value, unit, name, baseFactor);
     }
 
     private static double? Convert(
@@ -47,7 +47,7 @@ internal static class Units
         double value,
         string unit,
         string baseName,
-        double multiple
+        double baseFactor
     )
     {
         var from = Array.FindIndex(table, entry => entry.Name == unit);
@@ -57,7 +57,7 @@ internal static class Units
             return null;
         }
 
-        var basePerUnit = table[from].Size / (table[to].Size * multiple);
+        var basePerUnit = table[from].Size / (table[to].Size * baseFactor);
         if (from == table.Length - 1)
         {
             return value * basePerUnit;
@@ -65,7 +65,7 @@ internal static class Units
 
         // As in PostgreSQL, round to a whole number of the next smaller unit.
         var smallerPerUnit = table[from].Size / table[from + 1].Size;
-        var smallerPerBase = table[to].Size * multiple / table[from + 1].Size;
+        var smallerPerBase = table[to].Size * baseFactor / table[from + 1].Size;
         return Math.Round(value * smallerPerUnit, MidpointRounding.ToEven) / smallerPerBase;
     }
 }

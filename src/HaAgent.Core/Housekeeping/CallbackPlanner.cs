@@ -13,12 +13,12 @@ internal static class CallbackPlanner
 {
     /// <summary>Determines which callback, if any, is due in the given view.</summary>
     /// <returns>The server state to remember as reported, and the callback to run, if any.</returns>
-    public static (CallbackState? Announced, Callback? Callback) Plan(NodeView view)
+    public static (CallbackState? Reported, Callback? Callback) Plan(NodeView view)
     {
         var reported = view.State.Housekeeping.Callbacks is { } previous
             ? previous with
             {
-                IsRestarting = IsInRestart(view, previous),
+                IsRestarting = IsRestartInProgress(view, previous),
             }
             : null;
         if (view.State.Operation is Bootstrap)
@@ -72,7 +72,7 @@ internal static class CallbackPlanner
     private static bool IsStandbyLeader(NodeView view, CallbackState? reported) =>
         view.IsDcsUnavailable() ? reported?.Role == PostgresRole.StandbyLeader : view.IsStandbyLeader();
 
-    private static (CallbackState? Announced, Callback? Callback) PlanForRunningServer(
+    private static (CallbackState? Reported, Callback? Callback) PlanForRunningServer(
         CallbackState? reported,
         PostgresRole role,
         int pid
@@ -92,7 +92,7 @@ internal static class CallbackPlanner
         return (new CallbackState(role, pid), new Callback(kind, role));
     }
 
-    private static (CallbackState? Announced, Callback? Callback) PlanForStoppedServer(
+    private static (CallbackState? Reported, Callback? Callback) PlanForStoppedServer(
         NodeView view,
         CallbackState reported
     )
@@ -117,7 +117,7 @@ internal static class CallbackPlanner
             : (reported, null);
     }
 
-    private static bool IsInRestart(NodeView view, CallbackState reported) =>
+    private static bool IsRestartInProgress(NodeView view, CallbackState reported) =>
         view.State.Operation is Restart
         || (
             reported.IsRestarting

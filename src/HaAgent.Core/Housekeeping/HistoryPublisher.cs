@@ -20,7 +20,7 @@ internal sealed class HistoryPublisher(IDcs dcs, IPostgresServer postgres)
     /// <returns>
     /// The outcome for each key. A key whose write was skipped is reported as <see cref="WriteOutcome.Written"/>.
     /// </returns>
-    public async Task<(WriteOutcome History, WriteOutcome Numbers)> WriteAsync(
+    public async Task<(WriteOutcome History, WriteOutcome Timelines)> WriteAsync(
         NodeView view,
         HousekeepingTask.WriteHistory task,
         Instant deadline,

@@ -69,7 +69,9 @@ internal static class HousekeepingPlanner
             : null;
 
     private static HousekeepingTask.RenewSession? GetSessionRenewalIfDue(NodeView view) =>
-        !view.HasLease() && !view.IsDcsUnavailable() && IsSessionDue(view) ? new HousekeepingTask.RenewSession() : null;
+        !view.HasLease() && !view.IsDcsUnavailable() && IsSessionRenewalDue(view)
+            ? new HousekeepingTask.RenewSession()
+            : null;
 
     private static HousekeepingTask.WarmUp? GetWarmUpIfDue(NodeView view)
     {
@@ -78,10 +80,10 @@ internal static class HousekeepingPlanner
             return null;
         }
 
-        var request = view.Cluster!.Failover.Version; // A requested candidate implies that the DCS was read.
-        return view.State.Housekeeping.ConnectionsOpenedFor == request
+        var requestVersion = view.Cluster!.Failover.Version; // A requested candidate implies that the DCS was read.
+        return view.State.Housekeeping.ConnectionsOpenedFor == requestVersion
             ? null
-            : new HousekeepingTask.WarmUp(Candidates.GetOthers(view), request);
+            : new HousekeepingTask.WarmUp(Candidates.GetOthers(view), requestVersion);
     }
 
     /// <summary>
@@ -89,7 +91,7 @@ internal static class HousekeepingPlanner
     /// tick, the loop's regular run once per <c>loop_wait</c>, even if the tick comes slightly early. Skipping a tick
     /// would leave a gap of twice <c>loop_wait</c>, which can be almost the whole <c>ttl</c>.
     /// </summary>
-    private static bool IsSessionDue(NodeView view) =>
+    private static bool IsSessionRenewalDue(NodeView view) =>
         view.State.Housekeeping.SessionRenewedAt is not { } renewedAt
         || view.At >= renewedAt + view.Settings.LoopWait
         || (view.IsTick && view.At >= renewedAt + (view.Settings.LoopWait / 2));

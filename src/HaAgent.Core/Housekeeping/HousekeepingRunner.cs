@@ -112,11 +112,11 @@ internal sealed class HousekeepingRunner(
                 await WriteMemberAsync(view, member, deadline, cancellationToken);
                 break;
             case HousekeepingTask.RenewSession:
-                CheckResult(task, await dcs.RenewSessionAsync(deadline, cancellationToken));
+                HandleResult(task, await dcs.RenewSessionAsync(deadline, cancellationToken));
                 loop.Node.Apply(new SessionRenewed(view.At));
                 break;
             case HousekeepingTask.WriteStatus status:
-                CheckResult(
+                HandleResult(
                     task,
                     await dcs.WriteAsync(DcsRecord.Status, status.Json, expected: null, deadline, cancellationToken)
                 );
@@ -129,7 +129,7 @@ internal sealed class HousekeepingRunner(
                 await WriteHistoryAsync(view, history, deadline, cancellationToken);
                 break;
             case HousekeepingTask.RepairRecreatedSlots repair:
-                CheckResult(
+                HandleResult(
                     task,
                     await dcs.WriteAsync(
                         DcsRecord.RecreatedSlots,
@@ -144,7 +144,7 @@ internal sealed class HousekeepingRunner(
                 await ApplyConfigurationAsync(view, apply, cancellationToken);
                 break;
             case HousekeepingTask.ChangeSlots slots:
-                CheckResult(task, await postgres.ChangeSlotsAsync(slots.Changes, cancellationToken));
+                HandleResult(task, await postgres.ChangeSlotsAsync(slots.Changes, cancellationToken));
                 loop.Node.Apply(new SlotsChanged(view.At));
                 postgres.RequestProbe();
                 break;
@@ -155,7 +155,7 @@ internal sealed class HousekeepingRunner(
                 break;
             case HousekeepingTask.ResumeReplay:
                 _notBefore[task.Name] = Instant.Now(loop.Clock) + PausedReplayCheckInterval;
-                CheckResult(task, await postgres.ResumeReplayAsync(cancellationToken));
+                HandleResult(task, await postgres.ResumeReplayAsync(cancellationToken));
                 postgres.RequestProbe();
                 break;
             case HousekeepingTask.WarmUp warmUp:
@@ -173,7 +173,7 @@ internal sealed class HousekeepingRunner(
     )
     {
         var outcome = await dcs.WriteMemberAsync(task.Json, deadline, cancellationToken);
-        CheckResult(task, outcome);
+        HandleResult(task, outcome);
         loop.Node.Apply(
             new MemberRecordWritten(
                 task.Json,
@@ -198,7 +198,7 @@ internal sealed class HousekeepingRunner(
             deadline,
             cancellationToken
         );
-        CheckResult(task, outcome);
+        HandleResult(task, outcome);
         loop.Node.Apply(new FailsafeListWriteEnded(outcome == WriteOutcome.Written ? task.Members : null));
     }
 
@@ -210,7 +210,7 @@ internal sealed class HousekeepingRunner(
     )
     {
         var (history, timelines) = await _history.WriteAsync(view, task, deadline, cancellationToken);
-        CheckResult(task, history);
+        HandleResult(task, history);
         if (timelines != WriteOutcome.Written)
         {
             HandleFailure(task, $"could not record the used timeline IDs: {timelines.Describe()}", LongRetryDelay);
@@ -226,7 +226,7 @@ internal sealed class HousekeepingRunner(
         var previous = loop.Node.State.Server.AppliedConfiguration;
         loop.Node.Apply(new ConfigurationStarted());
         var result = await postgres.ApplyAsync(task.Plan, cancellationToken);
-        CheckResult(task, new StepResult(result.Succeeded, result.Detail, Duration: default));
+        HandleResult(task, new StepResult(result.Succeeded, result.Detail, Duration: default));
         loop.Node.Apply(
             new ConfigurationApplied(task.Applied, result, view.Settings.ReloadCount, Instant.Now(loop.Clock))
         );
@@ -244,11 +244,11 @@ internal sealed class HousekeepingRunner(
             StepResult.InternalError
         );
         await loop.Faults.BackOffAsync(task.Name);
-        CheckResult(task, result);
+        HandleResult(task, result);
         loop.Node.ApplyAndWake(new CheckpointEnded(result.Succeeded));
     }
 
-    private void CheckResult(HousekeepingTask task, WriteOutcome outcome)
+    private void HandleResult(HousekeepingTask task, WriteOutcome outcome)
     {
         if (outcome != WriteOutcome.Written)
         {
@@ -256,7 +256,7 @@ internal sealed class HousekeepingRunner(
         }
     }
 
-    private void CheckResult(HousekeepingTask task, StepResult result)
+    private void HandleResult(HousekeepingTask task, StepResult result)
     {
         if (!result.Succeeded)
         {

@@ -14,13 +14,17 @@ namespace HaAgent.Core.Housekeeping;
 /// every node, it starts the check for slots that may fill the disk.
 /// </summary>
 /// <remarks>This work can take minutes, so it runs independently of the other housekeeping tasks.</remarks>
-internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlotReporter recreated, LoopServices loop)
+internal sealed class LogicalSlotManager(
+    IPostgresServer postgres,
+    RecreatedSlotReporter recreatedSlotReporter,
+    LoopServices loop
+)
 {
     private const string Activity = "the maintenance of logical slots";
 
     private readonly SlotCopyVerifier _verifier = new();
     private readonly SlotSpaceMonitor _spaceMonitor = new(postgres, loop);
-    private readonly SortedSet<string> _lackingWal = new(StringComparer.Ordinal);
+    private readonly SortedSet<string> _copiesLackingWal = new(StringComparer.Ordinal);
     private readonly List<string> _failedCopies = [];
     private (int Pid, bool InRecovery, bool FollowsPrimary) _lastState;
     private bool _isBusy;
@@ -35,7 +39,7 @@ internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlot
     public void Start(NodeView view)
     {
         _spaceMonitor.Start(view);
-        recreated.Remind(view);
+        recreatedSlotReporter.Remind(view);
         if (
             _isBusy
             || !SlotsTask.CanChangeSlots(view)
@@ -83,7 +87,7 @@ internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlot
         var leader =
             sql.InRecovery
             && view.IsLeaderRunningPrimary()
-            && (_verifier.HasUnverified || WantedSlots.GetMissing(view).Any())
+            && (_verifier.HasUnverified || WantedSlots.GetMissingLogical(view).Any())
                 ? view.GetLeaderUpstream()
                 : null;
         StartRound(view, wanted, changes, leader);
@@ -177,11 +181,11 @@ internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlot
             changes =
             [
                 .. changes.Where(change => !fetching.Contains(change.Name)),
-                .. GetRefreshes(view, complete, changes),
+                .. GetRepeatedAdvances(view, complete, changes),
             ];
         }
 
-        if (!await recreated.RecordAsync(view, changes))
+        if (!await recreatedSlotReporter.RecordAsync(view, changes))
         {
             problems.Add("the lost slots could not be recorded in the DCS, so they are not recreated yet");
             changes = [];
@@ -189,12 +193,12 @@ internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlot
 
         if (!changes.IsEmpty)
         {
-            var changed = await postgres.ChangeSlotsAsync(changes, CancellationToken.None);
-            problems.Add(changed.Detail);
+            var result = await postgres.ChangeSlotsAsync(changes, CancellationToken.None);
+            problems.Add(result.Detail);
             failedSlots.AddRange(
-                changes.OfType<SlotChange.CreateLogical>().Where(_ => !changed.Succeeded).Select(slot => slot.Name)
+                changes.OfType<SlotChange.CreateLogical>().Where(_ => !result.Succeeded).Select(slot => slot.Name)
             );
-            var created = changes.OfType<SlotChange.CreateLogical>().Where(_ => changed.Succeeded);
+            var created = changes.OfType<SlotChange.CreateLogical>().Where(_ => result.Succeeded);
             foreach (var slot in created.Where(slot => view.Cluster!.Status.Slots.ContainsKey(slot.Name)))
             {
                 SlotLog.Recreated(loop.Logger, slot.Name);
@@ -232,11 +236,11 @@ internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlot
             if (fetch.State == SlotWalState.Complete)
             {
                 complete.Add(copy);
-                _lackingWal.Remove(copy.Name);
+                _copiesLackingWal.Remove(copy.Name);
             }
             else if (fetch.State != SlotWalState.Unknown)
             {
-                _lackingWal.Add(copy.Name);
+                _copiesLackingWal.Add(copy.Name);
             }
 
             if (fetch.State == SlotWalState.Fetching)
@@ -262,7 +266,7 @@ internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlot
         if (leaderSlots.Detail.Length > 0)
         {
             problems.Add(leaderSlots.Detail);
-            failedSlots.AddRange(WantedSlots.GetMissing(view).Select(slot => slot.Name));
+            failedSlots.AddRange(WantedSlots.GetMissingLogical(view).Select(slot => slot.Name));
         }
 
         var present = view.Sql()!.Slots.Select(copy => copy.Name); // A round implies a successful probe.
@@ -288,7 +292,7 @@ internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlot
     /// the same position moves <c>catalog_xmin</c> as far as on the primary. Without the second advance, the copy for
     /// an idle consumer would never be verified.
     /// </remarks>
-    private IEnumerable<SlotChange> GetRefreshes(
+    private IEnumerable<SlotChange> GetRepeatedAdvances(
         NodeView view,
         List<SlotReading> complete,
         ImmutableArray<SlotChange> planned
@@ -304,13 +308,15 @@ internal sealed class LogicalSlotManager(IPostgresServer postgres, RecreatedSlot
     /// </summary>
     private IEnumerable<SlotChange> GetDropsAfterPromotion(NodeView view, SqlReading.Answered sql)
     {
-        _lackingWal.IntersectWith(sql.Slots.Select(slot => slot.Name));
+        _copiesLackingWal.IntersectWith(sql.Slots.Select(slot => slot.Name));
         if (!sql.InRecovery && view.IsPaused())
         {
-            _lackingWal.Clear(); // Keep the slots: during a pause, the operator may restore their WAL by hand.
+            _copiesLackingWal.Clear(); // Keep the slots: during a pause, the operator may restore their WAL by hand.
         }
 
-        return !sql.InRecovery && view.HasLeaderKey() ? _lackingWal.Select(name => new SlotChange.Drop(name)) : [];
+        return !sql.InRecovery && view.HasLeaderKey()
+            ? _copiesLackingWal.Select(name => new SlotChange.Drop(name))
+            : [];
     }
 
     private void PublishResults(List<string> failedSlots)

@@ -82,7 +82,7 @@ internal static partial class MemberRecordTask
     }
 
     /// <summary>Returns whether periodic work is due, which is at each tick and before the work's first run.</summary>
-    public static bool IsPeriodicWorkDue(NodeView view, Instant? last) => view.IsTick || last is null;
+    public static bool IsPeriodicWorkDue(NodeView view, Instant? lastRunAt) => view.IsTick || lastRunAt is null;
 
     /// <summary>
     /// Returns whether something other than an agent wrote this member's key. An agent writes only readable records,

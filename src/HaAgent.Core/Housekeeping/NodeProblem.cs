@@ -140,8 +140,10 @@ internal static class NodeProblem
             return null;
         }
 
-        var failed = view.State.Housekeeping.VerifiedSlots.Failed;
-        var unusable = failed.Intersect(sql.Slots.Select(slot => slot.Name)).Except(SlotCopies.GetUsableCopies(view));
+        var failedCopies = view.State.Housekeeping.VerifiedSlots.Failed;
+        var unusable = failedCopies
+            .Intersect(sql.Slots.Select(slot => slot.Name))
+            .Except(SlotCopies.GetUsableCopies(view));
         if (sql.InRecovery && unusable.FirstOrDefault() is { } copy)
         {
             return $"the copy of the logical slot {copy} is not usable; {SeeLog}";

@@ -20,7 +20,7 @@ internal sealed partial class NodeRecordSaver(INodeRecordFile file, LoopServices
 
     private NodeRecord _saved = new();
     private Task _saving = Task.CompletedTask;
-    private Instant _nextSave;
+    private Instant _nextSaveAt;
     private string _lastError = "";
     private DcsRollback? _rollback;
     private bool _wasBehind;
@@ -43,9 +43,9 @@ internal sealed partial class NodeRecordSaver(INodeRecordFile file, LoopServices
     {
         LogChanges(view);
         var record = view.State.Data.Record;
-        if (record != _saved && _saving.IsCompleted && (view.At >= _nextSave || IsUrgent(view, record)))
+        if (record != _saved && _saving.IsCompleted && (view.At >= _nextSaveAt || IsUrgent(view, record)))
         {
-            _nextSave = view.At + (view.Settings.LoopWait / 2);
+            _nextSaveAt = view.At + (view.Settings.LoopWait / 2);
             loop.Background.Run(_saving = SaveAsync(record));
         }
     }

@@ -22,7 +22,7 @@ internal sealed class SlotCopyVerifier
     /// to null if there has been no comparison yet.
     /// </summary>
     private readonly SortedDictionary<string, uint?> _unverified = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _known = [];
+    private readonly HashSet<string> _localCopies = [];
 
     /// <summary>
     /// The unverified copies whose catalog rows the primary's own slot still protected at the last comparison.
@@ -39,7 +39,7 @@ internal sealed class SlotCopyVerifier
     /// that the primary's own slot still protects.
     /// </summary>
     public IEnumerable<string> Usable =>
-        _known.Where(name => !IsUnverified(name) || _protected.Contains(name)).Order(StringComparer.Ordinal);
+        _localCopies.Where(name => !IsUnverified(name) || _protected.Contains(name)).Order(StringComparer.Ordinal);
 
     public bool IsUnverified(string name) => _unverified.ContainsKey(name);
 
@@ -51,17 +51,17 @@ internal sealed class SlotCopyVerifier
         {
             Pid = pid;
             _unverified.Clear();
-            _known.Clear();
+            _localCopies.Clear();
         }
 
         var present = copies.Select(slot => slot.Name).ToHashSet();
-        _known.IntersectWith(present);
+        _localCopies.IntersectWith(present);
         foreach (var gone in _unverified.Keys.Except(present).ToArray())
         {
             _unverified.Remove(gone);
         }
 
-        foreach (var name in present.Where(_known.Add))
+        foreach (var name in present.Where(_localCopies.Add))
         {
             _unverified[name] = null;
             _protected.Remove(name);
@@ -93,10 +93,10 @@ internal sealed class SlotCopyVerifier
             }
 
             // VACUUM and hot_standby_feedback both use the oldest catalog_xmin of all slots.
-            var needed = _unverified[slot.Name] ??= leaderSlots
+            var oldestPrimaryXmin = _unverified[slot.Name] ??= leaderSlots
                 .Slots.Select(other => other.CatalogXmin)
                 .Aggregate(Older);
-            if (PrecedesOrEquals(needed, feedbackXmin) && PrecedesOrEquals(feedbackXmin, localXmin))
+            if (PrecedesOrEquals(oldestPrimaryXmin, feedbackXmin) && PrecedesOrEquals(feedbackXmin, localXmin))
             {
                 _unverified.Remove(slot.Name);
                 yield return slot.Name;
@@ -110,7 +110,7 @@ internal sealed class SlotCopyVerifier
     {
         var names = string.Join(", ", _unverified.Keys);
         _unverified.Clear();
-        _known.Clear();
+        _localCopies.Clear();
         Pid = 0;
         return names;
     }

@@ -33,7 +33,7 @@ internal sealed class SlotSpaceMonitor(IPostgresServer postgres, LoopServices lo
         }
         else
         {
-            Report(oversizedSlot: null);
+            PublishOversizedSlot(oversizedSlot: null);
         }
     }
 
@@ -56,7 +56,7 @@ internal sealed class SlotSpaceMonitor(IPostgresServer postgres, LoopServices lo
 
         // Use a lower limit for a slot that is already reported, so that the report does not flap.
         var limit = slot == loop.Node.State.Housekeeping.OversizedSlot ? bytes / 2 : bytes;
-        Report(retained > Math.Max((ulong)limit, MinReportedBytes) ? slot : null);
+        PublishOversizedSlot(retained > Math.Max((ulong)limit, MinReportedBytes) ? slot : null);
         if (_warning.IsDue(slot, retained, (ulong)bytes))
         {
             SlotLog.RetainsTooMuchWal(
@@ -68,7 +68,7 @@ internal sealed class SlotSpaceMonitor(IPostgresServer postgres, LoopServices lo
         }
     }
 
-    private void Report(string? oversizedSlot)
+    private void PublishOversizedSlot(string? oversizedSlot)
     {
         if (oversizedSlot != loop.Node.State.Housekeeping.OversizedSlot)
         {
@@ -84,25 +84,25 @@ internal sealed class SlotSpaceMonitor(IPostgresServer postgres, LoopServices lo
 internal sealed class SlotSpaceWarning
 {
     private string _slot = "";
-    private ulong _retained;
+    private ulong _retainedAtLastWarning;
 
     /// <summary>Returns whether to log a warning now. If so, records the warning as logged.</summary>
     /// <param name="retained">The bytes of WAL that the slot retains.</param>
     /// <param name="free">The free bytes on the disk that holds the WAL.</param>
     public bool IsDue(string slot, ulong retained, ulong free)
     {
-        if (slot != _slot || retained < _retained / 2)
+        if (slot != _slot || retained < _retainedAtLastWarning / 2)
         {
             // Start over, because this is another slot or the consumer has caught up.
-            (_slot, _retained) = (slot, 0);
+            (_slot, _retainedAtLastWarning) = (slot, 0);
         }
 
-        if (retained <= free || retained < _retained * 2)
+        if (retained <= free || retained < _retainedAtLastWarning * 2)
         {
             return false;
         }
 
-        _retained = retained;
+        _retainedAtLastWarning = retained;
         return true;
     }
 }

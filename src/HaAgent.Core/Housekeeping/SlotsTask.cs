@@ -97,9 +97,9 @@ internal static class SlotsTask
     public static ImmutableArray<SlotChange> GetChanges(NodeView view, SqlReading.Answered sql, ClusterState cluster)
     {
         var wanted = WantedSlots.GetPhysical(view, sql, cluster);
-        var absent = WantedSlots.GetRetained(view, sql, cluster);
+        var absentMemberSlots = WantedSlots.GetRetainedNames(view, sql, cluster);
         var present = sql.Slots.Where(slot => slot.IsPhysical).ToDictionary(slot => slot.Name);
-        var dropped = present.Values.Where(slot =>
+        var toDrop = present.Values.Where(slot =>
             !slot.Active && slot.Name != view.Self.ToSlotName() && IsObsolete(slot)
         );
         var changes = ImmutableArray.CreateBuilder<SlotChange>();
@@ -107,7 +107,7 @@ internal static class SlotsTask
             sql.Slots.Where(slot => IsObsoleteLogical(view, sql, cluster, slot))
                 .Select(slot => new SlotChange.Drop(slot.Name))
         );
-        foreach (var slot in dropped.ToArray())
+        foreach (var slot in toDrop.ToArray())
         {
             changes.Add(new SlotChange.Drop(slot.Name));
             present.Remove(slot.Name);
@@ -115,7 +115,7 @@ internal static class SlotsTask
 
         // Replicas also keep slots for absent members, in case they are promoted. The primary does not recreate such
         // slots, because an operator may have dropped one to free disk space.
-        var missing = sql.InRecovery ? wanted.Keys.Union(absent) : wanted.Keys;
+        var missing = sql.InRecovery ? wanted.Keys.Union(absentMemberSlots) : wanted.Keys;
         changes.AddRange(
             missing.Where(name => !present.ContainsKey(name)).Select(name => new SlotChange.CreatePhysical(name))
         );
@@ -141,7 +141,7 @@ internal static class SlotsTask
                 return IsAbandoned(view, sql, consumer, slot) || (slot.IsLost && CanDrop(view, cluster, slot));
             }
 
-            return (slot.IsLost || !absent.Contains(slot.Name)) && CanDrop(view, cluster, slot);
+            return (slot.IsLost || !absentMemberSlots.Contains(slot.Name)) && CanDrop(view, cluster, slot);
         }
     }
 
@@ -152,12 +152,12 @@ internal static class SlotsTask
     /// </summary>
     private static ImmutableArray<SlotChange> GetChangesWithoutDcs(NodeView view, SqlReading.Answered sql)
     {
-        if (view.State.Failsafe.SlotPositions.IsEmpty || view.State.Dcs.LastWithLeader is not { } last)
+        if (view.State.Failsafe.SlotPositions.IsEmpty || view.State.Dcs.LastWithLeader is not { } lastCluster)
         {
             return [];
         }
 
-        var wanted = WantedSlots.GetPhysical(view, sql, last);
+        var wanted = WantedSlots.GetPhysical(view, sql, lastCluster);
         return
         [
             .. from slot in sql.Slots

@@ -62,7 +62,7 @@ internal static class StatusRecordTask
     )
     {
         var flushed = new Dictionary<string, Lsn>(previous, StringComparer.Ordinal);
-        Raise(view.Self.Value, sql.Flushed);
+        RecordIfHigher(view.Self.Value, sql.Flushed);
         foreach (
             var name in cluster.Members.Where(member => member.Name != view.Self).Select(member => member.Name.Value)
         )
@@ -72,15 +72,15 @@ internal static class StatusRecordTask
                 && StandbyTrust.FindMismatch(sql, name, view.Settings.UseSlots) is null
             )
             {
-                Raise(name, Lsn.Min(sender.Flushed, sql.Flushed));
+                RecordIfHigher(name, Lsn.Min(sender.Flushed, sql.Flushed));
             }
         }
 
         return flushed;
 
-        void Raise(string name, Lsn position)
+        void RecordIfHigher(string name, Lsn position)
         {
-            if (position.IsRecordEnd && position > flushed.GetValueOrDefault(name))
+            if (position.IsKnownRecordEnd && position > flushed.GetValueOrDefault(name))
             {
                 flushed[name] = position;
             }

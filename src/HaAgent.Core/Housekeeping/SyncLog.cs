@@ -11,7 +11,7 @@ internal static partial class SyncLog
         Level = LogLevel.Information,
         Message = "Setting leader to {Leader}, quorum to {Quorum} of ({Standbys})"
     )]
-    public static partial void Assigned(ILogger logger, NodeName leader, int quorum, string standbys);
+    public static partial void QuorumAssigned(ILogger logger, NodeName leader, int quorum, string standbys);
 
     [LoggerMessage(
         EventId = 2071,
@@ -25,7 +25,7 @@ internal static partial class SyncLog
         Level = LogLevel.Warning,
         Message = "synchronous_standby_names could not be changed: {Detail}"
     )]
-    public static partial void NamesNotSet(ILogger logger, string detail);
+    public static partial void StandbyNamesNotSet(ILogger logger, string detail);
 
     /// <summary>
     /// Logged if <c>synchronous_mode</c> is <c>on</c> rather than <c>quorum</c>. Every listed standby then has every
@@ -87,7 +87,7 @@ internal static partial class SyncLog
         Message = "A name cannot be used as a synchronous standby: {Problem}. Give each other replication client an "
             + "application_name of its own"
     )]
-    public static partial void Distrusted(ILogger logger, string problem);
+    public static partial void StandbyNameDistrusted(ILogger logger, string problem);
 
     [LoggerMessage(
         EventId = 2081,
@@ -95,5 +95,5 @@ internal static partial class SyncLog
         Message = "/sync was changed by something other than the leader, which will correct any invalid content. "
             + "The key now contains: {Content}"
     )]
-    public static partial void Edited(ILogger logger, string content);
+    public static partial void SyncEditedExternally(ILogger logger, string content);
 }

@@ -25,7 +25,7 @@ internal sealed class SyncReplicationManager(IDcs dcs, IPostgresServer postgres,
 
     private readonly SyncWarnings _warnings = new(loop.Logger);
     private string? _lastError;
-    private WriteOutcome _lastWrite;
+    private WriteOutcome _lastWriteOutcome;
 
     public void Start(NodeView view)
     {
@@ -37,7 +37,7 @@ internal sealed class SyncReplicationManager(IDcs dcs, IPostgresServer postgres,
 
         if (SyncPolicy.GetNextChange(view) is { } change)
         {
-            _warnings.Expect(view, change);
+            _warnings.ExpectChange(view, change);
             loop.Node.Apply(CreateStartEvent(view, change));
             loop.Background.Run(RunStepAsync(view, change));
         }
@@ -77,7 +77,7 @@ internal sealed class SyncReplicationManager(IDcs dcs, IPostgresServer postgres,
         switch (change)
         {
             case SyncPolicy.SyncChange.WriteSyncKey sync:
-                Log(view, sync);
+                LogSyncKeyWrite(view, sync);
                 isSyncKeyWritten = await WriteAsync(
                     view,
                     SyncRecordWriter.Write(view.Self, sync.Quorum, sync.Standbys),
@@ -94,7 +94,7 @@ internal sealed class SyncReplicationManager(IDcs dcs, IPostgresServer postgres,
                 {
                     if (result.Detail != _lastError)
                     {
-                        SyncLog.NamesNotSet(loop.Logger, result.Detail);
+                        SyncLog.StandbyNamesNotSet(loop.Logger, result.Detail);
                     }
 
                     await Task.Delay(RetryDelay, loop.Clock);
@@ -107,7 +107,7 @@ internal sealed class SyncReplicationManager(IDcs dcs, IPostgresServer postgres,
         return isSyncKeyWritten;
     }
 
-    private void Log(NodeView view, SyncPolicy.SyncChange.WriteSyncKey sync)
+    private void LogSyncKeyWrite(NodeView view, SyncPolicy.SyncChange.WriteSyncKey sync)
     {
         var standbys = string.Join(',', sync.Standbys);
         if (view.Cluster is { Sync.IsActive: false })
@@ -116,7 +116,7 @@ internal sealed class SyncReplicationManager(IDcs dcs, IPostgresServer postgres,
         }
         else if (view.Settings.Sync.Mode == SyncMode.Quorum)
         {
-            SyncLog.Assigned(loop.Logger, view.Self, sync.Quorum, standbys);
+            SyncLog.QuorumAssigned(loop.Logger, view.Self, sync.Quorum, standbys);
         }
         else
         {
@@ -133,7 +133,7 @@ internal sealed class SyncReplicationManager(IDcs dcs, IPostgresServer postgres,
     /// </remarks>
     private async Task<bool> WriteAsync(NodeView view, string? value, DcsVersion expected)
     {
-        for (var mayArrive = false; ; await Task.Delay(RetryDelay, loop.Clock))
+        for (var mayStillArrive = false; ; await Task.Delay(RetryDelay, loop.Clock))
         {
             var notAfter = Instant.Min(
                 Instant.Now(loop.Clock) + view.Settings.RetryTimeout,
@@ -147,10 +147,10 @@ internal sealed class SyncReplicationManager(IDcs dcs, IPostgresServer postgres,
                 WriteOutcome.Unknown
             );
             LogOutcome(outcome);
-            mayArrive |= outcome == WriteOutcome.Unknown;
+            mayStillArrive |= outcome == WriteOutcome.Unknown;
             if (
                 outcome is WriteOutcome.Written or WriteOutcome.Conflict
-                || !mayArrive
+                || !mayStillArrive
                 || !loop.Node.State.Leadership.HasConfirmedAuthority
             )
             {
@@ -169,11 +169,11 @@ internal sealed class SyncReplicationManager(IDcs dcs, IPostgresServer postgres,
         {
             SyncLog.WrittenByAnother(loop.Logger);
         }
-        else if (outcome != WriteOutcome.Written && outcome != _lastWrite)
+        else if (outcome != WriteOutcome.Written && outcome != _lastWriteOutcome)
         {
             SyncLog.SyncNotWritten(loop.Logger, outcome.Describe());
         }
 
-        _lastWrite = outcome;
+        _lastWriteOutcome = outcome;
     }
 }

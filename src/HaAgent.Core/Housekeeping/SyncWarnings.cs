@@ -17,7 +17,7 @@ internal sealed class SyncWarnings(ILogger logger)
     /// <summary>The values that this leader has sent to <c>/sync</c> since it last saw the key change.</summary>
     private readonly HashSet<string> _expected = [];
     private string? _lastSync;
-    private bool _isDelayed;
+    private bool _areCommitsBlocked;
     private string? _distrusted;
     private string? _stalled;
     private string? _shortfall;
@@ -32,16 +32,16 @@ internal sealed class SyncWarnings(ILogger logger)
 
     public void Update(NodeView view)
     {
-        if (SyncPolicy.AreCommitsBlocked(view) is { } delayed && delayed != _isDelayed)
+        if (SyncPolicy.AreCommitsBlocked(view) is { } isBlocked && isBlocked != _areCommitsBlocked)
         {
-            _isDelayed = delayed;
-            if (delayed)
+            _areCommitsBlocked = isBlocked;
+            if (isBlocked)
             {
                 SyncLog.CommitsDelayed(logger);
             }
         }
 
-        LogIfChanged(ref _distrusted, view.State.Replication.Distrusted.Problem, SyncLog.Distrusted);
+        LogIfChanged(ref _distrusted, view.State.Replication.Distrusted.Problem, SyncLog.StandbyNameDistrusted);
         LogIfChanged(ref _stalled, SyncPolicy.FindStalledStandby(view), SyncLog.StandbyStalled);
         // Without both readings, keep the previous warnings.
         if (view.Cluster is { } cluster && view.Sql() is { } sql)
@@ -59,7 +59,7 @@ internal sealed class SyncWarnings(ILogger logger)
     /// <summary>
     /// Registers a change that this node is about to make, so that the change is not reported as an external edit.
     /// </summary>
-    public void Expect(NodeView view, SyncPolicy.SyncChange change)
+    public void ExpectChange(NodeView view, SyncPolicy.SyncChange change)
     {
         if (change is SyncPolicy.SyncChange.SetStandbyNames)
         {
@@ -146,7 +146,7 @@ internal sealed class SyncWarnings(ILogger logger)
         {
             if (!_expected.Contains(current))
             {
-                SyncLog.Edited(logger, current);
+                SyncLog.SyncEditedExternally(logger, current);
             }
 
             // Clear the set only when /sync changes, because a write sent before a DCS outage may arrive late.

@@ -118,23 +118,23 @@ public sealed record LeadershipState
     /// <summary>Applies the result of a request to acquire or renew the leader lock.</summary>
     internal LeadershipState WithLeaseResult(LeaseRequestCompleted completed)
     {
-        var idle = this with { PendingDcsRequest = DcsRequest.None };
+        var withoutRequest = this with { PendingDcsRequest = DcsRequest.None };
         var retryAt = completed.At + RetryDelay;
         switch (completed.Result.Outcome)
         {
             case LeaseOutcome.Held:
-                return idle.WithConfirmedLease(completed.Result, completed.Timing);
+                return withoutRequest.WithConfirmedLease(completed.Result, completed.Timing);
 
             case LeaseOutcome.NotHeld when completed.At < ReclaimUntil:
-                return idle with { RenewAt = retryAt, IsRenewalUnconfirmed = false };
+                return withoutRequest with { RenewAt = retryAt, IsRenewalUnconfirmed = false };
 
             case LeaseOutcome.NotHeld when completed.Result.IsFree && Authority is WriteAuthority.FailsafePromises:
                 // The leader key expired during a DCS outage. The failsafe promises kept all other members from
                 // becoming leader, so this node may acquire the lock again.
-                return idle with { RenewAt = retryAt, IsRenewalUnconfirmed = false };
+                return withoutRequest with { RenewAt = retryAt, IsRenewalUnconfirmed = false };
 
             case LeaseOutcome.NotHeld:
-                return idle.WithoutLock() with
+                return withoutRequest.WithoutLock() with
                 {
                     RenewAt = retryAt,
                     IsRenewalUnconfirmed = false,
@@ -144,7 +144,7 @@ public sealed record LeadershipState
 
             default:
                 // An unknown outcome proves nothing, so the last confirmed lease remains valid.
-                return idle with { RenewAt = retryAt, IsRenewalUnconfirmed = true };
+                return withoutRequest with { RenewAt = retryAt, IsRenewalUnconfirmed = true };
         }
     }
 

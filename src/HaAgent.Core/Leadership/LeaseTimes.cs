@@ -44,8 +44,8 @@ public readonly record struct LeaseTimes(Instant SentAt, Instant FenceAt, Instan
     /// </remarks>
     public TimeSpan GetRenewalInterval(TimeSpan loopWait, TimeSpan retryTimeout)
     {
-        var latest = FenceAt - SentAt - retryTimeout;
-        var interval = latest < loopWait ? latest : loopWait;
+        var maxInterval = FenceAt - SentAt - retryTimeout;
+        var interval = maxInterval < loopWait ? maxInterval : loopWait;
         return Max(interval, MinRenewalInterval);
     }
 

@@ -29,7 +29,7 @@ internal sealed class Cycle(
     /// <summary>A cycle that needs more iterations than this indicates a bug in the rules.</summary>
     private const int MaxIterations = 16;
 
-    private readonly ILogger _heartbeat = dependencies.Loggers.CreateLogger(LoopLog.HeartbeatCategory);
+    private readonly ILogger _heartbeatLogger = dependencies.Loggers.CreateLogger(LoopLog.HeartbeatCategory);
     private readonly PatroniLogLines _patroniLog = new(loop.Logger);
     private readonly TimingUpdater _timing = new(dependencies, loop.Node, loop.Logger);
     private readonly UnreadableRecordReporter _unreadable = new(loop.Logger);
@@ -97,7 +97,7 @@ internal sealed class Cycle(
             && !loop.Node.State.IsConfigRolledBack(cluster, dependencies.Identity.Name, Instant.Now(dependencies.Clock))
         )
         {
-            loop.Faults.Run("the dynamic configuration", () => Accept(config));
+            loop.Faults.Run("the dynamic configuration", () => ApplyDynamicConfig(config));
         }
 
         return new NodeView(
@@ -166,7 +166,7 @@ internal sealed class Cycle(
         }
     }
 
-    private void Accept(ConfigDocument config)
+    private void ApplyDynamicConfig(ConfigDocument config)
     {
         dependencies.Settings.Accept(config);
         _appliedConfig = config;
@@ -205,7 +205,7 @@ internal sealed class Cycle(
                 Settings = GetEffectiveSettings(dependencies.Settings.Current),
             }
         );
-        loop.Faults.Run("the responses to requests", () => handlers.Requests.Update(view));
+        loop.Faults.Run("the responses to requests", () => handlers.Requests.CompleteFinishedRequests(view));
         loop.Faults.Run("the callbacks", () => housekeepers.Callbacks.Update(view));
         loop.Faults.Run("the node record", () => housekeepers.NodeRecord.Update(view));
         LastView = view;
@@ -253,10 +253,10 @@ internal sealed class Cycle(
             _heartbeatDue = false;
             if (view.Cluster is { } cluster)
             {
-                LoopLog.LockOwner(_heartbeat, cluster.Leader?.Name.Value ?? "None", view.Self);
+                LoopLog.LockOwner(_heartbeatLogger, cluster.Leader?.Name.Value ?? "None", view.Self);
             }
 
-            LoopLog.Heartbeat(_heartbeat, text, result.RuleId, reason.Id);
+            LoopLog.Heartbeat(_heartbeatLogger, text, result.RuleId, reason.Id);
         }
     }
 

@@ -136,10 +136,10 @@ public sealed class HaLoop : IDisposable
     {
         try
         {
-            await AdoptAsync();
+            await AdoptServerAsync();
             while (_node.ExitCode is null)
             {
-                await CycleAsync();
+                await RunCycleAsync();
             }
         }
         catch (Exception exception)
@@ -212,7 +212,7 @@ public sealed class HaLoop : IDisposable
     /// Takes over from the previous agent process. If the server is still running and may be writable, the lease guard
     /// deadline that the previous process set still applies.
     /// </summary>
-    private async Task AdoptAsync()
+    private async Task AdoptServerAsync()
     {
         // Limit the probe to half of the time until the inherited deadline, to leave time for renewing the lease.
         var inheritedDeadline = _dependencies.Guard.InheritedDeadline;
@@ -238,14 +238,14 @@ public sealed class HaLoop : IDisposable
         _nextTick = Now;
     }
 
-    private async Task CycleAsync()
+    private async Task RunCycleAsync()
     {
         _background.ThrowIfFaulted();
         var now = Now;
         var isTick = now >= _nextTick;
         if (isTick)
         {
-            Reschedule(now);
+            ScheduleNextTick(now);
         }
 
         _node.Apply(new LoopWoken(now, Volatile.Read(ref _shutdownRequested), Volatile.Read(ref _isNameTaken)));
@@ -351,7 +351,7 @@ public sealed class HaLoop : IDisposable
     private TimeSpan? GetStandbyProbeDelay() =>
         _cycle.LastView is { } lastView ? SyncPolicy.GetProbeInterval(lastView) : null;
 
-    private void Reschedule(Instant now)
+    private void ScheduleNextTick(Instant now)
     {
         if (now - _nextTick > LoopWait)
         {

@@ -14,16 +14,16 @@ namespace HaAgent.Core.Loop;
 /// </summary>
 internal sealed class HandoverMeter
 {
-    private ImmutableArray<HandoverPhaseTiming> _phases = [];
-    private HandoverPhase? _current;
-    private Instant _since;
+    private ImmutableArray<HandoverPhaseTiming> _completedPhases = [];
+    private HandoverPhase? _currentPhase;
+    private Instant _phaseStartedAt;
 
     /// <summary>The phases of the last completed leader change; empty if there was none.</summary>
     public ImmutableArray<HandoverPhaseTiming> Last { get; private set; } = [];
 
     public void Update(NodeView view, Decision decision)
     {
-        if (_current is { } phase)
+        if (_currentPhase is { } phase)
         {
             UpdatePhase(view, phase);
         }
@@ -33,14 +33,14 @@ internal sealed class HandoverMeter
             case Decision.StartJob { Job: JobSpec.StopForHandover }:
                 StartFirstPhase(HandoverPhase.Stop, view.At);
                 break;
-            case Decision.ReleaseLock when _current is HandoverPhase.Confirm:
+            case Decision.ReleaseLock when _currentPhase is HandoverPhase.Confirm:
                 StartNextPhase(HandoverPhase.Release, view.At);
                 break;
-            case Decision.AcquireLock when _current is not HandoverPhase.Acquire:
+            case Decision.AcquireLock when _currentPhase is not HandoverPhase.Acquire:
                 StartFirstPhase(HandoverPhase.Elect, view.State.Dcs.Loss?.At ?? view.At);
                 StartNextPhase(HandoverPhase.Acquire, view.At);
                 break;
-            case Decision.StartJob { Job: JobSpec.Promote } when _current is HandoverPhase.Acquire:
+            case Decision.StartJob { Job: JobSpec.Promote } when _currentPhase is HandoverPhase.Acquire:
                 StartNextPhase(HandoverPhase.Promote, view.At);
                 break;
         }
@@ -57,21 +57,22 @@ internal sealed class HandoverMeter
             case HandoverPhase.Confirm when view.State.Operation?.ShutdownCompletedAt is null:
             case HandoverPhase.Acquire when view.HasOtherLeader():
             case HandoverPhase.Promote when !view.IsRunning():
-                _current = null; // the leader change was aborted
+                _currentPhase = null; // the leader change was aborted
                 break;
             case HandoverPhase.Release when view.State.Leadership.PendingDcsRequest == DcsRequest.None:
             case HandoverPhase.Promote when view.Sql() is { InRecovery: false }:
-                Last = _phases.Add(new HandoverPhaseTiming(phase, view.At - _since));
-                _current = null;
+                Last = _completedPhases.Add(new HandoverPhaseTiming(phase, view.At - _phaseStartedAt));
+                _currentPhase = null;
                 break;
         }
     }
 
-    private void StartFirstPhase(HandoverPhase phase, Instant at) => (_phases, _current, _since) = ([], phase, at);
+    private void StartFirstPhase(HandoverPhase phase, Instant at) =>
+        (_completedPhases, _currentPhase, _phaseStartedAt) = ([], phase, at);
 
     private void StartNextPhase(HandoverPhase phase, Instant at)
     {
-        _phases = _phases.Add(new HandoverPhaseTiming(_current!.Value, at - _since));
-        (_current, _since) = (phase, at);
+        _completedPhases = _completedPhases.Add(new HandoverPhaseTiming(_currentPhase!.Value, at - _phaseStartedAt));
+        (_currentPhase, _phaseStartedAt) = (phase, at);
     }
 }

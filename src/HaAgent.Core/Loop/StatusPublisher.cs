@@ -71,10 +71,10 @@ internal sealed class StatusPublisher(
                 PendingRestart = view.State.Server.PendingRestart,
                 ScheduledRestart = view.State.ScheduledRestart,
                 Decision = result.Decision,
-                IneligibilityReason = Describe(() => DescribeIneligibility(view)),
-                Problem = Describe(() => NodeProblem.Describe(view)),
+                IneligibilityReason = DescribeOrNull(() => DescribeIneligibility(view)),
+                Problem = DescribeOrNull(() => NodeProblem.Describe(view)),
                 RuleId = result.RuleId,
-                ReasonText = Describe(() =>
+                ReasonText = DescribeOrNull(() =>
                     ReasonText.Render(view.Self, result.Decision.Reason, view.At, view.Settings.Pause)
                 ) ?? "",
                 Job = view.Job?.Label,
@@ -90,7 +90,7 @@ internal sealed class StatusPublisher(
     /// Calls <paramref name="describe"/>, and returns null if the call throws. Health checks depend on the status, so a
     /// failed description must not prevent the status from being published.
     /// </summary>
-    private string? Describe(Func<string?> describe) =>
+    private string? DescribeOrNull(Func<string?> describe) =>
         faults.Evaluate("a status description", describe, fallback: null);
 
     private static string? DescribeIneligibility(NodeView view) =>

@@ -22,7 +22,7 @@ public readonly record struct Lsn(ulong Value) : IComparable<Lsn>
     /// sends either whole records or whole pages, so a flush position can lie inside a record only at a page boundary.
     /// Replay after a crash stops before an incomplete record, and so may never reach such a position.
     /// </summary>
-    public bool IsRecordEnd => Value % PageSize != 0;
+    public bool IsKnownRecordEnd => Value % PageSize != 0;
 
     /// <summary>
     /// Returns the number of bytes by which this LSN is ahead of <paramref name="other"/>; negative if it is behind.

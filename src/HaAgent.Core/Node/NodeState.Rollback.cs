@@ -217,7 +217,7 @@ public sealed partial record NodeState
 
         var isLeading = view.HasLease() && view.Sql() is { InRecovery: false } && data.WalEndIfBehind is null;
         var isCaughtUp = HasCaughtUp(view, cluster);
-        data = data.With(
+        data = data.WithRecord(
             record with
             {
                 ClusterTimeline =
@@ -287,7 +287,7 @@ public sealed partial record NodeState
         var record = Data.Record;
         if (!hasTimelineCollision && DivergenceDetector.HasDiverged(facts) == false)
         {
-            return Data.With(record with { HasNewerHistory = false });
+            return Data.WithRecord(record with { HasNewerHistory = false });
         }
 
         // An operator who turns a cluster into a standby cluster has decided to discard the cluster's own timeline.
@@ -295,6 +295,6 @@ public sealed partial record NodeState
         var isDiscardedByOperator =
             RemotePrimary is not null && !Dcs.HasRolledBack && facts.Local.Timeline == record.ClusterTimeline;
         var isNewer = (hasTimelineCollision || facts.Local.Timeline > facts.LeaderTimeline) && !isDiscardedByOperator;
-        return Data.With(record with { HasNewerHistory = record.HasNewerHistory || isNewer });
+        return Data.WithRecord(record with { HasNewerHistory = record.HasNewerHistory || isNewer });
     }
 }

@@ -67,7 +67,7 @@ internal static class WantedSlots
     /// <summary>
     /// Returns the permanent logical slots that the leader publishes and that this replica should have but lacks.
     /// </summary>
-    public static IEnumerable<PermanentSlot> GetMissing(NodeView view)
+    public static IEnumerable<PermanentSlot> GetMissingLogical(NodeView view)
     {
         var followsLeaderWithSlots = view.HasOtherLeader() && view.Settings.UseSlots;
         if (!followsLeaderWithSlots || view.Sql() is not { InRecovery: true } sql || view.Cluster is not { } cluster)
@@ -98,7 +98,7 @@ internal static class WantedSlots
             return [];
         }
 
-        return [.. GetMissing(view).Where(slot => slotsToCopy.Contains(slot.Name))];
+        return [.. GetMissingLogical(view).Where(slot => slotsToCopy.Contains(slot.Name))];
     }
 
     /// <summary>
@@ -121,7 +121,11 @@ internal static class WantedSlots
     /// Returns the names of the physical slots to keep even if their members are absent. Such a slot is kept until its
     /// member has been absent for <c>member_slots_ttl</c>.
     /// </summary>
-    public static ImmutableHashSet<string> GetRetained(NodeView view, SqlReading.Answered sql, ClusterState cluster)
+    public static ImmutableHashSet<string> GetRetainedNames(
+        NodeView view,
+        SqlReading.Answered sql,
+        ClusterState cluster
+    )
     {
         if (sql.InRecovery && !KeepsSlotsForAllMembers(view))
         {

@@ -111,9 +111,9 @@ public sealed record Restart(long RequestId, bool AsPrimary, TimeSpan? Timeout) 
             return WithOutcome(RestartOutcome.Failed);
         }
 
-        var wasStartedExternally =
+        var hasNewPostmaster =
             IsStopped && view.Postgres.Process is ServerProcess.Running { Pid: var pid } && pid != Pid;
-        return wasStartedExternally
+        return hasNewPostmaster
             ? WithOutcome(RestartOutcome.Done)
             : this with
             {

@@ -39,7 +39,7 @@ internal static class WriteGate
             ?? (IsPlannedRestart(view, stoppedAt) ? null : PollMembers(view, since: stoppedAt))
             ?? ReleaseLockIfIneligible(
                 view,
-                Eligibility.CheckOtherPrimaries(view) ?? CheckTimeline(view) ?? CheckMembers(view, end)
+                Eligibility.CheckOtherPrimaries(view) ?? CheckTimeline(view) ?? CheckMemberPositions(view, end)
             );
         return precedingStep ?? StartAsStandbyIfUnproven(view, end);
     }
@@ -142,7 +142,7 @@ internal static class WriteGate
     /// For a running replica, all members are compared except those on a branch that the cluster has abandoned. Members
     /// that have diverged are ignored in both cases.
     /// </summary>
-    private static Reason? CheckMembers(NodeView view, WalPosition local)
+    private static Reason? CheckMemberPositions(NodeView view, WalPosition local)
     {
         foreach (var (name, response) in Eligibility.GetFreshResponses(view))
         {
@@ -177,13 +177,13 @@ internal static class WriteGate
         }
 
         var optime = view.Cluster?.Status.Optime ?? Lsn.Unknown;
-        if (optime.IsRecordEnd && optime > view.Position())
+        if (optime.IsKnownRecordEnd && optime > view.Position())
         {
             return new Reason(ReasonId.BehindLeaderOptime, new Facts { LocalLsn = view.Position(), OtherLsn = optime });
         }
 
         return Eligibility.CheckTimeline(view.Timeline(), view.Cluster?.ClusterTimeline ?? default)
-            ?? CheckMembers(view, new WalPosition(view.Timeline(), view.Position()))
+            ?? CheckMemberPositions(view, new WalPosition(view.Timeline(), view.Position()))
             ?? Eligibility.CheckIncomingWal(view);
     }
 

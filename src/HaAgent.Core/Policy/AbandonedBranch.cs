@@ -85,7 +85,7 @@ internal static class AbandonedBranch
     private static bool MayHaveMissedPromotion(NodeView view) =>
         view.State.Divergence.LastPrimaryTimeline.IsKnown
         || view.State.Divergence.State == RewindState.CheckDue
-        || HasLeaderExpiredDuringPromotion(view);
+        || HasLockExpiredDuringPromotion(view);
 
     private static bool ShowsUnrecordedPromotion(
         NodeView view,
@@ -119,7 +119,7 @@ internal static class AbandonedBranch
     /// After an expiry, there is no way to know whether that leader accepted a write. If the leader released the lock
     /// instead, its agent was working, and the usual comparison of positions applies.
     /// </remarks>
-    private static bool HasLeaderExpiredDuringPromotion(NodeView view) =>
+    private static bool HasLockExpiredDuringPromotion(NodeView view) =>
         view.State.Dcs
             is {
                 LastWithLeader.LeaderMember: { Role: PostgresRole.Replica or PostgresRole.Promoted } leader,

@@ -113,7 +113,7 @@ internal static class Candidates
     /// after <paramref name="since"/>. A poll that failed also counts. The previous leader is skipped after
     /// <see cref="FormerLeaderTimeout"/>.
     /// </summary>
-    public static bool HaveAllResponded(NodeView view, Instant since)
+    public static bool HaveAllBeenPolled(NodeView view, Instant since)
     {
         var formerLeader = view.State.Dcs.Loss?.Leader ?? NodeName.None;
         var hasFormerLeaderTimedOut =

@@ -190,11 +190,11 @@ internal static class Eligibility
         var fromMemberKeys = (view.Cluster?.Members ?? [])
             .Where(member => MayAcceptWrites(view, member) && !responses.ContainsKey(member.Name))
             .Select(member => member.Name);
-        var primary = fromResponses
+        var primaries = fromResponses
             .Concat(fromMemberKeys)
             .Where(name => name != view.Self)
             .OrderBy(name => name.Value, StringComparer.Ordinal);
-        return primary.FirstOrDefault() is { IsNone: false } other
+        return primaries.FirstOrDefault() is { IsNone: false } other
             ? new Reason(ReasonId.PeerIsPrimary, new Facts { Node = other })
             : null;
     }
@@ -292,7 +292,7 @@ internal static class Eligibility
         }
 
         var ahead = view.Cluster?.Members.FirstOrDefault(member =>
-            member is { IsRunning: true, Position.IsRecordEnd: true }
+            member is { IsRunning: true, Position.IsKnownRecordEnd: true }
             && member.Name != view.Self
             && member.Timeline == sql.Timeline
             && member.Position > sql.Position

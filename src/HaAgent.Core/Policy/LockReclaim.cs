@@ -12,10 +12,10 @@ internal static class LockReclaim
     /// <summary>Returns whether this node may overwrite a leader key that a DCS rollback has restored.</summary>
     public static bool IsAllowed(NodeView view)
     {
-        var isInTime =
+        var mayStillReclaim =
             view.At < view.State.Leadership.ReclaimUntil && !view.Guard.HasFired && !view.State.Server.IsBeingFenced;
         var isSameCluster = view.Cluster is not null && !view.HasSystemIdMismatch();
-        return isInTime && view.IsRunning() && isSameCluster && !HasSuccessor(view);
+        return mayStillReclaim && view.IsRunning() && isSameCluster && !HasSuccessor(view);
     }
 
     /// <summary>

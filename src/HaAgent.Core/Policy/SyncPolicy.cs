@@ -109,9 +109,9 @@ internal static class SyncPolicy
     {
         var state = view.State.Replication;
         var current = state.ParsedNames;
-        var active = GetActiveStandbys(view, sql, cluster, current);
+        var selected = SelectStandbys(view, sql, cluster, current);
         var index = new MemberIndex(
-            [.. cluster.Sync.Voters, cluster.Sync.Leader.Value, .. current.Names, .. active],
+            [.. cluster.Sync.Voters, cluster.Sync.Leader.Value, .. current.Names, .. selected],
             view.Self.Value
         );
         var settings = view.Settings.Sync;
@@ -119,7 +119,7 @@ internal static class SyncPolicy
             IsLeaderInSyncKey: cluster.Sync.Leader == view.Self,
             index.ToElectionQuorum(cluster.Sync),
             new SyncCommitQuorum(index.ToSet(current.Names), current.RequiredCount, current.IsQuorum),
-            index.ToSet(active),
+            index.ToSet(selected),
             index.ToSet(state.CaughtUp.Intersect(current.Names)),
             settings.NodeCount,
             RequiresAllStandbys: settings.Mode == SyncMode.On,
@@ -244,17 +244,17 @@ internal static class SyncPolicy
     /// for one <c>loop_wait</c>, so that a short network interruption does not turn off synchronous replication. Strict
     /// mode needs no such delay, because it never falls back to asynchronous replication.
     /// </summary>
-    private static ImmutableArray<string> GetActiveStandbys(
+    private static ImmutableArray<string> SelectStandbys(
         NodeView view,
         SqlReading.Answered sql,
         ClusterState cluster,
         SyncStandbyList current
     )
     {
-        var active = GetTrustedStandbys(view, sql, cluster);
-        if (!active.IsEmpty || view.Settings.Sync.IsStrict)
+        var selected = GetTrustedStandbys(view, sql, cluster);
+        if (!selected.IsEmpty || view.Settings.Sync.IsStrict)
         {
-            return active;
+            return selected;
         }
 
         return [.. current.Names.Where(name => MayReconnect(view, cluster, name))];

@@ -51,8 +51,8 @@ internal static class SyncRelease
     /// </summary>
     public static HaSettings GetPublishedSettings(HaSettings settings, NodeState state)
     {
-        var mustLeave = state.StopPlannedSince is not null || state.Data.Record.IsUnverified;
-        return mustLeave && settings.Sync.IsOn && !settings.Tags.NoSync
+        var mustLeaveSyncKey = state.StopPlannedSince is not null || state.Data.Record.IsUnverified;
+        return mustLeaveSyncKey && settings.Sync.IsOn && !settings.Tags.NoSync
             ? settings with
             {
                 Tags = settings.Tags.WithNoSync(),

@@ -184,12 +184,13 @@ public sealed record StandbyProgress
     {
         var voters = sync is { IsActive: true } ? sync.Voters.Add(sync.Leader.Value).Remove(self.Value) : [];
         var mayHaveAcknowledged = ParsedNames.Names.Any(distrusted.Names.Contains);
-        var isEmptied = sync is not null && voters.IsEmpty && !IsStepInProgress && OverwrittenVersion != sync.Version;
+        var isSyncKeyEmpty =
+            sync is not null && voters.IsEmpty && !IsStepInProgress && OverwrittenVersion != sync.Version;
         var progress = this with
         {
             Distrusted = distrusted,
             MustEmptySyncKey =
-                !isEmptied && (MustEmptySyncKey || mayHaveAcknowledged || voters.Any(distrusted.Names.Contains)),
+                !isSyncKeyEmpty && (MustEmptySyncKey || mayHaveAcknowledged || voters.Any(distrusted.Names.Contains)),
         };
         return mayHaveAcknowledged ? progress with { CatchUpLsn = default, CaughtUp = NoNames } : progress;
     }

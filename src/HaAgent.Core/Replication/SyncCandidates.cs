@@ -36,11 +36,11 @@ internal static class SyncCandidates
             .OrderBy(candidate => candidate.Member.Tags.NoFailover)
             .OrderBy(candidate => hasStalled(candidate.Member.Name.Value))
             .ToList();
-        var active =
+        var selected =
             settings.Mode == SyncMode.Quorum
                 ? eligible.Where((candidate, index) => !candidate.Member.Tags.NoFailover || index < settings.NodeCount)
                 : eligible.Take(settings.NodeCount);
-        return [.. active.Select(candidate => candidate.Member.Name.Value)];
+        return [.. selected.Select(candidate => candidate.Member.Name.Value)];
     }
 
     /// <summary>Returns whether the member is running and has tags that allow it to be synchronous.</summary>
@@ -120,8 +120,8 @@ internal static class SyncCandidates
         }
 
         // Measure the lag from the most advanced standby. A single standby is compared with the primary instead.
-        var reference = all.Count > 1 ? all.Max(candidate => candidate.ConfirmedLsn.Value) : primaryLsn.Value;
-        return all.Where(candidate => new Lsn(reference).AheadOf(candidate.ConfirmedLsn) <= limit);
+        var referenceLsn = all.Count > 1 ? all.Max(candidate => candidate.ConfirmedLsn.Value) : primaryLsn.Value;
+        return all.Where(candidate => new Lsn(referenceLsn).AheadOf(candidate.ConfirmedLsn) <= limit);
     }
 
     private static WalSender? FindSender(List<WalSender> streaming, NodeName name) =>

@@ -24,7 +24,7 @@ public readonly record struct SyncCommitQuorum(MemberSet Standbys, int Confirmat
 /// <param name="IsLeaderInSyncKey">Whether <c>/sync</c> names this node as the leader.</param>
 /// <param name="Election">The current content of <c>/sync</c>.</param>
 /// <param name="Commit">The commit quorum in effect on the server.</param>
-/// <param name="Active">
+/// <param name="Selected">
 /// The standbys that should be synchronous. In mode <c>on</c>, there are at most <see cref="NodeCount"/>.
 /// </param>
 /// <param name="CaughtUp">
@@ -39,7 +39,7 @@ public readonly record struct SyncSituation(
     bool IsLeaderInSyncKey,
     SyncElectionQuorum Election,
     SyncCommitQuorum Commit,
-    MemberSet Active,
+    MemberSet Selected,
     MemberSet CaughtUp,
     int NodeCount,
     bool RequiresAllStandbys,
@@ -115,13 +115,13 @@ public static class SyncPlan
             return new SyncStep.WriteElectionQuorum(state.Election);
         }
 
-        if (state.Active.IsEmpty && state.IsStrict)
+        if (state.Selected.IsEmpty && state.IsStrict)
         {
             return PlanStrictWithoutStandbys(state);
         }
 
-        var needed = state.RequiresAllStandbys ? state.Active.Count : Math.Min(state.NodeCount, state.Active.Count);
-        var commit = new SyncCommitQuorum(state.Active, needed, IsQuorum: !state.RequiresAllStandbys && needed > 0);
+        var needed = state.RequiresAllStandbys ? state.Selected.Count : Math.Min(state.NodeCount, state.Selected.Count);
+        var commit = new SyncCommitQuorum(state.Selected, needed, IsQuorum: !state.RequiresAllStandbys && needed > 0);
         var duringReload = GetQuorumDuringReload(state.Commit, commit);
         var election = state.RequiresAllStandbys
             ? PlanElectionForModeOn(state, duringReload)
@@ -167,13 +167,13 @@ public static class SyncPlan
 
     private static SyncElectionQuorum PlanElectionForModeOn(in SyncSituation state, SyncCommitQuorum duringReload)
     {
-        var complete = new SyncElectionQuorum(
+        var caughtUpElection = new SyncElectionQuorum(
             state.Commit.Confirmations == state.Commit.Standbys.Count
-                ? state.Active & GetCaughtUpMembers(state) & state.Commit.Standbys
+                ? state.Selected & GetCaughtUpMembers(state) & state.Commit.Standbys
                 : default,
             0
         );
-        return QuorumsOverlap(complete, duringReload) ? complete : SyncElectionQuorum.OnlyThisNode;
+        return QuorumsOverlap(caughtUpElection, duringReload) ? caughtUpElection : SyncElectionQuorum.OnlyThisNode;
     }
 
     private static SyncElectionQuorum PlanElectionForModeQuorum(
@@ -182,15 +182,15 @@ public static class SyncPlan
         SyncCommitQuorum duringReload
     )
     {
-        if (state.Active.IsEmpty)
+        if (state.Selected.IsEmpty)
         {
             return SyncElectionQuorum.OnlyThisNode;
         }
 
         // Prefer to drop all departed voters. If the remaining set is too small to elect a leader, add departed voters
         // back one by one.
-        var voters = state.Active;
-        for (var departed = state.Election.Voters - state.Active; ; departed -= departed.First)
+        var voters = state.Selected;
+        for (var departed = state.Election.Voters - state.Selected; ; departed -= departed.First)
         {
             // The election quorum must cover new commits, under both the current and the next
             // synchronous_standby_names. It must also cover old commits. Those are covered if no more voters than the

@@ -171,7 +171,7 @@ internal static class ElectionRules
     private static Decision? CollectPeerPositions(NodeView view)
     {
         // Positions reported before the leader was lost are stale: the peers were still receiving WAL.
-        if (Candidates.HaveAllResponded(view, view.State.Dcs.Loss?.At ?? default))
+        if (Candidates.HaveAllBeenPolled(view, view.State.Dcs.Loss?.At ?? default))
         {
             return null;
         }

@@ -35,7 +35,7 @@ internal static class HandoverRules
     /// </summary>
     private static readonly TimeSpan WalSenderTimeout = TimeSpan.FromSeconds(60);
 
-    private static readonly ImmutableArray<Rule> LockRelease =
+    private static readonly ImmutableArray<Rule> LockReleaseRules =
     [
         new(
             "H20",
@@ -45,7 +45,7 @@ internal static class HandoverRules
         new("H30", "Release the leader lock when a candidate has all WAL up to the final LSN.", ReleaseWhenConfirmed),
     ];
 
-    private static readonly Rule Polling = new(
+    private static readonly Rule PollingRule = new(
         "H50",
         "Poll the candidates until one of them has all WAL up to the final LSN.",
         PollCandidates
@@ -58,21 +58,21 @@ internal static class HandoverRules
             "After releasing the leader lock, wait for the remaining PostgreSQL processes to exit.",
             WaitForServerExit
         ),
-        .. LockRelease,
+        .. LockReleaseRules,
         new(
             "H38",
             "Stop the remaining PostgreSQL processes if no candidate has confirmed the final LSN in time.",
             StopAfterTimeout
         ),
         new("H40", "Start as primary again if the switchover cannot be completed.", ResumeAsPrimary),
-        Polling,
+        PollingRule,
     ];
 
     /// <summary>
     /// The rules that apply while a stop job waits for the archiver. None of them starts a job, because the stop job is
     /// still running.
     /// </summary>
-    public static readonly ImmutableArray<Rule> WhileArchiving = [.. LockRelease, Polling];
+    public static readonly ImmutableArray<Rule> WhileArchiving = [.. LockReleaseRules, PollingRule];
 
     /// <summary>
     /// Returns whether a handover is in progress while a job waits for the stopped server's last processes, typically

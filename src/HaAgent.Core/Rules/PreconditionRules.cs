@@ -168,7 +168,7 @@ internal static class PreconditionRules
 
             // An interrupted pg_rewind leaves pages from two timelines, and PostgreSQL would start without noticing.
             case DataDirectory.Initialized { IsDamaged: true } when !view.IsRunning():
-                var isAboutToBeRemoved = !view.IsPaused() && RepairRules.CanRemoveNow(view);
+                var isAboutToBeRemoved = !view.IsPaused() && RepairRules.CanRemoveAfterFailedRewind(view);
                 return isAboutToBeRemoved ? null : new Wait(ReasonId.DirectoryDamaged);
 
             default:

@@ -92,7 +92,7 @@ internal static class RepairRules
         view.State.Divergence.State == RewindState.Failed ? MayRemoveAfterFailedRewind(view) : MayRewindOrRemove(view);
 
     /// <summary>Returns whether the data directory left by a failed pg_rewind can be removed now.</summary>
-    public static bool CanRemoveNow(NodeView view)
+    public static bool CanRemoveAfterFailedRewind(NodeView view)
     {
         if (view.State.Divergence.State != RewindState.Failed || !MayRemoveAfterFailedRewind(view))
         {

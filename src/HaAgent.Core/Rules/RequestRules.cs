@@ -30,22 +30,22 @@ internal static class RequestRules
 
         return RequestAdmission.Evaluate(view, next) switch
         {
-            AdmissionResult.Rejected refusal => Reject(next, refusal),
+            AdmissionResult.Rejected rejection => Reject(next, rejection),
             AdmissionResult.PollFirst poll when view.State.Peers.PollingSince is null => new PollPeers(
                 poll.Peers,
                 Candidates.PollTimeout,
                 ReasonId.RequestPollingCandidates
             ),
             AdmissionResult.CancelJobFirst when view.Job is { } job => CancelJobFor(next, job),
-            AdmissionResult.Admitted => Accept(next),
+            AdmissionResult.Admitted => Admit(next),
             _ => null,
         };
     }
 
-    private static RejectRequest Reject(RequestView request, AdmissionResult.Rejected refusal)
+    private static RejectRequest Reject(RequestView request, AdmissionResult.Rejected rejection)
     {
-        var reason = new Reason(ReasonId.RequestRejected, new Facts { Text = refusal.Text });
-        return new RejectRequest(request.Id, refusal.Outcome, refusal.Text, reason);
+        var reason = new Reason(ReasonId.RequestRejected, new Facts { Text = rejection.Text });
+        return new RejectRequest(request.Id, rejection.Outcome, rejection.Text, reason);
     }
 
     private static CancelJob CancelJobFor(RequestView request, JobView job)
@@ -57,7 +57,7 @@ internal static class RequestRules
         return new CancelJob(job.Id, new Reason(reasonId, new Facts { Text = job.Label }));
     }
 
-    private static AdmitRequest Accept(RequestView request) =>
+    private static AdmitRequest Admit(RequestView request) =>
         request.Request is OperatorRequest.Failsafe { Leader: var leader }
             ? new AdmitRequest(request.Id, new Reason(ReasonId.FailsafeAcknowledged, new Facts { Node = leader }))
             : new AdmitRequest(

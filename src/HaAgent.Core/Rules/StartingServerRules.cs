@@ -75,7 +75,7 @@ internal static class StartingServerRules
                 view,
                 candidates,
                 since: deadline,
-                WithStartDeadline(view, ReasonId.StartTimedOut)
+                CreateReasonWithDeadline(view, ReasonId.StartTimedOut)
             ) is
             { } poll
         )
@@ -84,12 +84,14 @@ internal static class StartingServerRules
         }
 
         return Candidates.GetPeersAbleToTakeOver(view, candidates, Lsn.Unknown).IsEmpty
-            ? new Wait(WithStartDeadline(view, ReasonId.StartTimedOutWithoutCandidate))
-            : new Fence(view.At, WithStartDeadline(view, ReasonId.StartTimedOut));
+            ? new Wait(CreateReasonWithDeadline(view, ReasonId.StartTimedOutWithoutCandidate))
+            : new Fence(view.At, CreateReasonWithDeadline(view, ReasonId.StartTimedOut));
     }
 
     private static Decision? WaitForPrimaryStartup(NodeView view) =>
-        view.HasLease() && view.IsStartingUp() ? new Wait(WithStartDeadline(view, ReasonId.StartingAsPrimary)) : null;
+        view.HasLease() && view.IsStartingUp()
+            ? new Wait(CreateReasonWithDeadline(view, ReasonId.StartingAsPrimary))
+            : null;
 
     private static Decision? WaitForReplicaStartup(NodeView view) =>
         view.IsStartingUp() ? new Wait(ReasonId.StartingAsReplica) : null;
@@ -103,6 +105,6 @@ internal static class StartingServerRules
     private static Instant GetStartDeadline(NodeView view) =>
         (view.State.Server.StartingSince ?? view.At) + view.Settings.PrimaryStartTimeout;
 
-    private static Reason WithStartDeadline(NodeView view, ReasonId reasonId) =>
+    private static Reason CreateReasonWithDeadline(NodeView view, ReasonId reasonId) =>
         new(reasonId, new Facts { Remaining = GetStartDeadline(view) - view.At, Deadline = GetStartDeadline(view) });
 }

@@ -26,7 +26,7 @@ public sealed record DataEvidence
 
     internal static DataEvidence From(NodeRecord record) => new() { Record = record };
 
-    internal DataEvidence With(NodeRecord record) => this with { Record = record };
+    internal DataEvidence WithRecord(NodeRecord record) => this with { Record = record };
 
     /// <summary>
     /// Records which copy of the data is in the data directory. If the copy differs from the recorded one, for example
@@ -41,8 +41,10 @@ public sealed record DataEvidence
 
         // If the old data was newer than the leader's, the operator has chosen to discard it. The new data then need
         // not reach the recorded position.
-        var kept = Record.HasNewerHistory ? With(Record with { ClusterTimeline = default }).WithoutPosition() : this;
-        return kept.With(kept.Record with { CopyId = copyId, IsUnverified = true, HasNewerHistory = false });
+        var kept = Record.HasNewerHistory
+            ? WithRecord(Record with { ClusterTimeline = default }).WithoutPosition()
+            : this;
+        return kept.WithRecord(kept.Record with { CopyId = copyId, IsUnverified = true, HasNewerHistory = false });
     }
 
     /// <summary>Records a position that the leader has seen this node flush.</summary>
@@ -51,7 +53,7 @@ public sealed record DataEvidence
         var reached = WalPosition.Max(Record.Reached, flushed);
         return reached == Record.Reached
             ? this
-            : With(Record with { Reached = reached }) with
+            : WithRecord(Record with { Reached = reached }) with
             {
                 ReachedAdvancedAt = at,
             };
@@ -78,20 +80,24 @@ public sealed record DataEvidence
         // that timeline, which supersedes any WAL that is missing from the old one.
         if (end.Timeline > Record.Reached.Timeline || end.Lsn >= Record.Reached.Lsn)
         {
-            var reached = durable.IsRecordEnd
+            var reached = durable.IsKnownRecordEnd
                 ? WalPosition.Max(Record.Reached, end with { Lsn = durable })
                 : Record.Reached;
-            return With(Record with { Reached = reached }) with { WalEndIfBehind = null };
+            return WithRecord(Record with { Reached = reached }) with { WalEndIfBehind = null };
         }
 
         var isProven = WalEndIfBehind is not null || measuredAt >= ReachedAdvancedAt;
-        return isProven ? With(Record with { IsUnverified = true }) with { WalEndIfBehind = end } : this;
+        return isProven ? WithRecord(Record with { IsUnverified = true }) with { WalEndIfBehind = end } : this;
     }
 
     /// <summary>
     /// Forgets the recorded position. Used when that position is on a timeline that the cluster has abandoned.
     /// </summary>
-    internal DataEvidence WithoutPosition() => With(Record with { Reached = default }) with { WalEndIfBehind = null };
+    internal DataEvidence WithoutPosition() =>
+        WithRecord(Record with { Reached = default }) with
+        {
+            WalEndIfBehind = null,
+        };
 
-    internal DataEvidence WithRewindCompleted() => With(Record with { IsUnverified = true }).WithoutPosition();
+    internal DataEvidence WithRewindCompleted() => WithRecord(Record with { IsUnverified = true }).WithoutPosition();
 }

@@ -60,8 +60,8 @@ public static class EffectivePostgresql
     public static JsonObject Merge(JsonObject? dynamic, JsonObject? local)
     {
         var merged = new JsonObject();
-        var shared = dynamic?["postgresql"] as JsonObject ?? [];
-        foreach (var (name, value) in shared)
+        var dynamicSection = dynamic?["postgresql"] as JsonObject ?? [];
+        foreach (var (name, value) in dynamicSection)
         {
             if (!LocalOnly.Contains(name) && name != "parameters")
             {
@@ -77,14 +77,17 @@ public static class EffectivePostgresql
             }
         }
 
-        merged["parameters"] = MergeParameters(shared["parameters"] as JsonObject, local?["parameters"] as JsonObject);
+        merged["parameters"] = MergeParameters(
+            dynamicSection["parameters"] as JsonObject,
+            local?["parameters"] as JsonObject
+        );
         return merged;
     }
 
-    private static JsonObject MergeParameters(JsonObject? shared, JsonObject? local)
+    private static JsonObject MergeParameters(JsonObject? dynamicSection, JsonObject? local)
     {
         var merged = new JsonObject(new JsonNodeOptions { PropertyNameCaseInsensitive = true });
-        foreach (var (name, value) in shared ?? [])
+        foreach (var (name, value) in dynamicSection ?? [])
         {
             if (!NeverConfigurable.Contains(name))
             {

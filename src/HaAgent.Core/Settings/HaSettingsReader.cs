@@ -37,7 +37,7 @@ public static class HaSettingsReader
         notices.AddRange(TagsReader.FindConflicts(local.Tags));
         var ignoredSlots = IgnoredSlot.ReadAll(document).ToList();
         var permanentSlots = PermanentSlot.Read(document, ignoredSlots, notices);
-        var settings = ReadClusterSettings(document).With(timing.Peers) with
+        var settings = ReadClusterSettings(document).With(timing.Patroni) with
         {
             ShortTiming = timing.Short,
             PermanentSlots = permanentSlots,

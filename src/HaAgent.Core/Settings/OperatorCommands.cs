@@ -12,7 +12,7 @@ public sealed record OperatorCommands
     /// <summary>
     /// The placeholder that messages show instead of a command, because a command may contain secrets.
     /// </summary>
-    private const string Hidden = "(a command)";
+    private const string CommandPlaceholder = "(a command)";
 
     public static readonly OperatorCommands None = new();
 
@@ -143,7 +143,7 @@ public sealed record OperatorCommands
         {
             throw new ConfigurationException(
                 path + name,
-                Hidden,
+                CommandPlaceholder,
                 "must be one line of text: an executable and its arguments."
             );
         }
@@ -155,7 +155,11 @@ public sealed record OperatorCommands
         }
         catch (FormatException e)
         {
-            throw new ConfigurationException(path + name, Hidden, $"cannot be split into arguments: {e.Message}.");
+            throw new ConfigurationException(
+                path + name,
+                CommandPlaceholder,
+                $"cannot be split into arguments: {e.Message}."
+            );
         }
     }
 }

@@ -31,8 +31,8 @@ public sealed record ReplicaMethod
     public bool HasNoParams { get; private init; }
 
     /// <summary>Returns the arguments of the custom command; empty for pg_basebackup.</summary>
-    /// <param name="connection">The connection string of the source server; empty if there is none.</param>
-    public IEnumerable<string> BuildArguments(string scope, string dataDirectory, string connection)
+    /// <param name="connectionString">The connection string of the source server; empty if there is none.</param>
+    public IEnumerable<string> BuildArguments(string scope, string dataDirectory, string connectionString)
     {
         if (Invocation is null)
         {
@@ -51,7 +51,7 @@ public sealed record ReplicaMethod
             $"--scope={scope}",
             "--role=replica",
             $"--datadir={dataDirectory}",
-            $"--connstring={connection}",
+            $"--connstring={connectionString}",
         ];
     }
 

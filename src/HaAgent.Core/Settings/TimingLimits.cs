@@ -33,7 +33,7 @@ public static class TimingLimits
     /// </summary>
     public static readonly Timing Minimums = FromSeconds(5, 1, 1);
 
-    private static readonly string[] Names = ["ttl", "loop_wait", "retry_timeout"];
+    private static readonly string[] SettingNames = ["ttl", "loop_wait", "retry_timeout"];
     private static readonly long[] Defaults = [30, 10, 10];
 
     /// <summary>Reads and adjusts the timing settings.</summary>
@@ -41,12 +41,12 @@ public static class TimingLimits
     /// The values that Patroni would use, and the shorter values if any are configured below Patroni's minimums. Null
     /// if a value is invalid; <see cref="DescribeProblem"/> then returns the error message.
     /// </returns>
-    internal static (Timing Peers, Timing? Short)? Read(JsonObject document, ImmutableArray<string>.Builder notices)
+    internal static (Timing Patroni, Timing? Short)? Read(JsonObject document, ImmutableArray<string>.Builder notices)
     {
-        var configured = new long[Names.Length];
-        for (var i = 0; i < Names.Length; i++)
+        var configured = new long[SettingNames.Length];
+        for (var i = 0; i < SettingNames.Length; i++)
         {
-            if (!document.TryGetPropertyValue(Names[i], out var node))
+            if (!document.TryGetPropertyValue(SettingNames[i], out var node))
             {
                 configured[i] = Defaults[i];
             }
@@ -68,7 +68,9 @@ public static class TimingLimits
 
     internal static string DescribeProblem(JsonObject document)
     {
-        var name = Names.First(name => document.TryGetPropertyValue(name, out var node) && ParseSeconds(node) is null);
+        var name = SettingNames.First(name =>
+            document.TryGetPropertyValue(name, out var node) && ParseSeconds(node) is null
+        );
         return $"{name} = '{TextualForm.Format(document[name])}': must be a whole number of seconds. "
             + "This dynamic configuration is ignored, and the previous one stays in effect.";
     }
@@ -76,13 +78,13 @@ public static class TimingLimits
     private static long[] ApplyMinimums(long[] values, Timing minimums, ImmutableArray<string>.Builder? notices)
     {
         var smallest = ToSeconds(minimums);
-        for (var i = 0; i < Names.Length; i++)
+        for (var i = 0; i < SettingNames.Length; i++)
         {
             if (values[i] < smallest[i])
             {
                 notices?.Add(
                     FormattableString.Invariant(
-                        $"{Names[i]}={values[i]} can't be smaller than {smallest[i]}, adjusting..."
+                        $"{SettingNames[i]}={values[i]} can't be smaller than {smallest[i]}, adjusting..."
                     )
                 );
             }

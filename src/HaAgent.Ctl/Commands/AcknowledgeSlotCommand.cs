@@ -29,13 +29,14 @@ internal sealed class AcknowledgeSlotCommand : CtlCommand
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
-        var (name, slot) = (args.GetFirst(CommonOptions.Cluster)!, args.GetFirst(Slot)!); // the parser requires both
-        await using var dcs = context.OpenDcs(name);
+        // the parser requires both
+        var (clusterName, slot) = (args.GetFirst(CommonOptions.Cluster)!, args.GetFirst(Slot)!);
+        await using var dcs = context.OpenDcs(clusterName);
         var recreated = (await dcs.ReadAsync(cancellationToken)).RecreatedSlots;
         if (!recreated.Contains(slot))
         {
             throw new CtlException(
-                $"Slot {slot} is not reported as recreated in cluster {name}. Check with the list command."
+                $"Slot {slot} is not reported as recreated in cluster {clusterName}. Check with the list command."
             );
         }
 

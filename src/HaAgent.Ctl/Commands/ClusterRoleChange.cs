@@ -34,8 +34,8 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
     /// <exception cref="CtlException">The change is not possible, or the operator declined it.</exception>
     public async Task RunAsync(ParsedArguments args, JsonObject? standby, CancellationToken cancellationToken)
     {
-        var name = context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster));
-        await using var dcs = context.OpenDcs(name);
+        var clusterName = context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster));
+        await using var dcs = context.OpenDcs(clusterName);
         var cluster = await dcs.ReadAsync(cancellationToken);
         var leader = cluster.LeaderMember ?? throw new CtlException($"Cluster has no leader, {Noun} is not possible");
         if (leader.Role == targetRole)
@@ -51,11 +51,11 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
         }
 
         context.Terminal.WriteLine("Current cluster topology");
-        context.Terminal.Out.Write(MemberTable.Render(cluster, name));
+        context.Terminal.Out.Write(MemberTable.Render(cluster, clusterName));
         if (
             !args.Has(CommonOptions.Force)
             && !await context.Prompts.ConfirmAsync(
-                $"Are you sure you want to {verb} {name} cluster?",
+                $"Are you sure you want to {verb} {clusterName} cluster?",
                 cancellationToken
             )
         )
@@ -69,15 +69,15 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
             await PromotionLossCheck.RequireNoLossAsync(context, dcs, leader, cancellationToken);
         }
 
-        await SendAsync(dcs, leader, name, standby, cancellationToken);
+        await PatchConfigAsync(dcs, leader, clusterName, standby, cancellationToken);
         await WaitForTargetRoleAsync(dcs, leader, cancellationToken);
-        context.Terminal.Out.Write(MemberTable.Render(await dcs.ReadAsync(cancellationToken), name));
+        context.Terminal.Out.Write(MemberTable.Render(await dcs.ReadAsync(cancellationToken), clusterName));
     }
 
-    private async Task SendAsync(
+    private async Task PatchConfigAsync(
         IClusterDcs dcs,
         Member leader,
-        string name,
+        string clusterName,
         JsonObject? standby,
         CancellationToken cancellationToken
     )
@@ -94,7 +94,7 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
         var error = response switch
         {
             MemberApiResult.Responded { StatusCode: 200 } => null,
-            MemberApiResult.Responded denied when IsFromUnprotectedApi(denied) => await WriteToDcsAsync(
+            MemberApiResult.Responded denied when IsRefusalByUnprotectedApi(denied) => await WriteToDcsAsync(
                 dcs,
                 body,
                 cancellationToken
@@ -109,7 +109,7 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
         };
         if (error is not null)
         {
-            throw new CtlException($"Failed to {verb} {name} cluster: {error}");
+            throw new CtlException($"Failed to {verb} {clusterName} cluster: {error}");
         }
     }
 
@@ -118,7 +118,7 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
     /// settings that can run commands, so the caller writes to the DCS instead. Other refusals, such as by an
     /// allowlist, are deliberate and must not be bypassed through the DCS.
     /// </summary>
-    private static bool IsFromUnprotectedApi(MemberApiResult.Responded response) =>
+    private static bool IsRefusalByUnprotectedApi(MemberApiResult.Responded response) =>
         response.StatusCode == 403
         && response.Body.Contains(CommandPolicy.AllowUnauthenticatedKey, StringComparison.Ordinal);
 
@@ -155,25 +155,25 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
             await Task.Delay(PollInterval, context.Clock, cancellationToken);
             var cluster = await dcs.ReadAsync(cancellationToken);
             var leader = cluster.LeaderMember;
-            var previous = cluster.FindMember(originalLeader.Name);
+            var previousLeader = cluster.FindMember(originalLeader.Name);
             var hasNewRole = leader is { IsRunning: true } && leader.Role == targetRole;
-            if (hasNewRole && (!IsDemotion || previous is { IsRunning: true }))
+            if (hasNewRole && (!IsDemotion || previousLeader is { IsRunning: true }))
             {
                 context.Terminal.WriteLine($"{context.FormatCurrentTime()} cluster is successfully {verb}d");
                 return;
             }
 
-            var replacedLeader = IsDemotion && leader?.Name != originalLeader.Name ? previous : null;
+            var replacedLeader = IsDemotion && leader?.Name != originalLeader.Name ? previousLeader : null;
             context.Terminal.WriteLine($"{context.FormatCurrentTime()} {DescribeProgress(leader, replacedLeader)}");
             await context.Terminal.Out.FlushAsync(cancellationToken);
         }
     }
 
-    private static string DescribeProgress(Member? leader, Member? previous)
+    private static string DescribeProgress(Member? leader, Member? previousLeader)
     {
         var role = leader?.Role is { } known ? WireFormat.RoleText(known) : leader?.RoleText ?? "None";
         var progress =
             $"cluster is unlocked: {leader is null}, leader role: {role}, leader state: {leader?.StateText ?? "None"}";
-        return previous is null ? progress : $"{progress}, previous leader state: '{previous.StateText}'";
+        return previousLeader is null ? progress : $"{progress}, previous leader state: '{previousLeader.StateText}'";
     }
 }

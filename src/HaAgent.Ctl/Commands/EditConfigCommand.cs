@@ -80,17 +80,18 @@ internal sealed class EditConfigCommand : CtlCommand
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
-        var name = context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster));
-        await using var dcs = context.OpenDcs(name);
+        var clusterName = context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster));
+        await using var dcs = context.OpenDcs(clusterName);
         var cluster = await dcs.ReadAsync(cancellationToken);
-        var stored = cluster.Config ?? throw new CtlException($"The config key does not exist in the cluster {name}");
+        var stored = cluster.Config
+            ?? throw new CtlException($"The config key does not exist in the cluster {clusterName}");
 
         var before = StoredConfig.Parse(stored);
-        var after = await EditAsync(context, args, name, before, cancellationToken);
-        if (SecretMask.Restore(after, before) is { } masked)
+        var after = await EditAsync(context, args, clusterName, before, cancellationToken);
+        if (SecretMask.Restore(after, before) is { } maskedPath)
         {
             throw new CtlException(
-                $"{masked} contains {SecretMask.Text}, which GET /config shows for a secret. Give the real value."
+                $"{maskedPath} contains {SecretMask.Text}, which GET /config shows for a secret. Give the real value."
             );
         }
 
@@ -121,14 +122,19 @@ internal sealed class EditConfigCommand : CtlCommand
     private static async Task<JsonObject> EditAsync(
         CtlContext context,
         ParsedArguments args,
-        string name,
+        string clusterName,
         JsonObject before,
         CancellationToken cancellationToken
     )
     {
         if (!args.Has(Set) && !args.Has(Parameter) && !args.Has(ApplyFile) && !args.Has(ReplaceFile))
         {
-            var text = await ExternalEditor.EditAsync(context, name, StoredConfig.ToYaml(before), cancellationToken);
+            var text = await ExternalEditor.EditAsync(
+                context,
+                clusterName,
+                StoredConfig.ToYaml(before),
+                cancellationToken
+            );
             return ParseMapping(text, "the edited configuration");
         }
 

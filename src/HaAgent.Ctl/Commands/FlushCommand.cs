@@ -40,16 +40,16 @@ internal sealed class FlushCommand : CtlCommand
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
-        var name = args.GetFirst(CommonOptions.Cluster)!; // the parser requires this argument
-        await using var dcs = context.OpenDcs(name);
+        var clusterName = args.GetFirst(CommonOptions.Cluster)!; // the parser requires this argument
+        await using var dcs = context.OpenDcs(clusterName);
         var cluster = await dcs.ReadAsync(cancellationToken);
         if (args.GetFirst(Target) == "restart")
         {
-            await FlushRestartsAsync(args, context, cluster, name, cancellationToken);
+            await FlushRestartsAsync(args, context, cluster, clusterName, cancellationToken);
         }
         else
         {
-            await FlushSwitchoverAsync(context, dcs, cluster, name, cancellationToken);
+            await FlushSwitchoverAsync(context, dcs, cluster, clusterName, cancellationToken);
         }
     }
 
@@ -57,11 +57,11 @@ internal sealed class FlushCommand : CtlCommand
         ParsedArguments args,
         CtlContext context,
         ClusterState cluster,
-        string name,
+        string clusterName,
         CancellationToken cancellationToken
     )
     {
-        var members = MemberSelection.PrintAndSelect(context, cluster, name, MemberFilter.From(args));
+        var members = MemberSelection.PrintAndSelect(context, cluster, clusterName, MemberFilter.From(args));
         if (!args.Has(CommonOptions.Force))
         {
             await MemberSelection.ConfirmAsync(context, "flush", members, cancellationToken);
@@ -87,7 +87,7 @@ internal sealed class FlushCommand : CtlCommand
         CtlContext context,
         IClusterDcs dcs,
         ClusterState cluster,
-        string name,
+        string clusterName,
         CancellationToken cancellationToken
     )
     {
@@ -123,7 +123,7 @@ internal sealed class FlushCommand : CtlCommand
         }
 
         context.Terminal.WriteLine(
-            $"{context.FormatCurrentTime(fractionalDigits: 5)} Could not find any accessible member of cluster {name}"
+            $"{context.FormatCurrentTime(fractionalDigits: 5)} Could not find any accessible member of cluster {clusterName}"
         );
         await ClearFailoverKeyAsync(dcs, request.Version, cancellationToken);
     }

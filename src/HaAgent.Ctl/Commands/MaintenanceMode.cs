@@ -28,8 +28,8 @@ internal static class MaintenanceMode
         CancellationToken cancellationToken
     )
     {
-        var name = context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster));
-        await using var dcs = context.OpenDcs(name);
+        var clusterName = context.ResolveClusterName(args.GetFirst(CommonOptions.OptionalCluster));
+        await using var dcs = context.OpenDcs(clusterName);
         var cluster = await dcs.ReadAsync(cancellationToken);
         if (ClusterConfig.From(cluster) is { HasInvalidPause: false } config && config.IsPaused == pause)
         {

@@ -54,10 +54,10 @@ internal sealed class ReinitCommand : CtlCommand
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
-        var name = args.GetFirst(CommonOptions.Cluster)!; // the parser requires this argument
-        await using var dcs = context.OpenDcs(name);
+        var clusterName = args.GetFirst(CommonOptions.Cluster)!; // the parser requires this argument
+        await using var dcs = context.OpenDcs(clusterName);
         var cluster = await dcs.ReadAsync(cancellationToken);
-        var members = await SelectMembersAsync(args, context, cluster, name, cancellationToken);
+        var members = await SelectMembersAsync(args, context, cluster, clusterName, cancellationToken);
 
         var report = new ActionReport(context);
         var started = new List<Member>();
@@ -81,7 +81,7 @@ internal sealed class ReinitCommand : CtlCommand
         ParsedArguments args,
         CtlContext context,
         ClusterState cluster,
-        string name,
+        string clusterName,
         CancellationToken cancellationToken
     )
     {
@@ -90,7 +90,7 @@ internal sealed class ReinitCommand : CtlCommand
         var members = MemberSelection.PrintAndSelect(
             context,
             cluster,
-            name,
+            clusterName,
             new MemberFilter("replica", names, IsRoleFixed: true)
         );
         if (names.Length == 0)

@@ -29,10 +29,10 @@ internal sealed class ReloadCommand : CtlCommand
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
-        var name = args.GetFirst(CommonOptions.Cluster)!; // the parser requires this argument
-        await using var dcs = context.OpenDcs(name);
+        var clusterName = args.GetFirst(CommonOptions.Cluster)!; // the parser requires this argument
+        await using var dcs = context.OpenDcs(clusterName);
         var cluster = await dcs.ReadAsync(cancellationToken);
-        var members = MemberSelection.PrintAndSelect(context, cluster, name, MemberFilter.From(args));
+        var members = MemberSelection.PrintAndSelect(context, cluster, clusterName, MemberFilter.From(args));
         if (!args.Has(CommonOptions.Force))
         {
             await MemberSelection.ConfirmAsync(context, "reload", members, cancellationToken);

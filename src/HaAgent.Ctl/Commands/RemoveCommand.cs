@@ -32,23 +32,23 @@ internal sealed class RemoveCommand : CtlCommand
 
     public override async Task RunAsync(ParsedArguments args, CtlContext context, CancellationToken cancellationToken)
     {
-        var name = args.GetFirst(CommonOptions.Cluster)!; // the parser requires this argument
-        await using var dcs = context.OpenDcs(name);
+        var clusterName = args.GetFirst(CommonOptions.Cluster)!; // the parser requires this argument
+        await using var dcs = context.OpenDcs(clusterName);
         var cluster = await dcs.ReadAsync(cancellationToken);
         context.Terminal.Out.Write(
-            MemberTable.Render(cluster, name, OutputFormats.Parse(args.GetText(CommonOptions.Format)))
+            MemberTable.Render(cluster, clusterName, OutputFormats.Parse(args.GetText(CommonOptions.Format)))
         );
 
         await RequireInputAsync(
             context,
             "Please confirm the cluster name to remove",
-            name,
+            clusterName,
             "Cluster names specified do not match",
             cancellationToken
         );
         await RequireInputAsync(
             context,
-            $"You are about to remove all information in DCS for {name}, please type: \"{ConfirmationPhrase}\"",
+            $"You are about to remove all information in DCS for {clusterName}, please type: \"{ConfirmationPhrase}\"",
             ConfirmationPhrase,
             $"You did not exactly type \"{ConfirmationPhrase}\"",
             cancellationToken
@@ -67,7 +67,7 @@ internal sealed class RemoveCommand : CtlCommand
         if (await dcs.DeleteAsync(cancellationToken) != WriteOutcome.Written)
         {
             throw new CtlException(
-                $"The DCS did not confirm that {name} was removed. Check with the list command, then try again."
+                $"The DCS did not confirm that {clusterName} was removed. Check with the list command, then try again."
             );
         }
     }

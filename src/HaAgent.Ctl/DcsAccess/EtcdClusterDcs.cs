@@ -19,9 +19,9 @@ internal sealed class EtcdClusterDcs(EtcdOptions options, TimeProvider clock) : 
     public async Task<ClusterState> ReadAsync(CancellationToken cancellationToken)
     {
         var reading = await _client.ReadAsync(Deadline, cancellationToken);
-        if (reading is DcsReading.Available answered)
+        if (reading is DcsReading.Available available)
         {
-            return answered.Cluster;
+            return available.Cluster;
         }
 
         var endpoints = string.Join(", ", options.Endpoints.Select(endpoint => endpoint.Authority));

@@ -17,14 +17,14 @@ internal static class ExternalEditor
     /// </exception>
     public static async Task<string> EditAsync(
         CtlContext context,
-        string cluster,
+        string clusterName,
         string text,
         CancellationToken cancellationToken
     )
     {
         var editor = FindEditor(context.GetVariable);
         var suffix = Path.GetRandomFileName().Replace(".", "", StringComparison.Ordinal);
-        var file = Path.Combine(Path.GetTempPath(), $"{cluster.Replace('/', '_')}-config-{suffix}.yaml");
+        var file = Path.Combine(Path.GetTempPath(), $"{clusterName.Replace('/', '_')}-config-{suffix}.yaml");
         try
         {
             await WriteAsync(file, text, cancellationToken);

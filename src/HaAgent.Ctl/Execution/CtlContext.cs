@@ -56,12 +56,12 @@ internal sealed class CtlContext : IDisposable
             Credentials = new Lazy<BasicCredentials?>(Settings.ReadCredentials),
         };
 
-    public IClusterDcs OpenDcs(string cluster) =>
+    public IClusterDcs OpenDcs(string clusterName) =>
         Settings.HasCitus
             ? throw new CtlException(
                 "Citus clusters are not supported in this version. Remove the citus section from the configuration."
             )
-            : _sources.OpenDcs(Settings, cluster);
+            : _sources.OpenDcs(Settings, clusterName);
 
     /// <summary>Returns the given cluster name, or the <c>scope</c> setting if none was given.</summary>
     public string ResolveClusterName(string? given) =>

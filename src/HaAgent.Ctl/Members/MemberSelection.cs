@@ -39,21 +39,26 @@ internal static class MemberSelection
 
     /// <summary>Prints the member table and returns the members that match the filter.</summary>
     /// <exception cref="CtlException">No member matches.</exception>
-    public static Member[] PrintAndSelect(CtlContext context, ClusterState cluster, string name, MemberFilter filter)
+    public static Member[] PrintAndSelect(
+        CtlContext context,
+        ClusterState cluster,
+        string clusterName,
+        MemberFilter filter
+    )
     {
-        var eligible = WithRole(cluster, filter.Role);
-        if (eligible.Length == 0 && filter.Names.Length == 0)
+        var membersWithRole = WithRole(cluster, filter.Role);
+        if (membersWithRole.Length == 0 && filter.Names.Length == 0)
         {
-            throw new CtlException($"{name} cluster doesn't have any members");
+            throw new CtlException($"{clusterName} cluster doesn't have any members");
         }
 
-        context.Terminal.Out.Write(MemberTable.Render(cluster, name));
+        context.Terminal.Out.Write(MemberTable.Render(cluster, clusterName));
         if (filter.Names.Length == 0)
         {
-            return eligible;
+            return membersWithRole;
         }
 
-        Member[] selected = [.. eligible.Where(member => filter.Names.Contains(member.Name.Value))];
+        Member[] selected = [.. membersWithRole.Where(member => filter.Names.Contains(member.Name.Value))];
         if (selected.Length == 0)
         {
             var role = filter.IsRoleFixed ? filter.Role : $"'{filter.Role}'";

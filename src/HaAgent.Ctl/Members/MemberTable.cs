@@ -19,17 +19,17 @@ internal sealed class MemberTable
     private readonly ClusterState _cluster;
     private readonly ClusterConfig _config;
     private readonly OutputFormat _format;
-    private readonly string _name;
+    private readonly string _clusterName;
     private readonly bool _extended;
     private readonly bool _useColor;
     private readonly IReadOnlyList<ListedMember> _members;
     private readonly IReadOnlyList<ListedMember> _membersWithHost;
 
-    private MemberTable(ClusterState cluster, string name, OutputFormat format, bool extended, bool useColor)
+    private MemberTable(ClusterState cluster, string clusterName, OutputFormat format, bool extended, bool useColor)
     {
         _cluster = cluster;
         _config = ClusterConfig.From(cluster);
-        _name = name;
+        _clusterName = clusterName;
         _format = format;
         _extended = extended;
         _useColor = useColor;
@@ -39,13 +39,13 @@ internal sealed class MemberTable
 
     public static string Render(
         ClusterState cluster,
-        string name,
+        string clusterName,
         OutputFormat format = OutputFormat.Pretty,
         bool extended = false,
         bool useColor = false
     )
     {
-        var table = new MemberTable(cluster, name, format, extended, useColor);
+        var table = new MemberTable(cluster, clusterName, format, extended, useColor);
         return table.RenderRows() + (format.IsTable() ? table.RenderFooter() : "");
     }
 
@@ -58,7 +58,7 @@ internal sealed class MemberTable
             [.. members.Select(member => columns.Select(column => column.Cell(member)).ToArray())]
         )
         {
-            Title = $" Cluster: {_name} ({FormatInitializeKey()}) ",
+            Title = $" Cluster: {_clusterName} ({FormatInitializeKey()}) ",
             OmitEmpty = true,
         };
         return listing.Render(_format);
@@ -79,7 +79,7 @@ internal sealed class MemberTable
     {
         if (!_format.IsTable())
         {
-            yield return (new Column("Cluster"), _ => _name);
+            yield return (new Column("Cluster"), _ => _clusterName);
         }
 
         var timeline = new Column("TL", AlignRight: true);
@@ -234,7 +234,7 @@ internal sealed class MemberTable
     private string FormatRecreatedSlotWarning(RecreatedSlot slot) =>
         $" Logical slot {slot.Name} had to be recreated on {slot.Member} at {slot.At}:"
         + " its consumer may have missed changes."
-        + $" Resynchronize the consumer, then run \"haagentctl acknowledge-slot {_name} {slot.Name}\"\n";
+        + $" Resynchronize the consumer, then run \"haagentctl acknowledge-slot {_clusterName} {slot.Name}\"\n";
 
     private string RenderFooter()
     {

@@ -27,7 +27,7 @@ internal static class ScheduleText
         const DateTimeStyles Styles = DateTimeStyles.RoundtripKind | DateTimeStyles.NoCurrentDateDefault;
         if (
             !DateTime.TryParse(text, culture, Styles, out var parsed)
-            || !DateTimeOffset.TryParse(text, culture, out var withZone)
+            || !DateTimeOffset.TryParse(text, culture, out var parsedWithOffset)
         )
         {
             throw new CtlException(
@@ -35,7 +35,7 @@ internal static class ScheduleText
             );
         }
 
-        var time = RequireInRange(withZone, text);
+        var time = RequireInRange(parsedWithOffset, text);
         if (parsed.Kind != DateTimeKind.Unspecified)
         {
             return time;

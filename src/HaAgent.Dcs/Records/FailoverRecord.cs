@@ -38,7 +38,7 @@ internal static class FailoverRecord
             return none with { Leader = new NodeName(parts[0]), Candidate = new NodeName(parts[1]) };
         }
 
-        if (problems.ReadObject(key, Check) is not { } record)
+        if (problems.ReadObject(key, Validate) is not { } record)
         {
             return none;
         }
@@ -52,7 +52,7 @@ internal static class FailoverRecord
         };
     }
 
-    private static string? Check(JsonElement record) => FieldRule.Check(record, Rules);
+    private static string? Validate(JsonElement record) => FieldRule.Check(record, Rules);
 
     private static bool LooksLikeJson(string value) => value.TrimStart() is ['{' or '[' or '"', ..];
 

@@ -10,7 +10,7 @@ internal static class FailsafeRecord
     /// <summary>Returns the URLs by member name, or null if the value is unreadable.</summary>
     public static ImmutableSortedDictionary<string, string>? Read(StoredKey key, RecordProblems problems)
     {
-        if (problems.ReadObject(key, Check) is not { } record)
+        if (problems.ReadObject(key, Validate) is not { } record)
         {
             return null;
         }
@@ -24,7 +24,7 @@ internal static class FailsafeRecord
         return urls.ToImmutable();
     }
 
-    private static string? Check(JsonElement record) =>
+    private static string? Validate(JsonElement record) =>
         record.EnumerateObject().All(IsValidEntry) ? null : "an entry is not a member name with a URL";
 
     private static bool IsValidEntry(JsonProperty entry) =>

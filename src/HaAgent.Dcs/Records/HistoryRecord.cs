@@ -21,9 +21,9 @@ internal static class HistoryRecord
         StoredKey key,
         ImmutableArray<HistoryLine>? lastGood,
         RecordProblems problems
-    ) => problems.ReadArray(key, Check) is { } lines ? [.. lines.EnumerateArray().Select(ReadLine)] : lastGood;
+    ) => problems.ReadArray(key, Validate) is { } lines ? [.. lines.EnumerateArray().Select(ReadLine)] : lastGood;
 
-    private static string? Check(JsonElement lines) =>
+    private static string? Validate(JsonElement lines) =>
         lines.EnumerateArray().All(IsValidLine) ? null : "a line does not begin with a timeline, an LSN and a reason";
 
     private static bool IsValidLine(JsonElement line) =>

@@ -94,7 +94,7 @@ internal static class MemberRecord
             Pause = record.GetBool("pause") ?? false,
             PendingRestart = record.GetBool("pending_restart") ?? false,
             UsableLogicalSlots = GetExtensionFields(record) is { } fields ? ReadUsableLogicalSlots(fields) : null,
-            SupportsShortTiming = GetExtensionFields(record) is { } extension && HasShortTtlFeature(extension),
+            SupportsShortTiming = GetExtensionFields(record) is { } extension && HasShortTimingFeature(extension),
             ReportsDcsRollback = GetExtensionFields(record)?.GetBool("dcs_rollback") ?? false,
             ClusterTimeline = TolerantJson.GetTimeline(GetExtensionFields(record)?.GetField("cluster_timeline")),
             IsDataUnverified = GetExtensionFields(record)?.GetBool("data_unverified") ?? false,
@@ -115,7 +115,7 @@ internal static class MemberRecord
             ? [.. names.EnumerateArray().Select(name => TolerantJson.GetText(name)).OfType<string>()]
             : [];
 
-    private static bool HasShortTtlFeature(JsonElement extension) =>
+    private static bool HasShortTimingFeature(JsonElement extension) =>
         extension.GetStructure("features", JsonValueKind.Array) is { } features
         && features
             .EnumerateArray()

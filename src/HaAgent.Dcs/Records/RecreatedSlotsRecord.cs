@@ -21,7 +21,7 @@ internal static class RecreatedSlotsRecord
         }
 
         var version = new DcsVersion(key.ModRevision);
-        if (problems.ReadObject(key, Check) is not { } record)
+        if (problems.ReadObject(key, Validate) is not { } record)
         {
             return lastGood with { Version = version };
         }
@@ -37,7 +37,7 @@ internal static class RecreatedSlotsRecord
         return new([.. slots.DistinctBy(slot => slot.Name)], version);
     }
 
-    private static string? Check(JsonElement record) =>
+    private static string? Validate(JsonElement record) =>
         record.EnumerateObject().All(IsPrintable) ? null : "an entry is not short, printable text";
 
     private static bool IsPrintable(JsonProperty entry) =>

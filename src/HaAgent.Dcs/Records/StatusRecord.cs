@@ -36,7 +36,7 @@ internal static class StatusRecord
             return ClusterStatus.Empty with { Optime = new Lsn((ulong)bareLsn), Raw = raw };
         }
 
-        if (problems.ReadObject(key, Check) is not { } record)
+        if (problems.ReadObject(key, Validate) is not { } record)
         {
             return lastGood with { Raw = raw };
         }
@@ -50,7 +50,7 @@ internal static class StatusRecord
         };
     }
 
-    private static string? Check(JsonElement record) =>
+    private static string? Validate(JsonElement record) =>
         ReadRetainSlots(record).All(IsSlotName)
             ? FieldRule.Check(record, Optime)
             : "retain_slots is not a list of slot names";

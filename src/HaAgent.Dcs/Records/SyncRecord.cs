@@ -26,7 +26,7 @@ internal static class SyncRecord
     public static SyncState Read(StoredKey key, RecordProblems problems)
     {
         var version = new DcsVersion(key.ModRevision);
-        if (problems.ReadObject(key, Check) is not { } record)
+        if (problems.ReadObject(key, Validate) is not { } record)
         {
             return new(NodeName.Unreadable, Quorum: 0, Voters: [], version);
         }
@@ -44,7 +44,7 @@ internal static class SyncRecord
             };
     }
 
-    private static string? Check(JsonElement record)
+    private static string? Validate(JsonElement record)
     {
         if (FieldRule.Check(record, Leader, Standbys) is { } problem)
         {

@@ -31,7 +31,7 @@ public static class DataDirectoryKey
         // Walk up to the nearest ancestor that exists. The loop always ends, because "/" always resolves.
         for (var existing = full; ; existing = Path.GetDirectoryName(existing)!)
         {
-            if (RealPath(existing) is { } real)
+            if (TryGetRealPath(existing) is { } real)
             {
                 return Path.TrimEndingDirectorySeparator(Path.Join(real, missingSuffix));
             }
@@ -40,7 +40,7 @@ public static class DataDirectoryKey
         }
     }
 
-    private static unsafe string? RealPath(string path)
+    private static unsafe string? TryGetRealPath(string path)
     {
         var buffer = Libc.realpath(path, resolved: null);
         if (buffer == null)

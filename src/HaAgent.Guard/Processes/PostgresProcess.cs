@@ -50,7 +50,7 @@ internal static class PostgresProcess
     {
         foreach (var pid in serverPids)
         {
-            if (!serverPids.Contains(ProcFs.GetParentPid(pid)) && !IsChild(pid))
+            if (!serverPids.Contains(ProcFs.GetParentPid(pid)) && !HasChildTitle(pid))
             {
                 return pid;
             }
@@ -63,7 +63,7 @@ internal static class PostgresProcess
     /// Whether the process title starts with <c>postgres: </c>, as it does for every child of a postmaster. Returns
     /// false for a process that is blocked on disk I/O, because reading its title could hang.
     /// </summary>
-    private static bool IsChild(int pid)
+    private static bool HasChildTitle(int pid)
     {
         if (ProcFs.IsBlockedOnDisk(pid))
         {

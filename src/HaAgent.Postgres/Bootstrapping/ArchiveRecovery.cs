@@ -28,11 +28,11 @@ internal sealed class ArchiveRecovery(ServerContext context)
     private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
 
     /// <summary>Runs the recovery.</summary>
-    /// <param name="recovery">The recovery settings.</param>
+    /// <param name="recoverySettings">The recovery settings.</param>
     /// <returns>An error message, or null if the server has finished recovery and shut down.</returns>
     public async Task<string?> RunAsync(
         FilePlan plan,
-        SortedDictionary<string, string> recovery,
+        SortedDictionary<string, string> recoverySettings,
         CancellationToken cancellationToken
     )
     {
@@ -41,8 +41,8 @@ internal sealed class ArchiveRecovery(ServerContext context)
             context.Options.Port,
             context.Options
         );
-        var signal = Path.Combine(context.DataDirectory, "recovery.signal");
-        AtomicFile.Write(signal, "", AtomicFile.GetMode(signal, context.DataDirectory));
+        var signalFile = Path.Combine(context.DataDirectory, "recovery.signal");
+        AtomicFile.Write(signalFile, "", AtomicFile.GetDefaultMode(signalFile, context.DataDirectory));
         var environment = context.BuildServerEnvironment();
         environment[OrphanedTools.MarkerVariable] = context.DataDirectory;
         var command = new Command(
@@ -53,7 +53,7 @@ internal sealed class ArchiveRecovery(ServerContext context)
                 "--listen_addresses=",
                 "--logging_collector=off",
                 "--log_destination=stderr",
-                .. recovery.Select(setting => $"--{setting.Key}={setting.Value}"),
+                .. recoverySettings.Select(setting => $"--{setting.Key}={setting.Value}"),
             ]
         )
         {
@@ -64,7 +64,7 @@ internal sealed class ArchiveRecovery(ServerContext context)
         var serverExit = context.Runner.RunAsync(command, Timeout, cancellation.Token);
         try
         {
-            var isPromoted = await WaitForPromotionAsync(serverExit);
+            var isPromoted = await RequestShutdownAfterPromotionAsync(serverExit);
             var result = await serverExit;
             if (!isPromoted || !result.Succeeded)
             {
@@ -91,7 +91,7 @@ internal sealed class ArchiveRecovery(ServerContext context)
 
     /// <summary>Waits for the end of recovery, then requests a fast shutdown.</summary>
     /// <returns>True if the shutdown was requested. False if the server exited first.</returns>
-    private async Task<bool> WaitForPromotionAsync(Task serverExit)
+    private async Task<bool> RequestShutdownAfterPromotionAsync(Task serverExit)
     {
         var loggedAt = context.Now;
         while (!serverExit.IsCompleted)

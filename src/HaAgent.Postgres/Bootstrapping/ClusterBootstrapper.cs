@@ -31,7 +31,7 @@ internal sealed class ClusterBootstrapper(
             ? customBootstrap.InitializeAsync(method, cancellationToken)
             : StepRunner.RunAsync(context, "initdb", () => InitDbAsync(cancellationToken));
 
-    public Task<StepResult> FinishInitializeAsync(CancellationToken cancellationToken) =>
+    public Task<StepResult> CompleteBootstrapAsync(CancellationToken cancellationToken) =>
         StepRunner.RunAsync(context, "creating users", () => CreateRolesAndRunScriptAsync(cancellationToken));
 
     private async Task<string?> InitDbAsync(CancellationToken cancellationToken)
@@ -90,12 +90,12 @@ internal sealed class ClusterBootstrapper(
     private static async Task CreateReplicationAndRewindRolesAsync(SqlSession session, PostgresOptions options)
     {
         await EnsureRoleAsync(session, options.Replication, "REPLICATION LOGIN", skipIfNoPassword: false);
-        if (options.Rewind.Username is { } rewind && rewind != options.Superuser.Username)
+        if (options.Rewind.Username is { } rewindUser && rewindUser != options.Superuser.Username)
         {
             await EnsureRoleAsync(session, options.Rewind, "LOGIN", skipIfNoPassword: false);
-            foreach (var function in PostgresQueries.RewindGrants)
+            foreach (var function in PostgresQueries.FunctionsUsedByRewind)
             {
-                await session.ExecuteAsync(PostgresQueries.GrantExecute(function, rewind));
+                await session.ExecuteAsync(PostgresQueries.GrantExecute(function, rewindUser));
             }
         }
     }
@@ -175,12 +175,12 @@ internal sealed class ClusterBootstrapper(
         );
         var address = new UpstreamAddress(endpoint.Host, endpoint.Port, context.Configuration.Database);
         PassFile.Write(options.PassFile, address, options.Superuser);
-        var (connection, environment) = ConnInfo.PrepareForTool(
+        var (connectionString, environment) = ConnInfo.PrepareForTool(
             ConnInfo.Build(address, options.Superuser, context.Configuration.Database, context.Binary.LastVersion),
             options.PassFile
         );
         environment["PGOPTIONS"] = "-c synchronous_commit=local -c statement_timeout=0";
-        var command = new Command(options.PostBootstrap[0], [.. options.PostBootstrap.Skip(1), connection])
+        var command = new Command(options.PostBootstrap[0], [.. options.PostBootstrap.Skip(1), connectionString])
         {
             Environment = environment,
             UseCLocale = false,

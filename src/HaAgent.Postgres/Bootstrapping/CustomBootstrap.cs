@@ -76,9 +76,9 @@ internal sealed class CustomBootstrap(
     private async Task<string?> RestoreAndRecoverAsync(BootstrapMethod method, CancellationToken cancellationToken)
     {
         var options = context.Options;
-        var progress = new CopyProgressMonitor(context);
+        var progressMonitor = new CopyProgressMonitor(context);
         if (
-            await progress.RunAsync(
+            await progressMonitor.RunAsync(
                 token => RunCommandAsync(method, token),
                 hasExistingFiles: false,
                 cancellationToken
@@ -122,6 +122,6 @@ internal sealed class CustomBootstrap(
             return $"the restored server did not reach the end of its recovery: {recoveryProblem}";
         }
 
-        return await SuperuserPassword.SetAsync(context, plan, hasReplayed: recovery is not null, cancellationToken);
+        return await SuperuserPassword.SetAsync(context, plan, isWalReplayed: recovery is not null, cancellationToken);
     }
 }

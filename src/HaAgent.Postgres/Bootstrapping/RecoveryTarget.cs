@@ -46,7 +46,7 @@ internal static class RecoveryTarget
     {
         if (method.RecoveryConf.Count > 0)
         {
-            return (FilterSettings(PostgresEffectiveConfiguration.ReadMap(method.RecoveryConf)), null);
+            return (BuildRecoverySettings(PostgresEffectiveConfiguration.ReadMap(method.RecoveryConf)), null);
         }
 
         if (!method.KeepsRecoveryConf)
@@ -74,7 +74,7 @@ internal static class RecoveryTarget
             existing[setting.Name] = setting.Value;
         }
 
-        return (FilterSettings(existing), Validate(existing, "the postgresql.auto.conf that the command wrote"));
+        return (BuildRecoverySettings(existing), Validate(existing, "the postgresql.auto.conf that the command wrote"));
     }
 
     private static string? Validate(SortedDictionary<string, string> settings, string location) =>
@@ -85,7 +85,7 @@ internal static class RecoveryTarget
     /// <summary>
     /// Returns the recovery settings that apply to a bootstrap, with the target action set to promote.
     /// </summary>
-    private static SortedDictionary<string, string> FilterSettings(SortedDictionary<string, string> settings)
+    private static SortedDictionary<string, string> BuildRecoverySettings(SortedDictionary<string, string> settings)
     {
         var filtered = new SortedDictionary<string, string>(StringComparer.OrdinalIgnoreCase);
         foreach (

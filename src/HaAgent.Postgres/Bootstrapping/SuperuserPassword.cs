@@ -19,7 +19,7 @@ internal static class SuperuserPassword
     private static readonly TimeSpan Timeout = TimeSpan.FromHours(12);
 
     /// <summary>Runs the single-user backend and sets the password, if one is configured.</summary>
-    /// <param name="hasReplayed">
+    /// <param name="isWalReplayed">
     /// Whether WAL has already been replayed. If not, the backend runs even without a configured password, in order to
     /// replay the WAL. Otherwise the first regular start would replay the WAL and could exceed the start timeout.
     /// </param>
@@ -27,13 +27,13 @@ internal static class SuperuserPassword
     public static async Task<string?> SetAsync(
         ServerContext context,
         FilePlan plan,
-        bool hasReplayed,
+        bool isWalReplayed,
         CancellationToken cancellationToken
     )
     {
         var user = context.Options.Superuser;
         var hasPassword = user is { Username: not null, Password: not null };
-        if (hasReplayed && !hasPassword)
+        if (isWalReplayed && !hasPassword)
         {
             return null;
         }

@@ -51,10 +51,10 @@ internal sealed class ConfigFileBackups(PostgresOptions options)
     {
         Directory.CreateDirectory(options.ConfigDirectory);
         DebianAutostart.DisableForNewCluster(options);
-        var conf = Path.Combine(options.ConfigDirectory, configuration.ConfigBaseName + ".conf");
+        var confPath = Path.Combine(options.ConfigDirectory, configuration.ConfigBaseName + ".conf");
         // If the operator wrote postgresql.conf, the agent will later rename that file to postgresql.base.conf. In that
         // case, do not restore postgresql.base.conf.
-        var hasOperatorFile = File.Exists(conf) && !PostgresConfFile.IsGenerated(File.ReadAllText(conf));
+        var hasOperatorFile = File.Exists(confPath) && !PostgresConfFile.IsGenerated(File.ReadAllText(confPath));
         var written = new List<string>();
         foreach (var name in GetFileNames(configuration))
         {
@@ -81,8 +81,11 @@ internal sealed class ConfigFileBackups(PostgresOptions options)
     {
         var restored = RestoreMissing(configuration);
         var file = new ConfigLayoutValidator(options).GetBaseFilePath(configuration);
-        var (conf, auto) = (ConfReader.Read(file).FindAll(IsFromBaseBackup), ConfReader.Read(AutoConfPath));
-        var copied = conf.Concat(auto).ToList();
+        var (baseSettings, autoConfSettings) = (
+            ConfReader.Read(file).FindAll(IsFromBaseBackup),
+            ConfReader.Read(AutoConfPath)
+        );
+        var copied = baseSettings.Concat(autoConfSettings).ToList();
         CreateIncludedDirectories(copied, warn);
         var hostSpecific = copied.FindAll(setting => CopiedSettings.IsHostSpecific(setting, options.DataDirectory));
         CopiedSettings.CommentOut(hostSpecific, options.DataDirectory);
@@ -98,8 +101,8 @@ internal sealed class ConfigFileBackups(PostgresOptions options)
 
         foreach (
             var missing in CopiedSettings.DescribeMissingTlsFiles(
-                conf,
-                auto,
+                baseSettings,
+                autoConfSettings,
                 configuration.GetParameters(isPrimary: false)
             )
         )

@@ -61,20 +61,22 @@ internal static class CopiedSettings
     /// Certificates outside the data directory are not copied, and PostgreSQL does not start without them. The TLS
     /// settings are not commented out, because a server without TLS is useless to clients that require TLS.
     /// </remarks>
-    /// <param name="conf">The settings of <c>postgresql.base.conf</c> and its included files.</param>
-    /// <param name="auto">The settings of <c>postgresql.auto.conf</c>, which override all others.</param>
-    /// <param name="parameters">The parameters that the agent sets, which override <paramref name="conf"/>.</param>
+    /// <param name="baseSettings">The settings of <c>postgresql.base.conf</c> and its included files.</param>
+    /// <param name="autoConfSettings">The settings of <c>postgresql.auto.conf</c>, which override all others.</param>
+    /// <param name="parameters">
+    /// The parameters that the agent sets, which override <paramref name="baseSettings"/>.
+    /// </param>
     public static IEnumerable<string> DescribeMissingTlsFiles(
-        IReadOnlyCollection<ConfSetting> conf,
-        IReadOnlyCollection<ConfSetting> auto,
+        IReadOnlyCollection<ConfSetting> baseSettings,
+        IReadOnlyCollection<ConfSetting> autoConfSettings,
         IReadOnlyDictionary<string, string> parameters
     )
     {
         if (
             ValueParsers.ParseBool(
-                auto.FindEffective("ssl")?.Value
+                autoConfSettings.FindEffective("ssl")?.Value
                     ?? parameters.GetValueOrDefault("ssl")
-                    ?? conf.FindEffective("ssl")?.Value
+                    ?? baseSettings.FindEffective("ssl")?.Value
             ) != true
         )
         {
@@ -83,7 +85,8 @@ internal static class CopiedSettings
 
         return TlsFiles
             .Select(name =>
-                auto.FindEffective(name) ?? (parameters.ContainsKey(name) ? null : conf.FindEffective(name))
+                autoConfSettings.FindEffective(name)
+                ?? (parameters.ContainsKey(name) ? null : baseSettings.FindEffective(name))
             )
             .OfType<ConfSetting>()
             .Where(setting => setting.Value.StartsWith('/') && !File.Exists(setting.Value))

@@ -16,7 +16,7 @@ internal static class DebianAutostart
     /// <summary>Where Debian looks for clusters at boot.</summary>
     private const string ClustersDirectory = "/etc/postgresql";
 
-    private const string Content = """
+    private const string DisabledStartConf = """
         # HaAgent starts and stops this server. Debian must not start it at boot:
         # an old primary would accept writes alongside the new one.
         disabled
@@ -39,7 +39,7 @@ internal static class DebianAutostart
         var file = GetStartConfPath(options);
         if (HasDebianLayout(options) && !File.Exists(file) && !File.Exists(GetPostgresqlConfPath(options)))
         {
-            AtomicFile.Write(file, Content, WorldReadable);
+            AtomicFile.Write(file, DisabledStartConf, WorldReadable);
         }
     }
 

@@ -62,7 +62,7 @@ internal sealed class ParameterCatalogCache(ServerBinary binary, string dataDire
                 installed.VersionText
             )
             : null;
-        var catalog = cached ?? await binary.DescribeAsync(cancellationToken);
+        var catalog = cached ?? await binary.ReadParameterCatalogAsync(cancellationToken);
         _current = new VersionedCatalog(installed.VersionText, catalog);
         return catalog;
     }
@@ -92,7 +92,7 @@ internal sealed class ParameterCatalogCache(ServerBinary binary, string dataDire
         _complete = catalog;
         try
         {
-            AtomicFile.Write(CacheFile, catalog.ToJson(version), AtomicFile.GetMode(CacheFile, dataDirectory));
+            AtomicFile.Write(CacheFile, catalog.ToJson(version), AtomicFile.GetDefaultMode(CacheFile, dataDirectory));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

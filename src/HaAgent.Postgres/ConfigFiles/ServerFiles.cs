@@ -57,15 +57,19 @@ internal sealed class ServerFiles(
     public void WriteSignalFiles(bool asPrimary)
     {
         File.Delete(Path.Combine(options.DataDirectory, RecoverySignal));
-        var standby = Path.Combine(options.DataDirectory, DataDirectoryReader.StandbySignal);
+        var standbySignalPath = Path.Combine(options.DataDirectory, DataDirectoryReader.StandbySignal);
         if (asPrimary)
         {
-            File.Delete(standby);
-            UnixFileSystem.SynchronizeDirectory(options.DataDirectory);
+            File.Delete(standbySignalPath);
+            UnixFileSystem.FsyncDirectory(options.DataDirectory);
         }
-        else if (!File.Exists(standby))
+        else if (!File.Exists(standbySignalPath))
         {
-            AtomicFile.Write(standby, "", AtomicFile.GetMode(standby, options.DataDirectory));
+            AtomicFile.Write(
+                standbySignalPath,
+                "",
+                AtomicFile.GetDefaultMode(standbySignalPath, options.DataDirectory)
+            );
         }
     }
 
@@ -132,7 +136,7 @@ internal sealed class ServerFiles(
         );
         changed |= !plan.KeepsHba && WriteLines(managedHbaPath, hbaLines);
         changed |= WriteLines(managedIdentPath, identLines);
-        return changed | CleanAutoConf();
+        return changed | RemoveRecoverySettingsFromAutoConf();
     }
 
     /// <summary>
@@ -151,21 +155,21 @@ internal sealed class ServerFiles(
     {
         string? connInfo = null;
         var credentials = plan.Configuration.Local.Replication;
-        if (plan.Source?.BuildConnInfo(credentials, plan.Configuration.Database, plan.Version) is { } keys)
+        if (plan.Source?.BuildConnInfo(credentials, plan.Configuration.Database, plan.Version) is { } connectionOptions)
         {
             PassFile.Write(options.PassFile, plan.Source.Hosts, credentials);
-            keys["application_name"] = options.Name;
+            connectionOptions["application_name"] = options.Name;
             if (plan.Configuration.KrbServiceName is { } service)
             {
-                keys["krbsrvname"] = service;
+                connectionOptions["krbsrvname"] = service;
             }
 
             if (credentials.Password is not null)
             {
-                keys["passfile"] = options.PassFile;
+                connectionOptions["passfile"] = options.PassFile;
             }
 
-            connInfo = ConnInfo.Render(keys);
+            connInfo = ConnInfo.Render(connectionOptions);
         }
 
         var slot = plan.Configuration.UseSlots
@@ -203,7 +207,7 @@ internal sealed class ServerFiles(
             if (File.Exists(conf) && !PostgresConfFile.IsGenerated(File.ReadAllText(conf)))
             {
                 File.Move(conf, path);
-                UnixFileSystem.SynchronizeDirectory(options.ConfigDirectory);
+                UnixFileSystem.FsyncDirectory(options.ConfigDirectory);
             }
             else
             {
@@ -258,7 +262,7 @@ internal sealed class ServerFiles(
     /// Removes recovery settings from <c>postgresql.auto.conf</c>, where they would override the agent's choice of
     /// upstream server.
     /// </summary>
-    private bool CleanAutoConf()
+    private bool RemoveRecoverySettingsFromAutoConf()
     {
         var path = PostgresConfFile.GetAutoConfPath(options.DataDirectory);
         return File.Exists(path)

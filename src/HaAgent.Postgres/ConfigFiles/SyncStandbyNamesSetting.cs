@@ -8,8 +8,8 @@ namespace HaAgent.Postgres.ConfigFiles;
 /// Manages <c>synchronous_standby_names</c> in the generated <c>postgresql.conf</c>. The agent controls the value while
 /// <c>synchronous_mode</c> is on. Otherwise the operator's value is used.
 /// </summary>
-/// <param name="isSynchronous">Returns whether <c>synchronous_mode</c> is currently on.</param>
-internal sealed class SyncStandbyNamesSetting(PostgresOptions options, Func<bool> isSynchronous)
+/// <param name="isSynchronousModeOn">Returns whether <c>synchronous_mode</c> is currently on.</param>
+internal sealed class SyncStandbyNamesSetting(PostgresOptions options, Func<bool> isSynchronousModeOn)
 {
     public const string Parameter = "synchronous_standby_names";
 
@@ -68,7 +68,7 @@ internal sealed class SyncStandbyNamesSetting(PostgresOptions options, Func<bool
     /// <param name="path">The existing file, as written by this agent, a previous agent, or Patroni.</param>
     public void AddTo(SortedDictionary<string, string> parameters, string path)
     {
-        if (!isSynchronous())
+        if (!isSynchronousModeOn())
         {
             _names = null;
             return;

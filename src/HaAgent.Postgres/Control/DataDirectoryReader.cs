@@ -28,10 +28,10 @@ internal sealed class DataDirectoryReader(
                     : new DataDirectory.Foreign($"{path} is not a directory");
             }
 
-            if (UnixFileSystem.Stat(path) is var (owner, _) && owner != UnixFileSystem.CurrentUser)
+            if (UnixFileSystem.Stat(path) is var (owner, _) && owner != UnixFileSystem.CurrentUserId)
             {
                 return new DataDirectory.Unreadable(
-                    $"{path} belongs to user id {owner}, not to the agent's user ({UnixFileSystem.CurrentUser})"
+                    $"{path} belongs to user id {owner}, not to the agent's user ({UnixFileSystem.CurrentUserId})"
                 );
             }
 
@@ -83,16 +83,16 @@ internal sealed class DataDirectoryReader(
             return new DataDirectory.Empty();
         }
 
-        var visible = Directory
+        var visibleNames = Directory
             .EnumerateFileSystemEntries(path)
             .Select(entry => Path.GetFileName(entry)!)
             .Where(name => !name.StartsWith('.') && name != "lost+found")
             .Take(5)
             .ToList();
-        return visible.Count == 0
+        return visibleNames.Count == 0
             ? new DataDirectory.Empty()
             : new DataDirectory.Foreign(
-                $"{path} has no {PgControlFile.RelativePath} but is not empty: {string.Join(", ", visible)}"
+                $"{path} has no {PgControlFile.RelativePath} but is not empty: {string.Join(", ", visibleNames)}"
             );
     }
 }

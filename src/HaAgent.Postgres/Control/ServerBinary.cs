@@ -40,7 +40,7 @@ internal sealed class ServerBinary(ProcessRunner runner, Func<PostgresEffectiveC
     }
 
     /// <summary>Returns the catalog from <c>--describe-config</c>, or an empty catalog if the command fails.</summary>
-    public async Task<ParameterCatalog> DescribeAsync(CancellationToken cancellationToken)
+    public async Task<ParameterCatalog> ReadParameterCatalogAsync(CancellationToken cancellationToken)
     {
         var result = await runner.RunAsync(
             new Command(configuration().GetToolPath("postgres"), ["--describe-config"]),

@@ -43,20 +43,20 @@ internal static class SocketLocks
 
         ClearDataDirectory(realPath);
         foreach (
-            var item in socketDirectories is null
+            var configuredDirectory in socketDirectories is null
                 ? ["/var/run/postgresql", "/tmp"]
                 : SocketDirectories.Split(socketDirectories)
         )
         {
-            var directory = Path.GetFullPath(item, realPath);
-            if (item == options.FallbackSocketDirectory)
+            var directory = Path.GetFullPath(configuredDirectory, realPath);
+            if (configuredDirectory == options.FallbackSocketDirectory)
             {
                 UnixFileSystem.CreatePrivateDirectories(directory);
             }
 
             var path = Path.Combine(directory, string.Create(CultureInfo.InvariantCulture, $"{Prefix}{port}{Suffix}"));
             if (
-                !item.StartsWith('@')
+                !configuredDirectory.StartsWith('@')
                 && UnixFileSystem.IsReadable(path)
                 && IsStale(File.ReadAllLines(path), [options.DataDirectory, realPath])
             )

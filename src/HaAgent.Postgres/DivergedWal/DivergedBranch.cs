@@ -38,16 +38,18 @@ internal sealed record DivergedBranch(Lsn Fork, ImmutableArray<WalRange> Timelin
     {
         var local = BuildRanges(timeline, history);
         var leader = BuildRanges(facts.LeaderTimeline, facts.LeaderHistory);
-        var common = local
+        var commonCount = local
             .Zip(leader)
             .TakeWhile(pair => pair.First.Timeline == pair.Second.Timeline && pair.First.Start == pair.Second.Start)
             .Count();
 
         // If two servers wrote different WAL to a timeline with the same number and start, the history files do not
         // show the fork point, so the fork point is unknown.
-        var isTimelineNumberReused = common == local.Length && facts.IsSameTimeline == false;
+        var isTimelineNumberReused = commonCount == local.Length && facts.IsSameTimeline == false;
         var fork =
-            common == 0 || isTimelineNumberReused ? Unbounded : Lsn.Min(local[common - 1].End, leader[common - 1].End);
+            commonCount == 0 || isTimelineNumberReused
+                ? Unbounded
+                : Lsn.Min(local[commonCount - 1].End, leader[commonCount - 1].End);
         if (fork == Unbounded)
         {
             return new DivergedBranch(Lsn.Unknown, local);

@@ -30,10 +30,12 @@ internal sealed partial class DivergedWalArchive(string root)
     public static DivergedWalArchive? Locate(PostgresOptions options, string? home = null)
     {
         // The port distinguishes clusters on one host that have the same scope in different namespaces.
-        var member = FormattableString.Invariant($"{options.Scope}-{options.Name}-{options.Port}").Replace('/', '_');
+        var memberDirectoryName = FormattableString
+            .Invariant($"{options.Scope}-{options.Name}-{options.Port}")
+            .Replace('/', '_');
         if (options.DivergedWal.Directory is { } configured)
         {
-            return new DivergedWalArchive(Path.Combine(configured, member));
+            return new DivergedWalArchive(Path.Combine(configured, memberDirectoryName));
         }
 
         // Prefer a sibling of the data directory. Even if the agent cannot write to their parent, an administrator may
@@ -47,7 +49,7 @@ internal sealed partial class DivergedWalArchive(string root)
         // Fall back to the home directory. A directory below /run would be unsuitable, because a reboot empties it.
         home ??= Environment.GetFolderPath(Environment.SpecialFolder.UserProfile);
         return UnixFileSystem.IsDirectoryWritable(home) && !DivergedWalOptions.IsWithin(home, options.DataDirectory)
-            ? new DivergedWalArchive(Path.Combine(home, "haagent-diverged-wal", member))
+            ? new DivergedWalArchive(Path.Combine(home, "haagent-diverged-wal", memberDirectoryName))
             : null;
     }
 
@@ -92,10 +94,10 @@ internal sealed partial class DivergedWalArchive(string root)
 
     public void Commit(string staging, string final)
     {
-        UnixFileSystem.SynchronizeDirectory(staging);
+        UnixFileSystem.FsyncDirectory(staging);
         Directory.Move(staging, final);
-        UnixFileSystem.SynchronizeDirectory(root);
-        UnixFileSystem.SynchronizeDirectory(Path.GetDirectoryName(root)!); // the root may be new
+        UnixFileSystem.FsyncDirectory(root);
+        UnixFileSystem.FsyncDirectory(Path.GetDirectoryName(root)!); // the root may be new
     }
 
     /// <summary>Deletes incomplete saves, expired saves, and the oldest saves beyond the size limit.</summary>

@@ -90,8 +90,8 @@ internal sealed class DivergedWalSaver : IDisposable
 
         // Report missing WAL only the first time a branch is saved. Segments that PostgreSQL has recycled since then
         // are not lost, because the earlier save contains them.
-        var isFirstAttempt = archive is null || archive.Find(branch.Key).Count == 0;
-        foreach (var (start, end) in isFirstAttempt ? branch.FindGaps(segments, facts.Local.Lsn) : [])
+        var isFirstSave = archive is null || archive.Find(branch.Key).Count == 0;
+        foreach (var (start, end) in isFirstSave ? branch.FindGaps(segments, facts.Local.Lsn) : [])
         {
             DivergedWalLog.Missing(_context.Log, start, end);
         }
@@ -120,30 +120,30 @@ internal sealed class DivergedWalSaver : IDisposable
     {
         archive.Prune(Options, _context.Clock.GetUtcNow(), _context.Log);
         var segmentSize = segments[0].Size;
-        var budget = Options.MaxSize - RemoveAlreadySaved(archive, branch, segments);
-        var wanted = SelectSegments(branch, segments, budget / segmentSize);
-        foreach (var range in branch.GetRanges(segments.Except(wanted)))
+        var budget = Options.MaxSize - ExcludeAlreadySaved(archive, branch, segments);
+        var withinSizeLimit = SelectSegments(branch, segments, budget / segmentSize);
+        foreach (var range in branch.GetRanges(segments.Except(withinSizeLimit)))
         {
             DivergedWalLog.OverLimit(_context.Log, range.Start, range.End);
         }
 
         // Use at most half of the free space. The data directory may be on the same file system, and pg_rewind leaves
         // the data directory unusable if it runs out of space.
-        var free = new DriveInfo(UnixFileSystem.FindNearestExistingDirectory(archive.Root)).AvailableFreeSpace;
-        var fitting = SelectSegments(branch, wanted, free / 2 / segmentSize);
-        if (fitting.Count > 0)
+        var freeBytes = new DriveInfo(UnixFileSystem.FindNearestExistingDirectory(archive.Root)).AvailableFreeSpace;
+        var withinFreeSpace = SelectSegments(branch, withinSizeLimit, freeBytes / 2 / segmentSize);
+        if (withinFreeSpace.Count > 0)
         {
-            await WriteAsync(archive, branch, fitting, cancellationToken);
+            await WriteAsync(archive, branch, withinFreeSpace, cancellationToken);
         }
 
-        return branch.GetRanges(wanted.Except(fitting)) is [var first, ..] unsaved
+        return branch.GetRanges(withinSizeLimit.Except(withinFreeSpace)) is [var first, ..] unsaved
             ? $"{archive.Root} has too little free space for the WAL from {first.Start} to {unsaved[^1].End}"
             : null;
     }
 
     /// <summary>Removes from <paramref name="segments"/> those that an earlier save already contains.</summary>
     /// <returns>The total size of those earlier saves, in bytes.</returns>
-    private long RemoveAlreadySaved(DivergedWalArchive archive, DivergedBranch branch, List<WalSegment> segments)
+    private long ExcludeAlreadySaved(DivergedWalArchive archive, DivergedBranch branch, List<WalSegment> segments)
     {
         var size = 0L;
         foreach (var save in archive.Find(branch.Key))
@@ -224,8 +224,8 @@ internal sealed class DivergedWalSaver : IDisposable
     private bool IsInsideDataDirectory(string path)
     {
         var resolved = UnixFileSystem.GetRealPath(UnixFileSystem.FindNearestExistingDirectory(path)) ?? path;
-        string[] rewound = [_context.DataDirectory, WalDirectory];
-        return rewound.Any(directory =>
+        string[] overwrittenByRewind = [_context.DataDirectory, WalDirectory];
+        return overwrittenByRewind.Any(directory =>
             DivergedWalOptions.IsWithin(resolved, UnixFileSystem.GetRealPath(directory) ?? directory)
         );
     }

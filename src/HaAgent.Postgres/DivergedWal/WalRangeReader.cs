@@ -54,21 +54,24 @@ internal sealed partial class WalRangeReader(ProcessRunner runner, string waldum
         CancellationToken cancellationToken
     )
     {
-        var all = await RunAsync(directory, range, "--quiet", cancellationToken);
-        if (all.Error.Contains("could not find a valid record after", StringComparison.Ordinal))
+        var wholeRangeResult = await RunAsync(directory, range, "--quiet", cancellationToken);
+        if (wholeRangeResult.Error.Contains("could not find a valid record after", StringComparison.Ordinal))
         {
             return null;
         }
 
         // If the range has invalid WAL at its end, the error message names the last record that could be read.
-        if (!Lsn.TryParse(LastRecordPattern().Match(all.Error).Groups["lsn"].Value, out var last) || last < range.Start)
+        if (
+            !Lsn.TryParse(LastRecordPattern().Match(wholeRangeResult.Error).Groups["lsn"].Value, out var last)
+            || last < range.Start
+        )
         {
             return range;
         }
 
-        var record = await RunAsync(directory, range with { Start = last }, "--limit=1", cancellationToken);
-        var total = TotalLengthPattern().Match(record.Output).Groups["bytes"].Value;
-        return ulong.TryParse(total, CultureInfo.InvariantCulture, out var length)
+        var lastRecordResult = await RunAsync(directory, range with { Start = last }, "--limit=1", cancellationToken);
+        var totalLengthText = TotalLengthPattern().Match(lastRecordResult.Output).Groups["bytes"].Value;
+        return ulong.TryParse(totalLengthText, CultureInfo.InvariantCulture, out var length)
             ? range with
             {
                 End = GetEndOfRecord(last, length, segmentSize),

@@ -43,7 +43,7 @@ internal static class AtomicFile
         }
 
         File.Move(temporary, path, overwrite: true);
-        UnixFileSystem.SynchronizeDirectory(Path.GetDirectoryName(path)!);
+        UnixFileSystem.FsyncDirectory(Path.GetDirectoryName(path)!);
     }
 
     /// <summary>Writes the file if its content or mode differs.</summary>
@@ -76,7 +76,7 @@ internal static class AtomicFile
     {
         if (IsInside(path, dataDirectory))
         {
-            return WriteThroughLink(path, content, GetMode(path, dataDirectory));
+            return WriteThroughLink(path, content, GetDefaultMode(path, dataDirectory));
         }
 
         if (ContainsPassword(content))
@@ -120,14 +120,14 @@ internal static class AtomicFile
     /// </summary>
     private static UnixFileMode GetModeForNewConfigFile(string path, string dataDirectory) =>
         Path.GetFileName(path) is "pg_hba.conf" or "pg_ident.conf"
-            ? GetMode(path, dataDirectory) & (OwnerOnly | UnixFileMode.GroupRead)
-            : GetMode(path, dataDirectory);
+            ? GetDefaultMode(path, dataDirectory) & (OwnerOnly | UnixFileMode.GroupRead)
+            : GetDefaultMode(path, dataDirectory);
 
     /// <summary>
     /// Returns the default mode for a file at this path, without examining the file. Inside the data directory the mode
     /// is 0600, or 0640 if the directory allows group access. Elsewhere the mode follows the umask.
     /// </summary>
-    public static UnixFileMode GetMode(string path, string dataDirectory)
+    public static UnixFileMode GetDefaultMode(string path, string dataDirectory)
     {
         if (IsInside(path, dataDirectory))
         {

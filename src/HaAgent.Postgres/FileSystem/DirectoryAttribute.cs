@@ -31,7 +31,7 @@ internal static unsafe class DirectoryAttribute
         {
             if (Libc.setxattr(directory, GetQualifiedName(name), value, (nuint)bytes.Length, 0) == 0)
             {
-                UnixFileSystem.SynchronizeDirectory(directory);
+                UnixFileSystem.FsyncDirectory(directory);
             }
         }
     }
@@ -40,7 +40,7 @@ internal static unsafe class DirectoryAttribute
     {
         if (Libc.removexattr(directory, GetQualifiedName(name)) == 0)
         {
-            UnixFileSystem.SynchronizeDirectory(directory);
+            UnixFileSystem.FsyncDirectory(directory);
         }
     }
 

@@ -76,7 +76,7 @@ internal static unsafe class UnixFileSystem
     }
 
     /// <summary>The effective user ID of this process.</summary>
-    public static uint CurrentUser => Libc.geteuid();
+    public static uint CurrentUserId => Libc.geteuid();
 
     /// <summary>Returns the path with all symbolic links resolved, or null if the path does not exist.</summary>
     public static string? GetRealPath(string path)
@@ -87,7 +87,7 @@ internal static unsafe class UnixFileSystem
 
     /// <summary>Calls fsync on a directory, so that a rename or file creation in it survives a power loss.</summary>
     /// <exception cref="IOException">The directory could not be opened or fsynced.</exception>
-    public static void SynchronizeDirectory(string directory)
+    public static void FsyncDirectory(string directory)
     {
         var descriptor = Libc.open(directory, Libc.O_RDONLY | Libc.O_DIRECTORY | Libc.O_CLOEXEC);
         if (descriptor < 0)

@@ -59,25 +59,25 @@ public static class LibpqSettings
         return isUri ? ParseUri(dsn) : ParseKeywordValues(dsn);
     }
 
-    private static Dictionary<string, string>? ParseUri(string url)
+    private static Dictionary<string, string>? ParseUri(string uri)
     {
-        var rest = url[(url.IndexOf("://", StringComparison.Ordinal) + 3)..];
+        var rest = uri[(uri.IndexOf("://", StringComparison.Ordinal) + 3)..];
         var queryStart = rest.IndexOf('?', StringComparison.Ordinal);
         var query = queryStart < 0 ? "" : rest[(queryStart + 1)..];
         rest = queryStart < 0 ? rest : rest[..queryStart];
         var slash = rest.IndexOf('/', StringComparison.Ordinal);
         var authority = slash < 0 ? rest : rest[..slash];
         var userEnd = authority.LastIndexOf('@');
-        var user = userEnd < 0 ? "" : authority[..userEnd];
-        var host = authority[(userEnd + 1)..];
-        var passwordStart = user.IndexOf(':', StringComparison.Ordinal);
-        var portStart = host.LastIndexOf(':');
-        var hasPort = portStart > host.LastIndexOf(']');
+        var userInfo = userEnd < 0 ? "" : authority[..userEnd];
+        var hostAndPort = authority[(userEnd + 1)..];
+        var passwordStart = userInfo.IndexOf(':', StringComparison.Ordinal);
+        var portStart = hostAndPort.LastIndexOf(':');
+        var hasPort = portStart > hostAndPort.LastIndexOf(']');
         var settings = new Dictionary<string, string>(StringComparer.Ordinal);
-        AddIfNotEmpty("user", passwordStart < 0 ? user : user[..passwordStart]);
-        AddIfNotEmpty("password", passwordStart < 0 ? "" : user[(passwordStart + 1)..]);
-        AddIfNotEmpty("host", (hasPort ? host[..portStart] : host).Trim('[', ']'));
-        AddIfNotEmpty("port", hasPort ? host[(portStart + 1)..] : "");
+        AddIfNotEmpty("user", passwordStart < 0 ? userInfo : userInfo[..passwordStart]);
+        AddIfNotEmpty("password", passwordStart < 0 ? "" : userInfo[(passwordStart + 1)..]);
+        AddIfNotEmpty("host", (hasPort ? hostAndPort[..portStart] : hostAndPort).Trim('[', ']'));
+        AddIfNotEmpty("port", hasPort ? hostAndPort[(portStart + 1)..] : "");
         AddIfNotEmpty("dbname", slash < 0 ? "" : rest[(slash + 1)..]);
         foreach (var pair in query.Split('&', StringSplitOptions.RemoveEmptyEntries))
         {

@@ -45,18 +45,20 @@ public sealed record RunningServer(
         Settings["cluster_name"] is { Length: > 0 } name && !name.Contains('/', StringComparison.Ordinal) ? name : null;
 
     /// <summary>Connects to the server and reads its properties.</summary>
-    /// <param name="connection">The result of <see cref="LibpqSettings.Read"/>. It must contain <c>user</c>.</param>
+    /// <param name="connectionOptions">
+    /// The result of <see cref="LibpqSettings.Read"/>. It must contain <c>user</c>.
+    /// </param>
     /// <exception cref="ConfigurationException">
     /// The server is unreachable, or the user lacks the required privileges.
     /// </exception>
     public static async Task<RunningServer> InspectAsync(
-        IReadOnlyDictionary<string, string> connection,
+        IReadOnlyDictionary<string, string> connectionOptions,
         TimeProvider clock,
         CancellationToken cancellationToken
     )
     {
-        ArgumentNullException.ThrowIfNull(connection);
-        var (version, settings, replicationUser) = await QueryAsync(connection, clock, cancellationToken);
+        ArgumentNullException.ThrowIfNull(connectionOptions);
+        var (version, settings, replicationUser) = await QueryAsync(connectionOptions, clock, cancellationToken);
         return new RunningServer(version, settings, replicationUser, FindBinDirectory(settings["data_directory"]));
     }
 
@@ -65,7 +67,7 @@ public sealed record RunningServer(
         ImmutableSortedDictionary<string, string> Settings,
         string? ReplicationUser
     )> QueryAsync(
-        IReadOnlyDictionary<string, string> connection,
+        IReadOnlyDictionary<string, string> connectionOptions,
         TimeProvider clock,
         CancellationToken cancellationToken
     )
@@ -73,7 +75,7 @@ public sealed record RunningServer(
         try
         {
             await using var session = await SqlSession.OpenAsync(
-                CreateDataSource(connection),
+                CreateDataSource(connectionOptions),
                 clock,
                 Timeout,
                 cancellationToken
@@ -102,15 +104,15 @@ public sealed record RunningServer(
         }
     }
 
-    private static NpgsqlDataSource CreateDataSource(IReadOnlyDictionary<string, string> connection)
+    private static NpgsqlDataSource CreateDataSource(IReadOnlyDictionary<string, string> connectionOptions)
     {
-        var section = new JsonObject { ["username"] = connection["user"] };
-        foreach (var (key, value) in connection)
+        var section = new JsonObject { ["username"] = connectionOptions["user"] };
+        foreach (var (key, value) in connectionOptions)
         {
             section[key] = value;
         }
 
-        var portText = connection.GetValueOrDefault("port") ?? "5432";
+        var portText = connectionOptions.GetValueOrDefault("port") ?? "5432";
         if (
             !int.TryParse(portText, NumberStyles.None, CultureInfo.InvariantCulture, out var port)
             || port is < 1 or > 65535
@@ -119,8 +121,8 @@ public sealed record RunningServer(
             throw new ConfigurationException("Failed to parse DSN string");
         }
 
-        var host = connection.GetValueOrDefault("host") is { Length: > 0 } given
-            ? given
+        var host = connectionOptions.GetValueOrDefault("host") is { Length: > 0 } configuredHost
+            ? configuredHost
             : new[] { "/var/run/postgresql", "/tmp" }.FirstOrDefault(directory =>
                 File.Exists(string.Create(CultureInfo.InvariantCulture, $"{directory}/.s.PGSQL.{port}"))
             ) ?? "localhost";
@@ -128,7 +130,7 @@ public sealed record RunningServer(
             host,
             port,
             UserCredentials.Read(section, "--dsn"),
-            connection.GetValueOrDefault("dbname") ?? "postgres"
+            connectionOptions.GetValueOrDefault("dbname") ?? "postgres"
         );
     }
 
@@ -154,16 +156,17 @@ public sealed record RunningServer(
             );
         }
 
-        var process = string.Create(CultureInfo.InvariantCulture, $"/proc/{file.Pid}");
-        if (!Directory.Exists(process))
+        var procDirectory = string.Create(CultureInfo.InvariantCulture, $"/proc/{file.Pid}");
+        if (!Directory.Exists(procDirectory))
         {
             throw new ConfigurationException("Obtained postmaster pid doesn't exist.");
         }
 
         try
         {
-            return Path.GetDirectoryName(File.ResolveLinkTarget(process + "/exe", returnFinalTarget: false)?.FullName)
-                ?? "";
+            return Path.GetDirectoryName(
+                File.ResolveLinkTarget(procDirectory + "/exe", returnFinalTarget: false)?.FullName
+            ) ?? "";
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -11,7 +11,7 @@ namespace HaAgent.Postgres.Libpq;
 internal static class ConnInfo
 {
     /// <summary>The keywords that are written, in output order. All others are omitted.</summary>
-    private static readonly string[] KeyOrder =
+    private static readonly string[] KeywordOrder =
     [
         "dbname",
         "user",
@@ -49,42 +49,42 @@ internal static class ConnInfo
         PostgresVersion version
     )
     {
-        var keys = new Dictionary<string, string>(StringComparer.Ordinal)
+        var options = new Dictionary<string, string>(StringComparer.Ordinal)
         {
             ["sslmode"] = "prefer",
             ["gssencmode"] = "prefer",
             ["channel_binding"] = "prefer",
             ["sslnegotiation"] = "postgres",
         };
-        foreach (var (key, value) in user.Connection)
+        foreach (var (key, value) in user.ConnectionOptions)
         {
-            keys[key] = value;
+            options[key] = value;
         }
 
-        keys["host"] = target.Host;
-        keys["port"] = target.Port.ToString(CultureInfo.InvariantCulture);
-        keys["dbname"] = target.Database ?? database;
+        options["host"] = target.Host;
+        options["port"] = target.Port.ToString(CultureInfo.InvariantCulture);
+        options["dbname"] = target.Database ?? database;
         if (user.Username is { } name)
         {
-            keys["user"] = name;
+            options["user"] = name;
         }
 
         if (!version.Has(PostgresCapability.SslCrlDirectory))
         {
-            keys.Remove("sslcrldir");
+            options.Remove("sslcrldir");
         }
 
         // libpq rejects sslnegotiation=direct if sslmode allows a fallback to plain text.
-        var isDirect = keys["sslnegotiation"] == "direct";
+        var isDirect = options["sslnegotiation"] == "direct";
         if (
             !version.Has(PostgresCapability.SslNegotiation)
-            || (isDirect && keys["sslmode"] is not ("require" or "verify-ca" or "verify-full"))
+            || (isDirect && options["sslmode"] is not ("require" or "verify-ca" or "verify-full"))
         )
         {
-            keys.Remove("sslnegotiation");
+            options.Remove("sslnegotiation");
         }
 
-        return keys;
+        return options;
     }
 
     /// <summary>
@@ -96,30 +96,30 @@ internal static class ConnInfo
     /// </param>
     /// <returns>The connection string, and the environment variables for the tool.</returns>
     public static (string Text, Dictionary<string, string> Environment) PrepareForTool(
-        Dictionary<string, string> keys,
+        Dictionary<string, string> options,
         string passFile
     )
     {
         // With the kernel's default keepalive settings, the tool would wait two hours for a lost host.
-        (keys["keepalives_idle"], keys["keepalives_interval"], keys["keepalives_count"]) = ("10", "5", "3");
+        (options["keepalives_idle"], options["keepalives_interval"], options["keepalives_count"]) = ("10", "5", "3");
         var environment = new Dictionary<string, string> { ["PGPASSFILE"] = passFile };
-        if (!keys.Remove("sslpassword", out var secret))
+        if (!options.Remove("sslpassword", out var secret))
         {
-            return (Render(keys), environment);
+            return (Render(options), environment);
         }
 
         var serviceFile = passFile + ".service";
         AtomicFile.Write(serviceFile, $"[haagent]\nsslpassword={secret}\n");
         environment["PGSERVICEFILE"] = serviceFile;
-        return ("service=haagent " + Render(keys), environment);
+        return ("service=haagent " + Render(options), environment);
     }
 
-    public static string Render(IReadOnlyDictionary<string, string> keys)
+    public static string Render(IReadOnlyDictionary<string, string> options)
     {
         var text = new StringBuilder();
-        foreach (var key in KeyOrder)
+        foreach (var key in KeywordOrder)
         {
-            if (keys.TryGetValue(key, out var value))
+            if (options.TryGetValue(key, out var value))
             {
                 text.Append(text.Length == 0 ? "" : " ").Append(key).Append('=').Append(Quote(value));
             }

@@ -52,18 +52,18 @@ internal sealed record WalSource(ImmutableArray<UpstreamAddress> Hosts, StandbyC
             return null;
         }
 
-        var keys = ConnInfo.Build(Hosts[0], user, database, version);
+        var options = ConnInfo.Build(Hosts[0], user, database, version);
         if (Hosts.Length > 1)
         {
-            keys["host"] = string.Join(',', Hosts.Select(host => host.Host));
-            keys["port"] = string.Join(',', Hosts.Select(host => host.Port));
+            options["host"] = string.Join(',', Hosts.Select(host => host.Host));
+            options["port"] = string.Join(',', Hosts.Select(host => host.Port));
             if (Remote?.Slot is not null)
             {
-                keys["target_session_attrs"] = "read-write"; // Only the remote primary has the slot.
+                options["target_session_attrs"] = "read-write"; // Only the remote primary has the slot.
             }
         }
 
-        return keys;
+        return options;
     }
 
     private static UpstreamAddress ParseAddress(Upstream upstream, string url) =>

@@ -45,9 +45,9 @@ internal sealed class PostmasterStarter(
         {
             var killCount = context.Postmaster.KillCount;
             var readyDeadline = context.Now + timeout;
-            if (context.Postmaster.Process is ServerProcess.SingleUser single)
+            if (context.Postmaster.Process is ServerProcess.SingleUser singleUser)
             {
-                return Failed($"a single-user server (pid {single.Pid}) holds the data directory");
+                return Failed($"a single-user server (pid {singleUser.Pid}) holds the data directory");
             }
 
             if (context.Postmaster.Process is ServerProcess.Running)
@@ -93,7 +93,7 @@ internal sealed class PostmasterStarter(
 
         var source = WalSource.FromUpstream(plan.Follow);
         var catalog = await catalogs.GetForInstalledBinaryAsync(cancellationToken);
-        var files = await BuildPlanAsync();
+        var filePlan = await BuildPlanAsync();
         var role = plan.AsPrimary ? "as primary" : "in recovery";
         PgLog.Starting(context.PostmasterLog, binary.Version, context.DataDirectory, role);
         var identity = UnixFileSystem.GetIdentity(context.DataDirectory);
@@ -105,17 +105,17 @@ internal sealed class PostmasterStarter(
         }
 
         PrepareSyncStandbyNames(plan);
-        var firstResult = await LaunchAsync(files, deadline, readyDeadline, killCount, cancellationToken);
+        var firstResult = await LaunchAsync(filePlan, deadline, readyDeadline, killCount, cancellationToken);
         var result = firstResult;
-        while (result.Outcome == StartOutcome.Failed && await PlanRetryAsync(files, BuildPlanAsync) is { } retryPlan)
+        while (result.Outcome == StartOutcome.Failed && await PlanRetryAsync(filePlan, BuildPlanAsync) is { } retryPlan)
         {
-            files = retryPlan;
-            result = await LaunchAsync(files, deadline, readyDeadline, killCount, cancellationToken);
+            filePlan = retryPlan;
+            result = await LaunchAsync(filePlan, deadline, readyDeadline, killCount, cancellationToken);
         }
 
         if (result.Outcome == StartOutcome.Running)
         {
-            if (files.KeepsHba)
+            if (filePlan.KeepsHba)
             {
                 PgLog.StartedWithLastHba(context.Log, firstResult.Detail);
             }
@@ -146,9 +146,9 @@ internal sealed class PostmasterStarter(
 
         foreach (var linked in LinkedDirectory.FindAll(context.DataDirectory))
         {
-            if (linked.FindOtherServer(context.DataDirectory) is { } other)
+            if (linked.FindOtherServer(context.DataDirectory) is { } otherDataDirectory)
             {
-                return $"{linked.Link} points to {linked.Target}, which the server in {other} also uses. "
+                return $"{linked.Link} points to {linked.Target}, which the server in {otherDataDirectory} also uses. "
                     + "A manually copied data directory needs its own WAL and tablespace directories";
             }
         }
@@ -172,20 +172,20 @@ internal sealed class PostmasterStarter(
     }
 
     /// <summary>Returns the plan for another attempt after a failed start, or null if a retry would not help.</summary>
-    private async Task<FilePlan?> PlanRetryAsync(FilePlan failed, Func<Task<FilePlan>> buildPlan)
+    private async Task<FilePlan?> PlanRetryAsync(FilePlan failedPlan, Func<Task<FilePlan>> buildPlan)
     {
         // The failure may be due to an invalid pg_hba.conf, which PostgreSQL may report only in its own log files. So
         // if the rules have changed since the last successful start, retry with the old rules.
-        if (!failed.KeepsHba && context.Backups.RestoreHba())
+        if (!failedPlan.KeepsHba && context.Backups.RestoreHba())
         {
-            return failed with { KeepsHba = true };
+            return failedPlan with { KeepsHba = true };
         }
 
         // A standby shuts down if the WAL shows that its primary has higher limits, such as max_connections. The
         // control file then contains those limits, so a new plan raises the standby's values. Retry only if that
         // changed the command line.
-        var next = failed.IsPrimary ? failed : await buildPlan() with { KeepsHba = failed.KeepsHba };
-        return next.Parameters.BuildCommandLine().SequenceEqual(failed.Parameters.BuildCommandLine()) ? null : next;
+        var next = failedPlan.IsPrimary ? failedPlan : await buildPlan() with { KeepsHba = failedPlan.KeepsHba };
+        return next.Parameters.BuildCommandLine().SequenceEqual(failedPlan.Parameters.BuildCommandLine()) ? null : next;
     }
 
     private async Task<StartResult> LaunchAsync(
@@ -304,7 +304,7 @@ internal sealed class PostmasterStarter(
             }
 
             var interval = watch is null ? PollIntervalWithoutWatch : PollIntervalWithWatch;
-            await TaskWait.AnyAsync(
+            await TaskWait.WaitForAnyAsync(
                 context.Clock,
                 remaining < interval ? remaining : interval,
                 cancellationToken,

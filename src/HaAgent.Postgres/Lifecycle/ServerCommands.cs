@@ -66,19 +66,22 @@ internal sealed class ServerCommands(ServerContext context)
     /// checked immediately before the file is created, and a file that was created too late is removed before the
     /// signal is sent.
     /// </remarks>
-    public Task<StepResult> PromoteAsync(Timeline next, Instant deadline, CancellationToken cancellationToken) =>
-        StepRunner.RunAsync(context, "promotion", isRoutine: true, () =>
+    public Task<StepResult> PromoteAsync(
+        Timeline nextTimeline,
+        Instant deadline,
+        CancellationToken cancellationToken
+    ) => StepRunner.RunAsync(context, "promotion", isRoutine: true, () =>
         {
-            var isIssued = false;
+            var isRequested = false;
             try
             {
-                var problem = Promote(next, deadline, cancellationToken);
-                isIssued = problem is null;
+                var problem = Promote(nextTimeline, deadline, cancellationToken);
+                isRequested = problem is null;
                 return Task.FromResult(problem);
             }
             finally
             {
-                if (!isIssued)
+                if (!isRequested)
                 {
                     TimelinePlaceholders.RemoveUnused(context.DataDirectory);
                 }
@@ -143,11 +146,11 @@ internal sealed class ServerCommands(ServerContext context)
     }
 
     /// <returns>An error message, or null if PostgreSQL was signaled.</returns>
-    private string? Promote(Timeline next, Instant deadline, CancellationToken cancellationToken)
+    private string? Promote(Timeline nextTimeline, Instant deadline, CancellationToken cancellationToken)
     {
         const string TooLate = "the deadline for the promotion had passed";
         var path = Path.Combine(context.DataDirectory, "promote");
-        var mode = AtomicFile.GetMode(path, context.DataDirectory);
+        var mode = AtomicFile.GetDefaultMode(path, context.DataDirectory);
         if (context.Postmaster.Process is not ServerProcess.Running)
         {
             return "PostgreSQL is not running";
@@ -159,7 +162,7 @@ internal sealed class ServerCommands(ServerContext context)
             return $"the server is not a standby: its cluster state is \"{control.State.Describe()}\"";
         }
 
-        SkipUsedTimelines(control.Checkpoint.Timeline, next);
+        SkipUsedTimelines(control.Checkpoint.Timeline, nextTimeline);
         cancellationToken.ThrowIfCancellationRequested();
         var killCount = context.Postmaster.KillCount;
         var options = new FileStreamOptions
@@ -183,15 +186,17 @@ internal sealed class ServerCommands(ServerContext context)
         return context.Postmaster.Signal(PidFd.SigUsr1) ? null : "the server has exited";
     }
 
-    private void SkipUsedTimelines(Timeline current, Timeline next)
+    private void SkipUsedTimelines(Timeline currentTimeline, Timeline nextTimeline)
     {
-        if (next.Value > current.Value + TimelinePlaceholders.MaxSkipped)
+        if (nextTimeline.Value > currentTimeline.Value + TimelinePlaceholders.MaxSkipped)
         {
-            PgLog.TimelineImplausible(context.Log, next, current);
+            PgLog.TimelineImplausible(context.Log, nextTimeline, currentTimeline);
         }
-        else if (TimelinePlaceholders.SkipTo(context.DataDirectory, current, next) is > 0 and var skipped)
+        else if (
+            TimelinePlaceholders.SkipTo(context.DataDirectory, currentTimeline, nextTimeline) is > 0 and var skipped
+        )
         {
-            PgLog.TimelinesSkipped(context.Log, next, skipped);
+            PgLog.TimelinesSkipped(context.Log, nextTimeline, skipped);
         }
     }
 

@@ -20,7 +20,7 @@ internal sealed class ServerWaiter(ServerContext context)
 
     /// <summary>A walsender that sends nothing for this long during a shutdown is considered hung.</summary>
     private static readonly TimeSpan WalSenderStallTimeout = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan SignalDelay = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan SecondSignalDelay = TimeSpan.FromMilliseconds(200);
 
     private static readonly TimeSpan WakeUpInterval = TimeSpan.FromMilliseconds(50);
 
@@ -41,7 +41,7 @@ internal sealed class ServerWaiter(ServerContext context)
             }
 
             await TaskWait
-                .AnyAsync(context.Clock, remaining, cancellationToken, context.Postmaster.Exited)
+                .WaitForAnyAsync(context.Clock, remaining, cancellationToken, context.Postmaster.Exited)
                 .ConfigureAwait(false);
         }
 
@@ -104,7 +104,7 @@ internal sealed class ServerWaiter(ServerContext context)
     {
         try
         {
-            var state = await ReadStateAsync(deadline);
+            var state = await ReadControlStateAsync(deadline);
             var unarchivedSegments = await context.Disk.RunAsync(CountUnarchivedSegments, GetRemainingTime(deadline));
             return ShutdownBlocker.Describe(
                 [.. context.Postmaster.GetChildren().Select(Describe)],
@@ -129,14 +129,14 @@ internal sealed class ServerWaiter(ServerContext context)
         var candidates = HungWalSenders.FindCandidates(context.Postmaster.GetChildren(), context.Options.Scope);
         if (
             candidates.IsEmpty
-            || await ReadStateAsync(context.Now + WalSenderStallTimeout) != ControlState.InProduction
+            || await ReadControlStateAsync(context.Now + WalSenderStallTimeout) != ControlState.InProduction
         )
         {
             return;
         }
 
         await Task.Delay(WalSenderStallTimeout, context.Clock, cancellationToken);
-        if (await ReadStateAsync(context.Now + WalSenderStallTimeout) != ControlState.InProduction)
+        if (await ReadControlStateAsync(context.Now + WalSenderStallTimeout) != ControlState.InProduction)
         {
             return;
         }
@@ -154,7 +154,7 @@ internal sealed class ServerWaiter(ServerContext context)
             // makes it exit immediately.
             if (process is not null && ProcScan.GetTitle(sender.Pid) == sender.Title && process.Send(PidFd.SigTerm))
             {
-                await Task.Delay(SignalDelay, context.Clock, cancellationToken);
+                await Task.Delay(SecondSignalDelay, context.Clock, cancellationToken);
                 process.Send(PidFd.SigTerm);
             }
         }
@@ -180,7 +180,7 @@ internal sealed class ServerWaiter(ServerContext context)
     /// The startup process then sleeps for <c>wal_retrieve_retry_interval</c> (5 s by default) before it acts.
     /// Repeating the promotion signal wakes the process and has no other effect.
     /// </remarks>
-    public async Task WaitForPromotionAsync()
+    public async Task WakeUntilPromotedAsync()
     {
         var deadline = context.Now + PromotionTimeout;
         while (
@@ -221,7 +221,7 @@ internal sealed class ServerWaiter(ServerContext context)
             var changed = watch?.Changed;
             var exited = context.Postmaster.Exited;
             var hasExited = exited.IsCompleted || context.Postmaster.Process is ServerProcess.SingleUser;
-            if (await ReadStateAsync(deadline) is { } state && states.Contains(state))
+            if (await ReadControlStateAsync(deadline) is { } state && states.Contains(state))
             {
                 return true;
             }
@@ -233,7 +233,7 @@ internal sealed class ServerWaiter(ServerContext context)
             }
 
             var interval = watch is null ? PollIntervalWithoutWatch : PollIntervalWithWatch;
-            await TaskWait.AnyAsync(
+            await TaskWait.WaitForAnyAsync(
                 context.Clock,
                 remaining < interval ? remaining : interval,
                 cancellationToken,
@@ -243,7 +243,7 @@ internal sealed class ServerWaiter(ServerContext context)
         }
     }
 
-    private async Task<ControlState?> ReadStateAsync(Instant deadline)
+    private async Task<ControlState?> ReadControlStateAsync(Instant deadline)
     {
         try
         {

@@ -66,7 +66,7 @@ internal static class ControlledParameters
     {
         var controlled = Find(name)
             ?? throw new ArgumentException($"{name} is not a controlled parameter", nameof(name));
-        if (controlled.Validate(value) is { } accepted)
+        if (controlled.Normalize(value) is { } accepted)
         {
             return accepted;
         }
@@ -115,7 +115,7 @@ internal static class ControlledParameters
     private sealed record ControlledParameter(
         string Name,
         string Default,
-        Func<string, string?> Validate,
+        Func<string, string?> Normalize,
         bool IsPassedOnCommandLine = true
     );
 }

@@ -79,10 +79,10 @@ internal static class ParameterValue
 
             foreach (var (name, size) in unitTable)
             {
-                var units = number * factor / size;
-                if (units >= 1 && Math.Abs(units - Math.Round(units)) < 1e-9)
+                var countInUnit = number * factor / size;
+                if (countInUnit >= 1 && Math.Abs(countInUnit - Math.Round(countInUnit)) < 1e-9)
                 {
-                    return string.Create(CultureInfo.InvariantCulture, $"{Math.Round(units):0}{name}");
+                    return string.Create(CultureInfo.InvariantCulture, $"{Math.Round(countInUnit):0}{name}");
                 }
             }
         }
@@ -132,12 +132,13 @@ internal static class ParameterValue
 
     private static double? GetUnitFactor(string unit, (string Unit, double Factor)[] unitTable)
     {
-        var multiple = new string([.. unit.TakeWhile(char.IsAsciiDigit)]);
+        var multiplierText = new string([.. unit.TakeWhile(char.IsAsciiDigit)]);
         foreach (var (name, factor) in unitTable)
         {
-            if (name == unit[multiple.Length..])
+            if (name == unit[multiplierText.Length..])
             {
-                return factor * (multiple.Length == 0 ? 1 : double.Parse(multiple, CultureInfo.InvariantCulture));
+                return factor
+                    * (multiplierText.Length == 0 ? 1 : double.Parse(multiplierText, CultureInfo.InvariantCulture));
             }
         }
 

@@ -68,13 +68,13 @@ internal static class PostgresConfFile
     /// <summary>
     /// Adds or replaces one parameter in a generated file, at the position that <see cref="Render"/> would use.
     /// </summary>
-    public static string SetParameter(string generated, string parameter, string value)
+    public static string SetParameter(string generatedContent, string parameter, string value)
     {
-        var lines = generated.Split('\n').ToList();
+        var lines = generatedContent.Split('\n').ToList();
         lines.RemoveAll(line => parameter.Equals(ParseName(line), StringComparison.OrdinalIgnoreCase));
         // The main section ends at the blank line before the recovery section.
-        var end = lines.IndexOf(RecoverySectionHeader.TrimEnd()) is >= 0 and var recovery
-            ? recovery - 1
+        var end = lines.IndexOf(RecoverySectionHeader.TrimEnd()) is >= 0 and var recoveryHeaderIndex
+            ? recoveryHeaderIndex - 1
             : lines.Count - 1;
         var next = lines.FindIndex(line =>
             ParseName(line) is { } name

@@ -49,8 +49,8 @@ internal static class RecoveryParameters
         var settings = new SortedDictionary<string, string>(StringComparer.Ordinal);
         foreach (var (name, value) in recoveryConf)
         {
-            var lower = name.ToLowerInvariant();
-            if (lower is "trigger_file" or "promote_trigger_file")
+            var lowerName = name.ToLowerInvariant();
+            if (lowerName is "trigger_file" or "promote_trigger_file")
             {
                 if (version.Has(PostgresCapability.PromoteTriggerFile))
                 {
@@ -58,13 +58,13 @@ internal static class RecoveryParameters
                 }
             }
             else if (
-                Names.Contains(lower)
-                && lower
+                Names.Contains(lowerName)
+                && lowerName
                     is not ("primary_conninfo" or "primary_slot_name" or "standby_mode" or "pause_at_recovery_target")
-                && !lower.StartsWith("recovery_target", StringComparison.Ordinal)
+                && !lowerName.StartsWith("recovery_target", StringComparison.Ordinal)
             )
             {
-                settings[lower] = value;
+                settings[lowerName] = value;
             }
         }
 
@@ -72,9 +72,9 @@ internal static class RecoveryParameters
 
         // Set the recovery targets and the upstream settings even if they are empty. Otherwise old values in another
         // file could end recovery or name another primary.
-        foreach (var target in (string[])["", "_name", "_time", "_xid", "_lsn"])
+        foreach (var suffix in (string[])["", "_name", "_time", "_xid", "_lsn"])
         {
-            settings["recovery_target" + target] = "";
+            settings["recovery_target" + suffix] = "";
         }
 
         settings["primary_conninfo"] = primaryConnInfo ?? "";

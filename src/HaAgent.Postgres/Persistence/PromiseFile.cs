@@ -44,8 +44,8 @@ public sealed class PromiseFile(PostgresOptions options, TimeProvider clock) : I
             }
 
             var parts = line.Trim().Split(' ', 4);
-            var (until, length) = (new Instant(ParseTicks(parts[1])), TimeSpan.FromTicks(ParseTicks(parts[2])));
-            var end = parts[0] == ReadBootId() ? until : now + length;
+            var (until, duration) = (new Instant(ParseTicks(parts[1])), TimeSpan.FromTicks(ParseTicks(parts[2])));
+            var end = parts[0] == ReadBootId() ? until : now + duration;
             return end <= now + MaxDuration && PrintableText.IsName(parts[3])
                 ? new FailsafePromise(new NodeName(parts[3]), now, end)
                 : new FailsafePromise(NodeName.None, now, now + FallbackDuration);

@@ -44,18 +44,18 @@ internal static class LayoutCheck
             return null;
         }
 
-        var (layout, configuration) = (
+        var (validator, configuration) = (
             new ConfigLayoutValidator(options),
             PostgresEffectiveConfiguration.Build(options, dynamicConfig)
         );
         if (!File.Exists(Path.Combine(options.DataDirectory, "PG_VERSION")))
         {
-            return layout.ValidateForCreation(configuration);
+            return validator.ValidateForCreation(configuration);
         }
 
-        return layout.ValidateForStart(configuration)
+        return validator.ValidateForStart(configuration)
             ?? (
-                File.Exists(layout.GetBaseFilePath(configuration))
+                File.Exists(validator.GetBaseFilePath(configuration))
                     ? null
                     : CheckDebianConfigDirectory(options, debianConfigRoot)
             );
@@ -83,11 +83,11 @@ internal static class LayoutCheck
     /// </summary>
     private static string? CheckDebianConfigDirectory(PostgresOptions options, string debianConfigRoot)
     {
-        var readable = new EnumerationOptions { IgnoreInaccessible = true };
+        var skipInaccessible = new EnumerationOptions { IgnoreInaccessible = true };
         var directories = Directory.Exists(debianConfigRoot)
             ? Directory
-                .EnumerateDirectories(debianConfigRoot, "*", readable)
-                .SelectMany(version => Directory.EnumerateDirectories(version, "*", readable))
+                .EnumerateDirectories(debianConfigRoot, "*", skipInaccessible)
+                .SelectMany(version => Directory.EnumerateDirectories(version, "*", skipInaccessible))
             : [];
         return
             directories.FirstOrDefault(directory =>

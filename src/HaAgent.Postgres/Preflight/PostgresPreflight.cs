@@ -32,7 +32,7 @@ public static class PostgresPreflight
     {
         ArgumentNullException.ThrowIfNull(options);
         var problems = new List<ConfigurationException>();
-        if (UnixFileSystem.CurrentUser == 0)
+        if (UnixFileSystem.CurrentUserId == 0)
         {
             problems.Add(
                 new ConfigurationException(
@@ -52,9 +52,9 @@ public static class PostgresPreflight
         }
 
         CheckListen(options, problems);
-        if (LayoutCheck.FindError(options, dynamicConfig) is { } layout)
+        if (LayoutCheck.FindError(options, dynamicConfig) is { } layoutError)
         {
-            problems.Add(layout);
+            problems.Add(layoutError);
         }
 
         return problems;
@@ -87,7 +87,7 @@ public static class PostgresPreflight
         {
             problems.Add(new ConfigurationException(Setting, path, "is not a directory."));
         }
-        else if (owner != UnixFileSystem.CurrentUser)
+        else if (owner != UnixFileSystem.CurrentUserId)
         {
             problems.Add(
                 new ConfigurationException(
@@ -95,7 +95,7 @@ public static class PostgresPreflight
                     path,
                     string.Create(
                         CultureInfo.InvariantCulture,
-                        $"belongs to user id {owner}, but the agent runs as user id {UnixFileSystem.CurrentUser}. Change the owner, or run the agent as that user."
+                        $"belongs to user id {owner}, but the agent runs as user id {UnixFileSystem.CurrentUserId}. Change the owner, or run the agent as that user."
                     )
                 )
             );
@@ -161,7 +161,7 @@ public static class PostgresPreflight
         OwnedFile.HasAnotherOwner(file)
         && UnixFileSystem.Stat(directory) is var (owner, mode)
         && mode.HasFlag(UnixFileMode.StickyBit)
-        && owner != UnixFileSystem.CurrentUser;
+        && owner != UnixFileSystem.CurrentUserId;
 
     /// <summary>
     /// Returns true if there is no <c>postmaster.pid</c>. If there is one, a server may be running, and the caller does
@@ -282,7 +282,7 @@ public static class PostgresPreflight
         foreach (var host in options.ListenAddresses.Split(','))
         {
             var address = ParseListenAddress(host);
-            if (address is not null && TryBind(address, options.Port) is { } bindError)
+            if (address is not null && GetBindError(address, options.Port) is { } bindError)
             {
                 problems.Add(
                     new ConfigurationException(
@@ -306,7 +306,7 @@ public static class PostgresPreflight
     }
 
     /// <summary>Returns why the address cannot be bound, or null if it can.</summary>
-    private static string? TryBind(IPAddress address, int port)
+    private static string? GetBindError(IPAddress address, int port)
     {
         try
         {

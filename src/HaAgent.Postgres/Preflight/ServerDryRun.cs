@@ -15,7 +15,7 @@ namespace HaAgent.Postgres.Preflight;
 /// </summary>
 public static class ServerDryRun
 {
-    private static readonly string[] ClientFiles = ["sslcert", "sslkey", "sslrootcert", "sslcrl"];
+    private static readonly string[] ClientTlsFileOptions = ["sslcert", "sslkey", "sslrootcert", "sslcrl"];
 
     /// <summary>Returns one exception per problem found.</summary>
     /// <param name="dynamicConfig">The dynamic configuration that a new cluster would start with.</param>
@@ -28,7 +28,7 @@ public static class ServerDryRun
     {
         ArgumentNullException.ThrowIfNull(options);
         var problems = new List<ConfigurationException>();
-        if (UnixFileSystem.CurrentUser != 0)
+        if (UnixFileSystem.CurrentUserId != 0)
         {
             problems.AddRange(await PostgresPreflight.CheckAsync(options, dynamicConfig, clock, cancellationToken));
         }
@@ -37,9 +37,9 @@ public static class ServerDryRun
             // The preflight checks refuse root, but root may validate the configuration for an agent that will run as
             // another user. Run only the checks that do not depend on the current user.
             CheckCanBeCreated("postgresql.data_dir", options.DataDirectory, problems);
-            if (LayoutCheck.FindError(options, dynamicConfig) is { } layout)
+            if (LayoutCheck.FindError(options, dynamicConfig) is { } layoutError)
             {
-                problems.Add(layout);
+                problems.Add(layoutError);
             }
         }
 
@@ -53,13 +53,13 @@ public static class ServerDryRun
     /// <param name="dynamicConfig">The dynamic configuration that a new cluster would start with.</param>
     public static IEnumerable<string> GetWarnings(PostgresOptions options, JsonObject dynamicConfig)
     {
-        IEnumerable<string> configured = PostgresEffectiveConfiguration.Build(options, dynamicConfig).Warnings;
+        IEnumerable<string> warnings = PostgresEffectiveConfiguration.Build(options, dynamicConfig).Warnings;
         if (options.DivergedWal.MaxSize > 0 && DivergedWalArchive.Locate(options) is null)
         {
-            configured = configured.Append(DivergedWalArchive.NoLocationMessage + ".");
+            warnings = warnings.Append(DivergedWalArchive.NoLocationMessage + ".");
         }
 
-        return DebianAutostart.GetWarning(options) is { } warning ? configured.Append(warning) : configured;
+        return DebianAutostart.GetWarning(options) is { } warning ? warnings.Append(warning) : warnings;
     }
 
     private static void CheckCanBeCreated(string setting, string path, List<ConfigurationException> problems)
@@ -91,10 +91,10 @@ public static class ServerDryRun
         List<ConfigurationException> problems
     )
     {
-        var local = configuration.Local;
-        if (local.ConfigDirectory != local.DataDirectory)
+        var localOptions = configuration.Local;
+        if (localOptions.ConfigDirectory != localOptions.DataDirectory)
         {
-            CheckCanBeCreated("postgresql.config_dir", local.ConfigDirectory, problems);
+            CheckCanBeCreated("postgresql.config_dir", localOptions.ConfigDirectory, problems);
         }
 
         var parameters = configuration.GetParameters(isPrimary: true);
@@ -102,22 +102,22 @@ public static class ServerDryRun
             PostgresConnections.FindFirstSocketDirectory(
                 parameters.GetValueOrDefault("unix_socket_directories") ?? ""
             ) is
-            { } sockets
+            { } socketDirectory
         )
         {
-            RequireDirectory("postgresql.parameters.unix_socket_directories", sockets);
+            RequireDirectory("postgresql.parameters.unix_socket_directories", socketDirectory);
         }
 
         // PostgreSQL creates its log directory, but not the parents of that directory.
         if (
             ValueParsers.ParseBool(parameters.GetValueOrDefault("logging_collector")) == true
-            && parameters.GetValueOrDefault("log_directory") is ['/', ..] log
-            && !Directory.Exists(log)
+            && parameters.GetValueOrDefault("log_directory") is ['/', ..] logDirectory
+            && !Directory.Exists(logDirectory)
         )
         {
             RequireDirectory(
                 "postgresql.parameters.log_directory",
-                Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(log)) ?? "/"
+                Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(logDirectory)) ?? "/"
             );
         }
 
@@ -137,7 +137,7 @@ public static class ServerDryRun
 
     private static void CheckFiles(PostgresEffectiveConfiguration configuration, List<ConfigurationException> problems)
     {
-        var local = configuration.Local;
+        var localOptions = configuration.Local;
         var parameters = configuration.GetParameters(isPrimary: true);
         RequireFile("postgresql.custom_conf", configuration.CustomConf);
         RequireFile("postgresql.parameters.hba_file", parameters.GetValueOrDefault("hba_file"));
@@ -153,19 +153,19 @@ public static class ServerDryRun
         foreach (
             var (user, credentials) in new[]
             {
-                ("superuser", local.Superuser),
-                ("replication", local.Replication),
-                ("rewind", local.Rewind),
+                ("superuser", localOptions.Superuser),
+                ("replication", localOptions.Replication),
+                ("rewind", localOptions.Rewind),
             }
         )
         {
-            if (user != "rewind" || credentials != local.Superuser)
+            if (user != "rewind" || credentials != localOptions.Superuser)
             {
-                foreach (var name in ClientFiles)
+                foreach (var name in ClientTlsFileOptions)
                 {
                     RequireFile(
                         $"postgresql.authentication.{user}.{name}",
-                        credentials.Connection.GetValueOrDefault(name)
+                        credentials.ConnectionOptions.GetValueOrDefault(name)
                     );
                 }
             }
@@ -178,7 +178,7 @@ public static class ServerDryRun
             if (
                 path is ['/', ..]
                 && !System.IO.File.Exists(path)
-                && Path.GetDirectoryName(path) != local.ConfigDirectory
+                && Path.GetDirectoryName(path) != localOptions.ConfigDirectory
             )
             {
                 AddIfNew(problems, setting, path, "there is no such file. Correct the path, or put the file there.");

@@ -38,13 +38,13 @@ internal static class CleanEnvironment
         "PGTARGETSESSIONATTRS",
     };
 
-    public static IEnumerable<KeyValuePair<string, string>> Build(IReadOnlyDictionary<string, string> added)
+    public static IEnumerable<KeyValuePair<string, string>> Build(IReadOnlyDictionary<string, string> addedVariables)
     {
         foreach (DictionaryEntry entry in Environment.GetEnvironmentVariables())
         {
             var name = (string)entry.Key;
             if (
-                !added.ContainsKey(name)
+                !addedVariables.ContainsKey(name)
                 && !DroppedNames.Contains(name)
                 && !Array.Exists(DroppedPrefixes, prefix => name.StartsWith(prefix, StringComparison.Ordinal))
             )
@@ -53,7 +53,7 @@ internal static class CleanEnvironment
             }
         }
 
-        foreach (var (name, value) in added)
+        foreach (var (name, value) in addedVariables)
         {
             yield return new(name, value);
         }

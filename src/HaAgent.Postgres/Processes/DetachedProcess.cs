@@ -56,7 +56,7 @@ internal static unsafe class DetachedProcess
 
                 if (ProcScan.FindChildren(setsidPid).Contains(pid))
                 {
-                    Kill(setsidPid);
+                    KillAndReap(setsidPid);
                     return process;
                 }
 
@@ -75,7 +75,7 @@ internal static unsafe class DetachedProcess
         return Libc.waitpid(setsidPid, &status, Libc.WNOHANG) != 0;
     }
 
-    private static void Kill(int setsidPid)
+    private static void KillAndReap(int setsidPid)
     {
         int status;
         // The PID cannot have been reused, because setsid has not been reaped yet.

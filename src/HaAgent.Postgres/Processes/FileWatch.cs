@@ -16,7 +16,7 @@ internal sealed class FileWatch : IDisposable
     private FileWatch(Descriptor descriptor, KernelEvents events)
     {
         _descriptor = descriptor;
-        _registration = events.OnReadable(descriptor, once: false, OnEvent);
+        _registration = events.RegisterReadCallback(descriptor, once: false, OnEvent);
     }
 
     /// <summary>

@@ -35,7 +35,7 @@ internal sealed class KernelEvents : IDisposable
     /// Whether to stop after the first event. A pidfd needs this, because it stays readable after its process has
     /// exited.
     /// </param>
-    public IDisposable OnReadable(SafeHandle descriptor, bool once, Action callback)
+    public IDisposable RegisterReadCallback(SafeHandle descriptor, bool once, Action callback)
     {
         var registration = new Registration(this, descriptor, once, callback);
         lock (_gate)
@@ -67,7 +67,7 @@ internal sealed class KernelEvents : IDisposable
                 watched.AddRange(_registrations);
             }
 
-            Wait(watched);
+            PollAndDispatch(watched);
         }
 
         lock (_gate)
@@ -77,7 +77,7 @@ internal sealed class KernelEvents : IDisposable
         }
     }
 
-    private unsafe void Wait(List<Registration> watched)
+    private unsafe void PollAndDispatch(List<Registration> watched)
     {
         var polls = new PollFd[watched.Count + 1];
         polls[0] = new PollFd { Descriptor = _wakeDescriptor, Events = Libc.POLLIN };

@@ -34,19 +34,19 @@ internal static class ProcScan
     /// Returns the PostgreSQL processes whose working directory is one of <paramref name="directories"/> (canonical
     /// paths).
     /// </summary>
-    /// <param name="knownDirectory">
+    /// <param name="directoryIdentity">
     /// The device and inode of the data directory, which identify it even after a rename. Zeros if unknown.
     /// </param>
     public static List<ProcEntry> FindServerProcesses(
         IReadOnlyCollection<string> directories,
-        (long, long) knownDirectory = default
+        (long, long) directoryIdentity = default
     )
     {
         var found = new List<ProcEntry>();
         var paths = ToUtf8(directories);
         foreach (var pid in EnumeratePids())
         {
-            if (DirectoryMatch.IsServerIn(pid, paths, knownDirectory))
+            if (DirectoryMatch.IsServerIn(pid, paths, directoryIdentity))
             {
                 // Match at an argument boundary: a path may contain " --single".
                 var commandLine = ReadProcFile(pid, "cmdline");
@@ -64,8 +64,8 @@ internal static class ProcScan
     public static bool IsServerProcess(
         int pid,
         IReadOnlyCollection<string> directories,
-        (long, long) knownDirectory = default
-    ) => DirectoryMatch.IsServerIn(pid, ToUtf8(directories), knownDirectory);
+        (long, long) directoryIdentity = default
+    ) => DirectoryMatch.IsServerIn(pid, ToUtf8(directories), directoryIdentity);
 
     /// <summary>Returns the postmaster among <paramref name="processes"/>, or null if there is none.</summary>
     public static ProcEntry? FindPostmaster(List<ProcEntry> processes)
@@ -230,8 +230,10 @@ internal static class ProcScan
     private static string[] ReadStatFields(int pid)
     {
         var text = Encoding.UTF8.GetString(ReadProcFile(pid, "stat"));
-        var close = text.LastIndexOf(')');
-        return close < 0 ? [] : text[(close + 1)..].Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        var closingParenthesis = text.LastIndexOf(')');
+        return closingParenthesis < 0
+            ? []
+            : text[(closingParenthesis + 1)..].Split(' ', StringSplitOptions.RemoveEmptyEntries);
     }
 
     private static IEnumerable<int> EnumeratePids()

@@ -114,7 +114,7 @@ internal sealed class ProcessRunner(TimeProvider clock)
 
     private static ProcessStartInfo CreateStartInfo(Command command)
     {
-        var start = new ProcessStartInfo(command.Program, command.Arguments)
+        var startInfo = new ProcessStartInfo(command.Program, command.Arguments)
         {
             UseShellExecute = false,
             RedirectStandardInput = true,
@@ -122,20 +122,20 @@ internal sealed class ProcessRunner(TimeProvider clock)
             RedirectStandardError = true,
             WorkingDirectory = command.WorkingDirectory ?? "",
         };
-        start.Environment.Clear();
+        startInfo.Environment.Clear();
         foreach (var (name, value) in CleanEnvironment.Build(command.Environment))
         {
-            start.Environment[name] = value;
+            startInfo.Environment[name] = value;
         }
 
         if (command.UseCLocale)
         {
             // Translated output could not be parsed.
-            start.Environment["LC_ALL"] = "C";
-            start.Environment["LANG"] = "C";
+            startInfo.Environment["LC_ALL"] = "C";
+            startInfo.Environment["LANG"] = "C";
         }
 
-        return start;
+        return startInfo;
     }
 
     /// <summary>

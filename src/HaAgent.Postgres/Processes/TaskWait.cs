@@ -13,7 +13,7 @@ internal static class TaskWait
     /// Waits until one of the tasks completes or the timeout expires. Exceptions of the tasks are ignored.
     /// </summary>
     /// <exception cref="OperationCanceledException">The wait was canceled.</exception>
-    public static async Task AnyAsync(
+    public static async Task WaitForAnyAsync(
         TimeProvider clock,
         TimeSpan timeout,
         CancellationToken cancellationToken,

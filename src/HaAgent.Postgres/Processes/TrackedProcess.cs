@@ -16,7 +16,7 @@ internal sealed class TrackedProcess : IDisposable
     {
         Pid = pid;
         _handle = handle;
-        _registration = events.OnReadable(handle, once: true, () => _exited.TrySetResult());
+        _registration = events.RegisterReadCallback(handle, once: true, () => _exited.TrySetResult());
     }
 
     public int Pid { get; }

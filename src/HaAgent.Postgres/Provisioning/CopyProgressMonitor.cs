@@ -75,34 +75,34 @@ internal sealed class CopyProgressMonitor(ServerContext context, TimeSpan pollIn
         {
             var sample = (MeasureSize(), OrphanedTools.GetCpuTicks(context.DataDirectory));
             (lastSample, progressedAt) = (sample, sample == lastSample ? progressedAt : context.Now);
-            var (copied, idle) = (hasExistingFiles ? null : lastSample.Bytes, context.Now - progressedAt);
-            if (idle >= stallTimeout)
+            var (copiedBytes, idleTime) = (hasExistingFiles ? null : lastSample.Bytes, context.Now - progressedAt);
+            if (idleTime >= stallTimeout)
             {
                 await abort.CancelAsync();
                 return;
             }
 
-            context.Readings.Update(before => before with { CopiedBytes = copied ?? before.CopiedBytes });
+            context.Readings.Update(before => before with { CopiedBytes = copiedBytes ?? before.CopiedBytes });
             if (context.Now - loggedAt >= LogInterval)
             {
                 loggedAt = context.Now;
-                LogProgress(copied, idle);
+                LogProgress(copiedBytes, idleTime);
             }
         }
     }
 
-    private void LogProgress(ByteCount? copied, TimeSpan idle)
+    private void LogProgress(ByteCount? copiedBytes, TimeSpan idleTime)
     {
-        if (idle >= 2 * LogInterval)
+        if (idleTime >= 2 * LogInterval)
         {
             PgLog.ReplicaCreationStalled(
                 context.Log,
                 context.DataDirectory,
-                (int)idle.TotalMinutes,
+                (int)idleTime.TotalMinutes,
                 (int)stallTimeout.TotalMinutes
             );
         }
-        else if (copied is { } size)
+        else if (copiedBytes is { } size)
         {
             PgLog.ReplicaCreationProgress(context.Log, size.Value / 1_000_000, context.DataDirectory);
         }

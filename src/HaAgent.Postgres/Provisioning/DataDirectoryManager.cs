@@ -58,10 +58,10 @@ internal sealed class DataDirectoryManager(ServerContext context)
 
     /// <summary>
     /// Writes the creation marker but leaves existing files in place, for a replica creation method that can reuse
-    /// them. Fails if the directory still has a control file, which <see cref="KeepForUpdate"/> deletes.
+    /// them. Fails if the directory still has a control file, which <see cref="KeepFilesForReuse"/> deletes.
     /// </summary>
     /// <returns>An error message, or null if no server is running and the directory is now marked.</returns>
-    public string? PrepareForUpdate(string method)
+    public string? PrepareForReuse(string method)
     {
         if (ValidateEmptyAndStopped() is { } problem)
         {
@@ -78,13 +78,13 @@ internal sealed class DataDirectoryManager(ServerContext context)
     /// Keeps the files so that a later replica creation can reuse them, but deletes the control file. No server can
     /// then start from the files, and the directory counts as empty.
     /// </summary>
-    public void KeepForUpdate()
+    public void KeepFilesForReuse()
     {
         var control = Path.Combine(context.DataDirectory, PgControlFile.RelativePath);
         if (File.Exists(control))
         {
             File.Delete(control);
-            UnixFileSystem.SynchronizeDirectory(Path.GetDirectoryName(control)!);
+            UnixFileSystem.FsyncDirectory(Path.GetDirectoryName(control)!);
         }
     }
 
@@ -158,7 +158,7 @@ internal sealed class DataDirectoryManager(ServerContext context)
             if (context.Configuration.ReplicaMethods[0] is { KeepsData: true } method)
             {
                 context.CreationMarker.Write(method.Name);
-                KeepForUpdate();
+                KeepFilesForReuse();
                 context.RewindMarker.Remove();
                 PgLog.FilesKept(context.Log, context.DataDirectory, method.Name);
                 return null;
@@ -292,13 +292,13 @@ internal sealed class DataDirectoryManager(ServerContext context)
 
     private bool IsSharedWithOtherServer(LinkedDirectory linked)
     {
-        var other = linked.FindOtherServer(context.DataDirectory);
-        if (other is not null)
+        var otherDataDirectory = linked.FindOtherServer(context.DataDirectory);
+        if (otherDataDirectory is not null)
         {
-            PgLog.SharedDirectorySkipped(context.Log, linked.Target, linked.Link, other);
+            PgLog.SharedDirectorySkipped(context.Log, linked.Target, linked.Link, otherDataDirectory);
         }
 
-        return other is not null;
+        return otherDataDirectory is not null;
     }
 
     /// <summary>

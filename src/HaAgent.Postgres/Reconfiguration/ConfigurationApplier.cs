@@ -58,12 +58,12 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
             (session, var catalog, var connectionError) = canConnect
                 ? await TryConnectAsync(cancellationToken)
                 : (null, null, "");
-            var files = await PlanFilesAsync(plan, catalog, source, cancellationToken);
-            isReloadPending = Write(files) || plan.Force;
+            var filePlan = await PlanFilesAsync(plan, catalog, source, cancellationToken);
+            isReloadPending = Write(filePlan) || plan.Force;
             if (!HasPostmaster())
             {
                 isReloadPending = false;
-                return Succeeded(reloaded: false, pending: []);
+                return Succeeded(reloaded: false, pendingRestart: []);
             }
 
             LogIfNothingToReload(isReloadPending);
@@ -72,7 +72,7 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
                 reloaded = isReloadPending && Reload();
                 isReloadPending = false;
                 return connectionError.Length == 0
-                    ? Succeeded(reloaded, pending: [])
+                    ? Succeeded(reloaded, pendingRestart: [])
                     : Failed(reloaded, connectionError);
             }
 
@@ -86,7 +86,7 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
             }
 
             await reporter.BackUpAcceptedFilesAsync();
-            return Succeeded(reloaded, await reporter.FindPendingRestartAsync(files.Parameters));
+            return Succeeded(reloaded, await reporter.FindPendingRestartAsync(filePlan.Parameters));
         }
         catch (Exception e)
             when (e is NpgsqlException or IOException or UnauthorizedAccessException or TimeoutException)
@@ -173,10 +173,10 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
         }
     }
 
-    private bool Write(FilePlan files)
+    private bool Write(FilePlan filePlan)
     {
-        var changed = context.Files.Write(files, context.Warn);
-        if (!files.IsPrimary)
+        var changed = context.Files.Write(filePlan, context.Warn);
+        if (!filePlan.IsPrimary)
         {
             context.Files.WriteSignalFiles(asPrimary: false);
         }
@@ -191,14 +191,14 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
     /// <returns>False if there was no postmaster to signal.</returns>
     private async Task<bool> ReloadAsync(SqlSession session, CancellationToken cancellationToken)
     {
-        var before = await GetConfigLoadTimeAsync(session);
+        var previousLoadTime = await GetConfigLoadTimeAsync(session);
         if (!Reload())
         {
             return false;
         }
 
         var deadline = context.Now + ReloadTimeout;
-        while (context.Now < deadline && await GetConfigLoadTimeAsync(session) <= before)
+        while (context.Now < deadline && await GetConfigLoadTimeAsync(session) <= previousLoadTime)
         {
             await Task.Delay(PollInterval, context.Clock, cancellationToken);
         }
@@ -215,8 +215,8 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
     private static async Task<double> GetConfigLoadTimeAsync(SqlSession session) =>
         (await session.QueryAsync(PostgresQueries.ConfigurationLoadedAt)) is [[double loadTime]] ? loadTime : 0;
 
-    private static ApplyResult Succeeded(bool reloaded, ImmutableArray<PendingParameter> pending) =>
-        new(Succeeded: true, reloaded, pending, Detail: "");
+    private static ApplyResult Succeeded(bool reloaded, ImmutableArray<PendingParameter> pendingRestart) =>
+        new(Succeeded: true, reloaded, pendingRestart, Detail: "");
 
     private ApplyResult Failed(bool reloaded, string detail)
     {

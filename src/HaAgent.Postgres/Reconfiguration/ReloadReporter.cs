@@ -51,7 +51,7 @@ internal sealed class ReloadReporter(SqlSession session, ServerContext context)
     {
         // Query pg_file_settings first. That query makes the session read the configuration files, which sets the
         // pending_restart flags that the second query selects.
-        var files = await session.QueryAsync(PostgresQueries.FileSettings);
+        var fileSettings = await session.QueryAsync(PostgresQueries.FileSettings);
         var pendingRows = await session.QueryAsync(PostgresQueries.PendingRestart);
         var pending = ImmutableArray.CreateBuilder<PendingParameter>();
         var changedExternally = new List<string>();
@@ -73,13 +73,15 @@ internal sealed class ReloadReporter(SqlSession session, ServerContext context)
                 Context: "postmaster"
             );
             var old = ParameterValue.FormatForDisplay((string)row[1]!, definition.Unit);
-            var entry = files.LastOrDefault(file => name.Equals((string?)file[0], StringComparison.OrdinalIgnoreCase));
+            var entry = fileSettings.LastOrDefault(setting =>
+                name.Equals((string?)setting[0], StringComparison.OrdinalIgnoreCase)
+            );
             var newValue = ControlledParameters.IsOnCommandLine(name)
                 ? parameters.Values[name] // The command line overrides all files.
                 : (string?)entry?[1] ?? (string?)row[4] ?? "?";
-            if (ParameterValue.FormatForDisplay(newValue, definition) is var text && text != old)
+            if (ParameterValue.FormatForDisplay(newValue, definition) is var displayedValue && displayedValue != old)
             {
-                pending.Add(new PendingParameter(name, old, text));
+                pending.Add(new PendingParameter(name, old, displayedValue));
                 if (
                     IsChangedExternally(
                         name,
@@ -103,7 +105,7 @@ internal sealed class ReloadReporter(SqlSession session, ServerContext context)
         }
 
         LogPendingRestart(pending, changedExternally);
-        WarnAboutFileErrors(files, [.. pendingRows.Select(row => ((string)row[0]!).ToLowerInvariant())]);
+        WarnAboutFileErrors(fileSettings, [.. pendingRows.Select(row => ((string)row[0]!).ToLowerInvariant())]);
         return pending.ToImmutable();
     }
 
@@ -187,16 +189,16 @@ internal sealed class ReloadReporter(SqlSession session, ServerContext context)
         return lines.Count > 0 && invalidLines.Count == 0;
     }
 
-    private void WarnAboutFileErrors(List<object?[]> files, HashSet<string> pendingNames)
+    private void WarnAboutFileErrors(List<object?[]> fileSettings, HashSet<string> pendingNames)
     {
-        foreach (var row in files)
+        foreach (var row in fileSettings)
         {
             // Skip a parameter that only needs a restart, which pg_file_settings also marks as an error. Skip a row
             // without a file too: it stands for a removed setting that needs a restart, such as a recovery setting
             // after a promotion.
             if (
                 row is [var name, _, string error, string file, var line, _]
-                && !(name is string known && pendingNames.Contains(known))
+                && !(name is string parameterName && pendingNames.Contains(parameterName))
             )
             {
                 context.Warn(

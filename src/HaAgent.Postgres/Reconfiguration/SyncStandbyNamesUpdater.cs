@@ -33,7 +33,7 @@ internal sealed class SyncStandbyNamesUpdater(ServerContext context, ServerMonit
                     return "the agent has not generated the server's configuration file yet";
                 }
 
-                overrideError = CheckAlterSystemOverride(names);
+                overrideError = HandleAlterSystemOverride(names);
                 return overrideError is null ? await ReloadAsync(names, cancellationToken) : null;
             }
         );
@@ -48,7 +48,7 @@ internal sealed class SyncStandbyNamesUpdater(ServerContext context, ServerMonit
     /// <returns>
     /// An error message if a primary keeps a value other than <paramref name="names"/>; otherwise null.
     /// </returns>
-    private string? CheckAlterSystemOverride(string names)
+    private string? HandleAlterSystemOverride(string names)
     {
         if (PgControlFile.Read(context.DataDirectory).State != ControlState.InProduction)
         {
@@ -56,13 +56,13 @@ internal sealed class SyncStandbyNamesUpdater(ServerContext context, ServerMonit
             return null;
         }
 
-        if (context.SyncStandbyNames.ReadAlterSystemValue() is not { } other || other == names)
+        if (context.SyncStandbyNames.ReadAlterSystemValue() is not { } alterSystemValue || alterSystemValue == names)
         {
             return null;
         }
 
         var problem =
-            $"{SyncStandbyNamesSetting.Parameter} = '{other}' was set by ALTER SYSTEM and overrides what synchronous_mode needs. To remove the override, run "
+            $"{SyncStandbyNamesSetting.Parameter} = '{alterSystemValue}' was set by ALTER SYSTEM and overrides what synchronous_mode needs. To remove the override, run "
             + $"ALTER SYSTEM RESET {SyncStandbyNamesSetting.Parameter}";
         context.Warn(problem);
         return problem;

@@ -92,15 +92,15 @@ internal sealed class ReplicaCreator(ServerContext context, DataDirectoryManager
         // Kill the tools that an earlier method or agent left running. The call throws if one is stuck in the kernel,
         // so that two processes never write to the data directory.
         await OrphanedTools.KillAllAsync(context.DataDirectory, context.Clock);
-        return method.Invocation is { } program
-            ? await RunCustomMethodAsync(method, program, source, systemIdentifier, cancellationToken)
+        return method.Invocation is { } invocation
+            ? await RunCustomMethodAsync(method, invocation, source, systemIdentifier, cancellationToken)
             // The source is not null here: without one, SelectMethods excludes basebackup.
             : await _baseBackup.CopyAsync(source!, cancellationToken);
     }
 
     private async Task<string?> RunCustomMethodAsync(
         ReplicaMethod method,
-        MethodCommand program,
+        MethodCommand invocation,
         UpstreamAddress? source,
         string systemIdentifier,
         CancellationToken cancellationToken
@@ -109,7 +109,7 @@ internal sealed class ReplicaCreator(ServerContext context, DataDirectoryManager
         if (
             (
                 method.KeepsData
-                    ? directoryManager.PrepareForUpdate(method.Name)
+                    ? directoryManager.PrepareForReuse(method.Name)
                     : directoryManager.PrepareForCreation(method.Name)
             ) is
             { } preparationProblem
@@ -141,7 +141,7 @@ internal sealed class ReplicaCreator(ServerContext context, DataDirectoryManager
         {
             problem = await _command.RunAsync(
                 "postgresql." + method.Name,
-                program.Command[0],
+                invocation.Command[0],
                 method.BuildArguments(context.Options.Scope, context.DataDirectory, connection),
                 environment,
                 systemIdentifier,
@@ -169,7 +169,7 @@ internal sealed class ReplicaCreator(ServerContext context, DataDirectoryManager
     {
         if (keepFiles)
         {
-            directoryManager.KeepForUpdate();
+            directoryManager.KeepFilesForReuse();
         }
         else
         {

@@ -47,10 +47,10 @@ internal sealed class DivergenceInspector(ServerContext context)
     {
         if (
             context.Postmaster.Process is ServerProcess.Running
-            && await QueryRunningServerAsync(cancellationToken) is { } running
+            && await QueryRunningServerAsync(cancellationToken) is { } runningFacts
         )
         {
-            return running;
+            return runningFacts;
         }
 
         if (await context.ControlData.ReadFactsAsync(cancellationToken) is not { } control)
@@ -58,17 +58,20 @@ internal sealed class DivergenceInspector(ServerContext context)
             return new DivergenceFacts { Error = "the local control file cannot be read" };
         }
 
-        var minimum = control.MinimumRecoveryEnd;
+        var minRecoveryEnd = control.MinimumRecoveryEnd;
         return control.State switch
         {
             ControlState.ShutDownInRecovery
-            or ControlState.InArchiveRecovery when minimum.Lsn.IsKnown && minimum.Timeline.IsKnown =>
-                new DivergenceFacts { Local = minimum, LocalInRecovery = true },
+            or ControlState.InArchiveRecovery when minRecoveryEnd.Lsn.IsKnown && minRecoveryEnd.Timeline.IsKnown =>
+                new DivergenceFacts { Local = minRecoveryEnd, LocalInRecovery = true },
             ControlState.ShutDownInRecovery or ControlState.InArchiveRecovery or ControlState.ShutDown =>
                 new DivergenceFacts { Local = control.Checkpoint, LocalEndOfCheckpoint = control.EndOfCheckpoint },
             _ => new DivergenceFacts
             {
-                Local = new WalPosition(Timeline.Max(minimum.Timeline, control.Checkpoint.Timeline), Lsn.Unknown),
+                Local = new WalPosition(
+                    Timeline.Max(minRecoveryEnd.Timeline, control.Checkpoint.Timeline),
+                    Lsn.Unknown
+                ),
                 Error =
                     $"the local server was not shut down cleanly (\"{control.State.Describe()}\"): the end of its WAL is unknown",
             },
@@ -118,25 +121,25 @@ internal sealed class DivergenceInspector(ServerContext context)
             return local with { LeaderInRecovery = true, Error = $"{leader.Name} is still in recovery" };
         }
 
-        var identifier = (string)row[0]!;
+        var leaderIdentifier = (string)row[0]!;
         if (
             context.Readings.Latest.Directory
                 is DataDirectory.Initialized { SystemIdentifier: { Length: > 0 } localIdentifier }
-            && localIdentifier != identifier
+            && localIdentifier != leaderIdentifier
         )
         {
             return local with
             {
-                LeaderSystemIdentifier = identifier,
+                LeaderSystemIdentifier = leaderIdentifier,
                 Error =
-                    $"{leader.Name} belongs to another cluster: its system identifier is {identifier}, and the local one is {localIdentifier}",
+                    $"{leader.Name} belongs to another cluster: its system identifier is {leaderIdentifier}, and the local one is {localIdentifier}",
             };
         }
 
         var timeline = new Timeline(
             uint.Parse((string)row[2]!, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture)
         );
-        var facts = local with { LeaderSystemIdentifier = identifier, LeaderTimeline = timeline };
+        var facts = local with { LeaderSystemIdentifier = leaderIdentifier, LeaderTimeline = timeline };
         if (timeline.Value <= 1)
         {
             return facts;

@@ -197,10 +197,10 @@ internal sealed class PgRewind(
 
         // If the leader is unreachable or not a primary, that may be the cause of the failure, so let the caller retry.
         // A retry cannot help if the local control file is unreadable.
-        var isLeaderHealthy = await IsLeaderHealthyAsync(address, cancellationToken);
+        var isLeaderReachablePrimary = await IsReachablePrimaryAsync(address, cancellationToken);
         var isControlFileReadable = await context.ControlData.ReadFactsAsync(cancellationToken) is not null;
         return Report(
-            isLeaderHealthy || !isControlFileReadable ? RewindOutcome.Failed : RewindOutcome.NotStarted,
+            isLeaderReachablePrimary || !isControlFileReadable ? RewindOutcome.Failed : RewindOutcome.NotStarted,
             $"pg_rewind: {result.ErrorSummary}"
         );
     }
@@ -282,15 +282,15 @@ internal sealed class PgRewind(
     /// </summary>
     private async Task<ProcessResult> RunToolAsync(UpstreamAddress leader, CancellationToken cancellationToken)
     {
-        var fetched = new HashSet<string>(StringComparer.Ordinal);
-        var keys = ConnInfo.Build(
+        var restoredSegments = new HashSet<string>(StringComparer.Ordinal);
+        var connectionOptions = ConnInfo.Build(
             leader,
             context.Options.Rewind,
             context.Configuration.Database,
             context.Binary.LastVersion
         );
-        keys["target_session_attrs"] = "read-write";
-        var (connection, environment) = ConnInfo.PrepareForTool(keys, context.Options.PassFile);
+        connectionOptions["target_session_attrs"] = "read-write";
+        var (connection, environment) = ConnInfo.PrepareForTool(connectionOptions, context.Options.PassFile);
         environment["PGOPTIONS"] = "-c statement_timeout=0";
         foreach (var (name, value) in context.BuildServerEnvironment())
         {
@@ -309,7 +309,11 @@ internal sealed class PgRewind(
             var result = await context.Runner.RunAsync(command, Timeout, cancellationToken);
             var isFinal = result.Succeeded || usesRestoreCommand;
             var missing = isFinal ? null : WalArchiveCommands.ParseMissingSegment(result.Error + result.Output);
-            if (missing is null || !fetched.Add(missing) || !await _archive.RestoreAsync(missing, cancellationToken))
+            if (
+                missing is null
+                || !restoredSegments.Add(missing)
+                || !await _archive.RestoreAsync(missing, cancellationToken)
+            )
             {
                 return result;
             }
@@ -348,7 +352,7 @@ internal sealed class PgRewind(
         return arguments;
     }
 
-    private async Task<bool> IsLeaderHealthyAsync(UpstreamAddress leader, CancellationToken cancellationToken)
+    private async Task<bool> IsReachablePrimaryAsync(UpstreamAddress leader, CancellationToken cancellationToken)
     {
         try
         {

@@ -64,7 +64,7 @@ internal sealed class RewindPreparation(ServerContext context)
             return tablespaces
                 .Select(row => PrepareTablespace((string)row[0]!, (string)row[1]!, ((string?)row[2] ?? "").Split('/')))
                 .Concat(files.Select(row => MakeWritable((string)row[0]!)))
-                .FirstOrDefault(found => found is not null);
+                .FirstOrDefault(failure => failure is not null);
         }
         catch (PostgresException e)
             when (e is { SqlState: PostgresErrorCodes.InsufficientPrivilege, Routine: FunctionAclRoutine })
@@ -105,7 +105,7 @@ internal sealed class RewindPreparation(ServerContext context)
     /// <returns>An error message, or null if the checkpoint exists or none is needed.</returns>
     private static async Task<string?> EnsureCheckpointAsync(SqlSession source)
     {
-        if (await source.QueryAsync(PostgresQueries.LacksFirstCheckpoint) is not [[true]])
+        if (await source.QueryAsync(PostgresQueries.LacksCheckpointSincePromotion) is not [[true]])
         {
             return null;
         }
@@ -167,10 +167,10 @@ internal sealed class RewindPreparation(ServerContext context)
                 entries
                     .Select(name => Path.Combine(location, name))
                     .FirstOrDefault(path => path != location && Path.Exists(path))
-                    is { } found
+                    is { } collision
                 ? new RewindResult(
                     RewindOutcome.NotPossible,
-                    $"the leader has a tablespace in {location}, and pg_rewind would collide with the local {found}"
+                    $"the leader has a tablespace in {location}, and pg_rewind would collide with the local {collision}"
                 )
                 : null;
         }
@@ -196,7 +196,7 @@ internal sealed class RewindPreparation(ServerContext context)
             return null;
         }
 
-        if (UnixFileSystem.Stat(path) is not var (owner, mode) || owner != UnixFileSystem.CurrentUser)
+        if (UnixFileSystem.Stat(path) is not var (owner, mode) || owner != UnixFileSystem.CurrentUserId)
         {
             return new RewindResult(
                 RewindOutcome.NotPossible,

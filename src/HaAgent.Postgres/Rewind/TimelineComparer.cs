@@ -67,17 +67,17 @@ internal static class TimelineComparer
     )
     {
         // Each history line gives the LSN at which its timeline ended and the next one began.
-        var next = leaderHistory.TakeWhile(line => line.ParentTimeline != timeline).Count();
-        if (next == 0 || (next == leaderHistory.Length && timeline != leaderTimeline))
+        var endLineIndex = leaderHistory.TakeWhile(line => line.ParentTimeline != timeline).Count();
+        if (endLineIndex == 0 || (endLineIndex == leaderHistory.Length && timeline != leaderTimeline))
         {
             return null;
         }
 
-        var timelineStart = leaderHistory[next - 1].SwitchPoint;
+        var timelineStart = leaderHistory[endLineIndex - 1].SwitchPoint;
         if (
             TimelineHistory.ReadFile(dataDirectory, timeline) is { Lines: [.., var localLine] }
             && (
-                localLine.ParentTimeline != leaderHistory[next - 1].ParentTimeline
+                localLine.ParentTimeline != leaderHistory[endLineIndex - 1].ParentTimeline
                 || localLine.SwitchPoint != timelineStart
             )
         )
@@ -89,7 +89,8 @@ internal static class TimelineComparer
         var firstRecordLength =
             timelineStart.Value % PageSize == 0 ? LongPageHeaderSize + RecordHeaderSize : FirstRecordMinSize;
         var isStartEqual = await IsWalEqualAsync(dataDirectory, leader, timeline, timelineStart, firstRecordLength);
-        var end = next < leaderHistory.Length ? Lsn.Min(localEnd, leaderHistory[next].SwitchPoint) : localEnd;
+        var end =
+            endLineIndex < leaderHistory.Length ? Lsn.Min(localEnd, leaderHistory[endLineIndex].SwitchPoint) : localEnd;
         if (isStartEqual == false || !end.IsKnown || end <= timelineStart)
         {
             return isStartEqual;

@@ -90,31 +90,31 @@ internal sealed class ServerMonitor : IAsyncDisposable
     /// </summary>
     public async Task<PostgresReading> ProbeAsync(Instant deadline, CancellationToken cancellationToken)
     {
-        Task<SqlReading> reading;
+        Task<SqlReading> probeTask;
         lock (_gate)
         {
-            reading = _nextProbe ??= ProbeAfterAsync(_currentProbe);
+            probeTask = _nextProbe ??= ProbeAfterAsync(_currentProbe);
         }
 
-        SqlReading measured;
+        SqlReading sql;
         try
         {
             var remaining = deadline - _context.Now;
-            measured =
+            sql =
                 remaining <= TimeSpan.Zero
                     ? new SqlReading.Unknown("the deadline passed before the probe could start")
-                    : await reading
+                    : await probeTask
                         .WaitAsync(TaskWait.ClampTimeout(remaining), _context.Clock, cancellationToken)
                         .ConfigureAwait(false);
         }
         catch (TimeoutException)
         {
-            measured = new SqlReading.Unknown("the probe timed out");
+            sql = new SqlReading.Unknown("the probe timed out");
         }
 
         return _context.Readings.Latest with
         {
-            Sql = measured,
+            Sql = sql,
         };
     }
 
@@ -232,7 +232,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
     private async Task PollOnceAsync()
     {
         var diskPoll = PollDiskAsync();
-        if (_context.Postmaster.Process is not ServerProcess.Running known || _pidFile?.Pid != known.Pid)
+        if (_context.Postmaster.Process is not ServerProcess.Running knownProcess || _pidFile?.Pid != knownProcess.Pid)
         {
             // The server's address is not known yet, so wait for the disk poll. It reads the address from the PID file,
             // and may find a running server.
@@ -261,7 +261,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
             var process = _context.Postmaster.Process;
 
             // The PID file is read last, so that it shows a server that was started while the WAL was being read.
-            var (canonical, directory, pidFile) = await _context.Disk.RunAsync(
+            var (realPath, directory, pidFile) = await _context.Disk.RunAsync(
                 () =>
                     (
                         UnixFileSystem.GetRealPath(_context.DataDirectory),
@@ -270,9 +270,9 @@ internal sealed class ServerMonitor : IAsyncDisposable
                     ),
                 DiskTimeout
             );
-            if (canonical is not null)
+            if (realPath is not null)
             {
-                _context.Postmaster.AddDirectoryAlias(canonical);
+                _context.Postmaster.AddDirectoryAlias(realPath);
             }
 
             _pidFile = pidFile;

@@ -42,7 +42,7 @@ internal sealed record DivergedWalOptions(string? Directory, long MaxSize, TimeS
 
         if (section.Select(setting => setting.Key).Except(Keys).FirstOrDefault() is { } unknown)
         {
-            throw Invalid(section, unknown, "is not a setting. Use dir, max_size, max_age or required.");
+            throw CreateError(section, unknown, "is not a setting. Use dir, max_size, max_age or required.");
         }
 
         var options = new DivergedWalOptions(
@@ -52,7 +52,11 @@ internal sealed record DivergedWalOptions(string? Directory, long MaxSize, TimeS
             ReadRequired(section)
         );
         return options is { IsRequired: true, MaxSize: 0 }
-            ? throw Invalid(section, "required", "contradicts max_size: 0, which disables saving. Remove either one.")
+            ? throw CreateError(
+                section,
+                "required",
+                "contradicts max_size: 0, which disables saving. Remove either one."
+            )
             : options;
     }
 
@@ -71,12 +75,16 @@ internal sealed record DivergedWalOptions(string? Directory, long MaxSize, TimeS
 
         if (ValueParsers.GetText(section["dir"]) is not ['/', ..] text || text.Any(char.IsControl))
         {
-            throw Invalid(section, "dir", "must be an absolute path.");
+            throw CreateError(section, "dir", "must be an absolute path.");
         }
 
         var path = Path.TrimEndingDirectorySeparator(Path.GetFullPath(text));
         return IsWithin(path, dataDirectory)
-            ? throw Invalid(section, "dir", "is inside postgresql.data_dir, where a rewind deletes it. Move it out.")
+            ? throw CreateError(
+                section,
+                "dir",
+                "is inside postgresql.data_dir, where a rewind deletes it. Move it out."
+            )
             : path;
     }
 
@@ -89,7 +97,11 @@ internal sealed record DivergedWalOptions(string? Directory, long MaxSize, TimeS
 
         return ValueParsers.ParseInteger(section["max_size"], "B") is (0 or >= DefaultSegmentSize) and var bytes
             ? bytes
-            : throw Invalid(section, "max_size", "must be at least 16MB (units: MB, GB, TB), or 0 to save nothing.");
+            : throw CreateError(
+                section,
+                "max_size",
+                "must be at least 16MB (units: MB, GB, TB), or 0 to save nothing."
+            );
     }
 
     private static TimeSpan ReadMaxAge(JsonObject section)
@@ -101,13 +113,19 @@ internal sealed record DivergedWalOptions(string? Directory, long MaxSize, TimeS
 
         return ValueParsers.ParseInteger(section["max_age"], "s") is >= 60 and <= int.MaxValue and var seconds
             ? TimeSpan.FromSeconds(seconds)
-            : throw Invalid(section, "max_age", "must be from 1min to 24855d (units: s, min, h, d), for example 14d.");
+            : throw CreateError(
+                section,
+                "max_age",
+                "must be from 1min to 24855d (units: s, min, h, d), for example 14d."
+            );
     }
 
     private static bool ReadRequired(JsonObject section) =>
         section["required"] is not null
-        && (ValueParsers.ParseBool(section["required"]) ?? throw Invalid(section, "required", "must be on or off."));
+        && (
+            ValueParsers.ParseBool(section["required"]) ?? throw CreateError(section, "required", "must be on or off.")
+        );
 
-    private static ConfigurationException Invalid(JsonObject section, string key, string remedy) =>
+    private static ConfigurationException CreateError(JsonObject section, string key, string remedy) =>
         new($"{Section}.{key}", TextualForm.Format(section[key]), remedy);
 }

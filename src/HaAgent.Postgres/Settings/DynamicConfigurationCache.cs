@@ -39,7 +39,11 @@ public static class DynamicConfigurationCache
         var path = Path.Combine(dataDirectory, FileName);
         try
         {
-            AtomicFile.WriteIfDifferent(path, JsonText.Compact(dynamicConfig), AtomicFile.GetMode(path, dataDirectory));
+            AtomicFile.WriteIfDifferent(
+                path,
+                JsonText.Compact(dynamicConfig),
+                AtomicFile.GetDefaultMode(path, dataDirectory)
+            );
             return null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -55,9 +55,9 @@ internal static class OptionList
                 var text = ValueParsers.GetText(value);
                 yield return (name, text is null or "true" ? null : Unquote(text), null);
             }
-            else if (ValueParsers.GetText(item) is { Length: > 0 } bare)
+            else if (ValueParsers.GetText(item) is { Length: > 0 } optionName)
             {
-                yield return (bare, null, null);
+                yield return (optionName, null, null);
             }
             else
             {

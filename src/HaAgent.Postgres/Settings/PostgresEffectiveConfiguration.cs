@@ -65,7 +65,7 @@ public sealed class PostgresEffectiveConfiguration
         _merged = merged;
         var parameters = ReadParameters(merged["parameters"], warnings);
         var standby = ReadMap(standbyCluster);
-        RecoveryConf = MoveRecoveryParameters(parameters, ReadMap(merged["recovery_conf"]))
+        RecoveryConf = ExtractRecoveryParameters(parameters, ReadMap(merged["recovery_conf"]))
             .SetItems(
                 standby.Where(pair =>
                     pair is { Key: "restore_command" or "archive_cleanup_command", Value.Length: > 0 }
@@ -343,7 +343,7 @@ public sealed class PostgresEffectiveConfiguration
     /// Removes the recovery settings from <paramref name="parameters"/> and returns them. If there are none, returns
     /// <paramref name="recoveryConf"/> instead.
     /// </summary>
-    private static ImmutableSortedDictionary<string, string> MoveRecoveryParameters(
+    private static ImmutableSortedDictionary<string, string> ExtractRecoveryParameters(
         SortedDictionary<string, string> parameters,
         IReadOnlyDictionary<string, string> recoveryConf
     )

@@ -44,7 +44,7 @@ internal sealed class SidecarFile(PostgresOptions options, string name)
         if (File.Exists(Location))
         {
             File.Delete(Location);
-            UnixFileSystem.SynchronizeDirectory(Path.GetDirectoryName(Location)!);
+            UnixFileSystem.FsyncDirectory(Path.GetDirectoryName(Location)!);
         }
 
         DirectoryAttribute.Remove(options.DataDirectory, name);

@@ -9,7 +9,7 @@ namespace HaAgent.Postgres.Settings;
 /// <remarks>This is not a record, because a record's <c>ToString</c> would print the password.</remarks>
 public sealed class UserCredentials
 {
-    private static readonly string[] ConnectionKeys =
+    private static readonly string[] ConnectionOptionKeys =
     [
         "sslmode",
         "sslcert",
@@ -32,11 +32,11 @@ public sealed class UserCredentials
         ["sslnegotiation"] = ["postgres", "direct"],
     };
 
-    private UserCredentials(string? username, string? password, ImmutableDictionary<string, string> connection)
+    private UserCredentials(string? username, string? password, ImmutableDictionary<string, string> connectionOptions)
     {
         Username = username;
         Password = password;
-        Connection = connection;
+        ConnectionOptions = connectionOptions;
     }
 
     /// <summary>The user name, or null to use the operating system user.</summary>
@@ -46,7 +46,7 @@ public sealed class UserCredentials
     public string? Password { get; }
 
     /// <summary>Connection options such as <c>sslmode</c>, by libpq keyword.</summary>
-    public ImmutableDictionary<string, string> Connection { get; }
+    public ImmutableDictionary<string, string> ConnectionOptions { get; }
 
     /// <summary>Reads one entry of <c>postgresql.authentication</c>.</summary>
     /// <param name="setting">The entry's full path, for error messages.</param>
@@ -65,8 +65,8 @@ public sealed class UserCredentials
         var password = ValueParsers.GetText(map?["password"]);
         RejectLineBreaks(username, $"{setting}.username", showValue: true);
         RejectLineBreaks(password, $"{setting}.password", showValue: false);
-        var connection = ImmutableDictionary.CreateBuilder<string, string>(StringComparer.Ordinal);
-        foreach (var key in ConnectionKeys)
+        var connectionOptions = ImmutableDictionary.CreateBuilder<string, string>(StringComparer.Ordinal);
+        foreach (var key in ConnectionOptionKeys)
         {
             if (ValueParsers.GetText(map?[key]) is { Length: > 0 } value)
             {
@@ -80,14 +80,14 @@ public sealed class UserCredentials
                     );
                 }
 
-                connection[key] = value;
+                connectionOptions[key] = value;
             }
         }
 
         return new UserCredentials(
             string.IsNullOrEmpty(username) ? null : username,
             string.IsNullOrEmpty(password) ? null : password,
-            connection.ToImmutable()
+            connectionOptions.ToImmutable()
         );
     }
 

@@ -12,7 +12,7 @@ internal static partial class ReplicationSlots
     private const string AlreadyExists = "42710";
     private const string DoesNotExist = "42704";
     private const string UndefinedFile = "58P01";
-    private const string NotInPrerequisiteState = "55000";
+    private const string ObjectNotInPrerequisiteState = "55000";
 
     /// <summary>Applies as many changes as possible. A change that is already in effect counts as successful.</summary>
     /// <returns>One message that lists the error of each failed change, or null if none failed.</returns>
@@ -36,7 +36,8 @@ internal static partial class ReplicationSlots
                 // The slot to create already exists, or the slot to drop is already gone.
             }
             catch (PostgresException e)
-                when (change is SlotChange.AdvanceLogical && e.SqlState is UndefinedFile or NotInPrerequisiteState)
+                when (change is SlotChange.AdvanceLogical && e.SqlState is UndefinedFile or ObjectNotInPrerequisiteState
+                )
             {
                 // The slot's WAL is gone. Drop the slot, so that the agent later finds it missing and copies it from
                 // the leader again.

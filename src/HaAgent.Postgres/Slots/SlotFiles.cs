@@ -30,7 +30,7 @@ internal sealed class SlotFiles(string dataDirectory)
     {
         var slotDirectory = Path.Combine(_slotsDirectory, name);
         var staging = slotDirectory + TemporarySuffix;
-        var mode = AtomicFile.GetMode(Path.Combine(slotDirectory, StateFileName), dataDirectory);
+        var mode = AtomicFile.GetDefaultMode(Path.Combine(slotDirectory, StateFileName), dataDirectory);
         DeleteIfExists(staging);
         Directory.CreateDirectory(
             staging,
@@ -54,10 +54,10 @@ internal sealed class SlotFiles(string dataDirectory)
             file.Flush(flushToDisk: true);
         }
 
-        UnixFileSystem.SynchronizeDirectory(staging);
+        UnixFileSystem.FsyncDirectory(staging);
         Remove(slotDirectory);
         Directory.Move(staging, slotDirectory);
-        UnixFileSystem.SynchronizeDirectory(_slotsDirectory);
+        UnixFileSystem.FsyncDirectory(_slotsDirectory);
     }
 
     /// <summary>Removes all logical slots. After a rewind, their LSNs may refer to the discarded history.</summary>

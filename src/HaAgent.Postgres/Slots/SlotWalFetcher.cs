@@ -36,7 +36,7 @@ internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession p
     /// </summary>
     private const string TemporaryName = "xlogtemp.haagent";
 
-    private readonly ServerProcess _server = context.Postmaster.Process;
+    private readonly ServerProcess _initialProcess = context.Postmaster.Process;
 
     /// <summary>The result so far. It remains valid if <see cref="FetchAsync"/> throws.</summary>
     public SlotWalState State { get; private set; }
@@ -47,11 +47,11 @@ internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession p
     /// </returns>
     public async Task<(List<string> Segments, string? Problem)> FindGapAsync()
     {
-        var layout = (await primary.QueryAsync(PostgresQueries.WalLayout))[0];
+        var walLayout = (await primary.QueryAsync(PostgresQueries.WalLayout))[0];
         var timeline = new Timeline(
-            uint.Parse((string)layout[0]!, NumberStyles.HexNumber, CultureInfo.InvariantCulture)
+            uint.Parse((string)walLayout[0]!, NumberStyles.HexNumber, CultureInfo.InvariantCulture)
         );
-        var segmentBytes = (long)layout[1]!;
+        var segmentBytes = (long)walLayout[1]!;
         var history = await ReadHistoryAsync(timeline);
         var missing = GetSegmentNames(restart, replayed, (ulong)segmentBytes, timeline, history)
             .Where(name => !File.Exists(GetLocalPath(WalDirectory, name)))
@@ -163,7 +163,7 @@ internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession p
         {
             Mode = FileMode.Create,
             Access = FileAccess.Write,
-            UnixCreateMode = AtomicFile.GetMode(path, context.DataDirectory),
+            UnixCreateMode = AtomicFile.GetDefaultMode(path, context.DataDirectory),
         };
         ThrowIfServerStopped();
         try
@@ -183,7 +183,7 @@ internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession p
 
             ThrowIfServerStopped();
             File.Move(temporary, path);
-            UnixFileSystem.SynchronizeDirectory(Path.Combine(context.DataDirectory, directory));
+            UnixFileSystem.FsyncDirectory(Path.Combine(context.DataDirectory, directory));
         }
         finally
         {
@@ -199,7 +199,7 @@ internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession p
     {
         ThrowIfServerStopped();
         var path = GetLocalPath($"{WalDirectory}/archive_status", $"{segment}.done");
-        AtomicFile.Write(path, "", AtomicFile.GetMode(path, context.DataDirectory));
+        AtomicFile.Write(path, "", AtomicFile.GetDefaultMode(path, context.DataDirectory));
     }
 
     /// <summary>
@@ -208,7 +208,7 @@ internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession p
     /// </summary>
     private void ThrowIfServerStopped()
     {
-        if (_server is not ServerProcess.Running || context.Postmaster.Process != _server)
+        if (_initialProcess is not ServerProcess.Running || context.Postmaster.Process != _initialProcess)
         {
             throw new IOException("the local server has stopped");
         }

@@ -69,7 +69,7 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
         var builder = CreateBuilder(endpoint.Host, endpoint.Port, current.Local.Replication, current.Database);
         if (
             builder.SslMode == SslMode.Require
-            && ServerVerification.FromOptions(current.Local.Replication.Connection) is { } verification
+            && ServerVerification.FromOptions(current.Local.Replication.ConnectionOptions) is { } verification
         )
         {
             builder.SslMode = verification.VerifiesHostName ? SslMode.VerifyFull : SslMode.VerifyCA;
@@ -159,7 +159,7 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
         builder.EnableTransportSecurity();
         if (settings.SslMode != SslMode.Disable)
         {
-            var verification = ServerVerification.FromOptions(user.Connection);
+            var verification = ServerVerification.FromOptions(user.ConnectionOptions);
             builder.UseSslClientAuthenticationOptionsCallback(options =>
             {
                 ClientChain.AddToHandshake(options, settings.SslCertificate);
@@ -208,23 +208,23 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
             return builder;
         }
 
-        builder.ChannelBinding = user.Connection.GetValueOrDefault("channel_binding") switch
+        builder.ChannelBinding = user.ConnectionOptions.GetValueOrDefault("channel_binding") switch
         {
             "disable" => ChannelBinding.Disable,
             "require" => ChannelBinding.Require,
             _ => ChannelBinding.Prefer,
         };
-        if (user.Connection.TryGetValue("sslcert", out var certificate))
+        if (user.ConnectionOptions.TryGetValue("sslcert", out var certificate))
         {
             builder.SslCertificate = certificate;
         }
 
-        if (user.Connection.TryGetValue("sslkey", out var key))
+        if (user.ConnectionOptions.TryGetValue("sslkey", out var key))
         {
             builder.SslKey = key;
         }
 
-        if (user.Connection.TryGetValue("sslpassword", out var keyPassword))
+        if (user.ConnectionOptions.TryGetValue("sslpassword", out var keyPassword))
         {
             builder.SslPassword = keyPassword;
         }
@@ -237,7 +237,7 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
     /// <see cref="ServerVerification"/> checks the certificate instead of Npgsql.
     /// </summary>
     private static SslMode GetSslMode(UserCredentials user) =>
-        user.Connection.GetValueOrDefault("sslmode") switch
+        user.ConnectionOptions.GetValueOrDefault("sslmode") switch
         {
             "disable" => SslMode.Disable,
             "allow" => SslMode.Allow,

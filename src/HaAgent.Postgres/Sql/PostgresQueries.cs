@@ -210,7 +210,7 @@ internal static class PostgresQueries
         """;
 
     /// <summary>Whether the server is a primary whose last checkpoint predates its promotion.</summary>
-    public const string LacksFirstCheckpoint = """
+    public const string LacksCheckpointSincePromotion = """
         SELECT CASE WHEN pg_is_in_recovery() THEN false
                     ELSE substr(pg_walfile_name(pg_current_wal_flush_lsn()), 1, 8)
                         <> upper(lpad(to_hex(timeline_id), 8, '0')) END
@@ -293,7 +293,7 @@ internal static class PostgresQueries
         "SET standard_conforming_strings = on",
     ];
 
-    public static readonly string[] RewindGrants =
+    public static readonly string[] FunctionsUsedByRewind =
     [
         "pg_catalog.pg_ls_dir(text, boolean, boolean)",
         "pg_catalog.pg_stat_file(text, boolean)",

@@ -48,7 +48,7 @@ internal sealed class SourceSurveyor(ServerContext context, ServerMonitor monito
     private static Upstream WithSingleHost(Upstream source, string url) =>
         source.Remote is null ? source : source with { Name = new(url["postgres://".Length..]), ConnUrl = url };
 
-    private static SourceHostState Classify(Exception error) =>
+    private static SourceHostState ClassifyError(Exception error) =>
         error switch
         {
             { InnerException: SocketException { SocketErrorCode: SocketError.ConnectionRefused } } =>
@@ -74,19 +74,19 @@ internal sealed class SourceSurveyor(ServerContext context, ServerMonitor monito
                 cancellationToken
             );
             var rows = await session.QueryAsync(PositionQuery);
-            return Parse(host, (string?)rows[0][0], rows[0][1] is true, (string?)rows[0][2]);
+            return CreateSourceHost(host, (string?)rows[0][0], rows[0][1] is true, (string?)rows[0][2]);
         }
         catch (Exception e) when (e is NpgsqlException or TimeoutException or SocketException or IOException)
         {
             return new SourceHost(
                 host,
-                Classify(e),
+                ClassifyError(e),
                 Error: e is NpgsqlException sql ? SqlErrors.Describe(sql) : e.Message
             );
         }
     }
 
-    private SourceHost Parse(Upstream host, string? systemIdentifier, bool inRecovery, string? position)
+    private SourceHost CreateSourceHost(Upstream host, string? systemIdentifier, bool inRecovery, string? position)
     {
         if (systemIdentifier != (context.Readings.Latest.Directory as DataDirectory.Initialized)?.SystemIdentifier)
         {

@@ -11,22 +11,22 @@ internal sealed class RevocationList
     private readonly byte[] _issuer;
     private readonly string _algorithm;
     private readonly byte[] _signature;
-    private readonly HashSet<string> _serials;
+    private readonly HashSet<string> _revokedSerials;
 
     private RevocationList(
         byte[] signedData,
         byte[] issuer,
         string algorithm,
         byte[] signature,
-        HashSet<string> serials,
+        HashSet<string> revokedSerials,
         DateTimeOffset nextUpdate
     ) =>
-        (_signedData, _issuer, _algorithm, _signature, _serials, NextUpdate) = (
+        (_signedData, _issuer, _algorithm, _signature, _revokedSerials, NextUpdate) = (
             signedData,
             issuer,
             algorithm,
             signature,
-            serials,
+            revokedSerials,
             nextUpdate
         );
 
@@ -54,15 +54,15 @@ internal sealed class RevocationList
             var issuer = list.ReadEncodedValue().ToArray();
             ReadTime(list); // thisUpdate
             var nextUpdate = list.HasData && IsTime(list.PeekTag()) ? ReadTime(list) : DateTimeOffset.MaxValue;
-            var serials = new HashSet<string>(StringComparer.Ordinal);
+            var revokedSerials = new HashSet<string>(StringComparer.Ordinal);
             var revoked =
                 list.HasData && list.PeekTag().HasSameClassAndValue(Asn1Tag.Sequence) ? list.ReadSequence() : null;
             while (revoked?.HasData == true)
             {
-                serials.Add(Convert.ToHexString(revoked.ReadSequence().ReadIntegerBytes().Span));
+                revokedSerials.Add(Convert.ToHexString(revoked.ReadSequence().ReadIntegerBytes().Span));
             }
 
-            return new RevocationList(signedData, issuer, algorithm, signature, serials, nextUpdate);
+            return new RevocationList(signedData, issuer, algorithm, signature, revokedSerials, nextUpdate);
         }
         catch (AsnContentException)
         {
@@ -82,7 +82,7 @@ internal sealed class RevocationList
         _issuer.AsSpan().SequenceEqual(issuer.SubjectName.RawData) && IsSignedBy(issuer);
 
     public bool Revokes(X509Certificate2 certificate) =>
-        _serials.Contains(Convert.ToHexString(certificate.SerialNumberBytes.Span));
+        _revokedSerials.Contains(Convert.ToHexString(certificate.SerialNumberBytes.Span));
 
     private static bool IsTime(Asn1Tag tag) =>
         tag.HasSameClassAndValue(Asn1Tag.UtcTime) || tag.HasSameClassAndValue(Asn1Tag.GeneralizedTime);

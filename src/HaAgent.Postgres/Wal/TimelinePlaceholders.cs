@@ -45,7 +45,7 @@ internal static class TimelinePlaceholders
                         CultureInfo.InvariantCulture,
                         $"{CommentPrefix}another server of this cluster has used timeline {taken}. This file keeps PostgreSQL from using the number again.\n"
                     ),
-                    AtomicFile.GetMode(path, dataDirectory)
+                    AtomicFile.GetDefaultMode(path, dataDirectory)
                 );
                 skipped++;
             }

@@ -136,8 +136,8 @@ internal static class WalEndReader
             return true;
         }
 
-        var link = BinaryPrimitives.ReadUInt64LittleEndian(header[8..]);
-        return previous is null ? link < position : link == previous;
+        var previousLink = BinaryPrimitives.ReadUInt64LittleEndian(header[8..]);
+        return previous is null ? previousLink < position : previousLink == previous;
     }
 
     /// <summary>

@@ -111,7 +111,7 @@ internal sealed class GuardSupervisor : IDisposable
             previousGuard?.Dispose();
             previousGuard = null;
             SetGuardPresent(isPresent: true);
-            if (MonitorUntilStopped(guard))
+            if (MonitorUntilShutdown(guard))
             {
                 continue; // The agent is shutting down.
             }
@@ -190,7 +190,7 @@ internal sealed class GuardSupervisor : IDisposable
     /// <summary>
     /// Monitors the guard. Returns false when the guard exits or hangs, and true when the agent shuts down.
     /// </summary>
-    private bool MonitorUntilStopped(GuardProcess guard)
+    private bool MonitorUntilShutdown(GuardProcess guard)
     {
         var (lastGuardPoll, lastCheck, missedPolls) = (_deadlineRecord.GuardLastCheckAt, Now, 0);
         var hasTerminatedOthers = false;

@@ -23,7 +23,7 @@ internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<
 {
     private readonly string _path = Path.Join(options.Directory, "patroni.log");
     private readonly RenderedLine _line = new();
-    private Logger? _file;
+    private Logger? _fileLogger;
     private long _length;
     private long _rotationSize = options.FileCount > 0 && options.FileSize > 0 ? options.FileSize : long.MaxValue;
     private bool _hasPartialLine;
@@ -35,7 +35,7 @@ internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<
         _line.Render(logEvent, format);
         try
         {
-            if (_file is null || GetFileLength() != _length)
+            if (_fileLogger is null || GetFileLength() != _length)
             {
                 Open();
             }
@@ -50,7 +50,7 @@ internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<
                 _line.PrependLineBreak();
             }
 
-            _file!.Write(logEvent); // Opened above.
+            _fileLogger!.Write(logEvent); // Opened above.
             _length += _line.ByteCount;
             _hasPartialLine = false;
         }
@@ -84,7 +84,7 @@ internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<
             throw new IOException($"{_path} is a hard link, or a link or FIFO of another user. Remove it");
         }
 
-        _file = new LoggerConfiguration()
+        _fileLogger = new LoggerConfiguration()
             .MinimumLevel.Is(LevelAlias.Minimum)
             .AuditTo.File(_line, _path) // Unlike WriteTo, AuditTo throws if a write fails.
             .CreateLogger();
@@ -108,14 +108,14 @@ internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<
     {
         try
         {
-            _file?.Dispose();
+            _fileLogger?.Dispose();
         }
         catch (IOException)
         {
             // Dispose retries the last failed write. That failure was already reported.
         }
 
-        _file = null;
+        _fileLogger = null;
     }
 
     /// <summary>

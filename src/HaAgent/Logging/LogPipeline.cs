@@ -20,7 +20,7 @@ internal sealed class LogPipeline : IAsyncLogEventSinkMonitor
     private IAsyncLogEventSinkInspector? _queue;
     private Thread? _drainThread;
     private volatile bool _isClosed;
-    private int _activeWriters;
+    private int _enqueuesInProgress;
 
     /// <param name="sink">Called on the writer thread, where it may block without affecting other threads.</param>
     /// <param name="lost">Counts the records that <paramref name="sink"/> could not write.</param>
@@ -69,7 +69,7 @@ internal sealed class LogPipeline : IAsyncLogEventSinkMonitor
     /// <returns>False if the pipeline is closed.</returns>
     public bool TryWrite(LogEvent record)
     {
-        Interlocked.Increment(ref _activeWriters);
+        Interlocked.Increment(ref _enqueuesInProgress);
         try
         {
             if (_isClosed)
@@ -82,7 +82,7 @@ internal sealed class LogPipeline : IAsyncLogEventSinkMonitor
         }
         finally
         {
-            Interlocked.Decrement(ref _activeWriters);
+            Interlocked.Decrement(ref _enqueuesInProgress);
         }
     }
 
@@ -115,7 +115,7 @@ internal sealed class LogPipeline : IAsyncLogEventSinkMonitor
         // Serilog discards records that arrive while its queue is closing, so first wait for the threads that are in
         // TryWrite.
         Interlocked.MemoryBarrier();
-        SpinWait.SpinUntil(() => Volatile.Read(ref _activeWriters) == 0);
+        SpinWait.SpinUntil(() => Volatile.Read(ref _enqueuesInProgress) == 0);
         _logger.Dispose();
         _lost.Unregister(this);
     }

@@ -16,11 +16,11 @@ internal static class LoggerNames
     {
         // Categories outside HaAgent belong to .NET, whose messages below Warning are of no use to operators.
         var level =
-            Contains("HaAgent", category) || options.Level > LogLevel.Warning ? options.Level : LogLevel.Warning;
+            IsPrefixOf("HaAgent", category) || options.Level > LogLevel.Warning ? options.Level : LogLevel.Warning;
         var matchedLength = 0;
         foreach (var (name, configured) in options.Loggers)
         {
-            if (FindCategory(name) is { } prefix && prefix.Length >= matchedLength && Contains(prefix, category))
+            if (FindCategory(name) is { } prefix && prefix.Length >= matchedLength && IsPrefixOf(prefix, category))
             {
                 (level, matchedLength) = (configured, prefix.Length);
             }
@@ -29,7 +29,7 @@ internal static class LoggerNames
         return level;
     }
 
-    private static bool Contains(string prefix, string category) =>
+    private static bool IsPrefixOf(string prefix, string category) =>
         $"{category}.".StartsWith($"{prefix}.", StringComparison.Ordinal);
 
     /// <summary>

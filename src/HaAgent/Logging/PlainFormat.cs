@@ -15,8 +15,8 @@ internal sealed class PlainFormat : RecordFormat
         (_pieces, _showsTraces) = (pieces, showsTraces);
 
     /// <summary>Creates the format. Returns null if the template names an unknown attribute.</summary>
-    public static PlainFormat? TryCreate(PrintfTemplate text, RecordAttributes attributes) =>
-        text.Bind<LogEvent>(attributes.Find) is { } pieces ? new PlainFormat(pieces, attributes.ShowsTraces) : null;
+    public static PlainFormat? TryCreate(PrintfTemplate template, RecordAttributes attributes) =>
+        template.Bind<LogEvent>(attributes.Find) is { } pieces ? new PlainFormat(pieces, attributes.ShowsTraces) : null;
 
     protected override string Render(LogEvent record)
     {

@@ -14,15 +14,15 @@ internal sealed partial class PrintfTemplate
     /// <summary>Parses a format string. Returns null if it is invalid.</summary>
     public static PrintfTemplate? Parse(string format)
     {
-        var text = new PrintfTemplate();
+        var template = new PrintfTemplate();
         var matchedLength = 0;
         foreach (Match match in PartPattern().Matches(format))
         {
             matchedLength += match.Length;
-            text._parts.Add(ParsePart(match));
+            template._parts.Add(ParsePart(match));
         }
 
-        return matchedLength == format.Length ? text : null;
+        return matchedLength == format.Length ? template : null;
     }
 
     /// <summary>Resolves each name to a function that reads its value.</summary>
@@ -36,9 +36,9 @@ internal sealed partial class PrintfTemplate
             {
                 bound.Add(_ => part.Literal);
             }
-            else if (find(part.Name) is { } value)
+            else if (find(part.Name) is { } readValue)
             {
-                bound.Add(source => part.Conversion.Apply(value(source)));
+                bound.Add(source => part.Conversion.Apply(readValue(source)));
             }
             else
             {

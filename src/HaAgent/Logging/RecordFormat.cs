@@ -46,13 +46,13 @@ internal abstract class RecordFormat : ITextFormatter
 
     private static RecordFormat? TryCreate(LogOptions options, RecordAttributes attributes)
     {
-        if (PrintfTemplate.Parse(options.Format) is not { } text)
+        if (PrintfTemplate.Parse(options.Format) is not { } template)
         {
             return null;
         }
 
         return options.IsJson
-            ? new JsonFormat(options, text.Names, attributes)
-            : PlainFormat.TryCreate(text, attributes);
+            ? new JsonFormat(options, template.Names, attributes)
+            : PlainFormat.TryCreate(template, attributes);
     }
 }

@@ -17,8 +17,8 @@ namespace HaAgent.Scripts;
 /// </remarks>
 internal sealed class CallbackQueue(TimeProvider clock, ILogger logger, Action<Process>? kill = null)
 {
-    private readonly ScriptRunner _script = new(clock, logger, kill);
-    private readonly ScriptRunner _reloadScript = new(clock, logger, kill);
+    private readonly ScriptRunner _runner = new(clock, logger, kill);
+    private readonly ScriptRunner _reloadRunner = new(clock, logger, kill);
     private readonly Lock _lock = new();
     private readonly List<Entry> _pending = [];
     private Entry? _pendingReload;
@@ -121,14 +121,14 @@ internal sealed class CallbackQueue(TimeProvider clock, ILogger logger, Action<P
                     return;
                 }
 
-                if (_script.Completion.IsCompleted)
+                if (_runner.Completion.IsCompleted)
                 {
                     _pending.RemoveAt(0);
                     entry = next;
                 }
             }
 
-            await (entry is null ? _script.Completion : RunAsync(_script, entry));
+            await (entry is null ? _runner.Completion : RunAsync(_runner, entry));
         }
     }
 
@@ -142,7 +142,7 @@ internal sealed class CallbackQueue(TimeProvider clock, ILogger logger, Action<P
             Entry? entry = null;
             lock (_lock)
             {
-                blocker = _worker ?? (_reloadScript.Completion.IsCompleted ? null : _reloadScript.Completion);
+                blocker = _worker ?? (_reloadRunner.Completion.IsCompleted ? null : _reloadRunner.Completion);
                 if (blocker is null)
                 {
                     (entry, _pendingReload) = (_pendingReload, null);
@@ -155,10 +155,10 @@ internal sealed class CallbackQueue(TimeProvider clock, ILogger logger, Action<P
             }
 
             // There is an entry whenever there is nothing to wait for.
-            await (blocker ?? RunAsync(_reloadScript, entry!));
+            await (blocker ?? RunAsync(_reloadRunner, entry!));
         }
     }
 
-    private static Task RunAsync(ScriptRunner script, Entry entry) =>
-        script.RunAsync(entry.Callback.ToString(), entry.Command, entry.Timeout, CancellationToken.None);
+    private static Task RunAsync(ScriptRunner runner, Entry entry) =>
+        runner.RunAsync(entry.Callback.ToString(), entry.Command, entry.Timeout, CancellationToken.None);
 }

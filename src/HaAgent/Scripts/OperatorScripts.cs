@@ -12,7 +12,7 @@ namespace HaAgent.Scripts;
 internal sealed class OperatorScripts(TimeProvider clock, ILogger logger) : IOperatorScripts
 {
     private readonly CallbackQueue _callbacks = new(clock, logger);
-    private readonly ConcurrentDictionary<string, ScriptRunner> _scripts = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, ScriptRunner> _runnersByName = new(StringComparer.Ordinal);
 
     public void EnqueueCallback(Callback callback, ImmutableArray<string> command, TimeSpan timeout) =>
         _callbacks.Enqueue(callback, command, timeout);
@@ -23,7 +23,7 @@ internal sealed class OperatorScripts(TimeProvider clock, ILogger logger) : IOpe
         TimeSpan timeout,
         CancellationToken cancellationToken
     ) =>
-        _scripts
+        _runnersByName
             .GetOrAdd(name, _ => new ScriptRunner(clock, logger))
             .RunAsync(name, command, timeout, cancellationToken);
 

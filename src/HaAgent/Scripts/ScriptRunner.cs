@@ -90,13 +90,13 @@ internal sealed class ScriptRunner(TimeProvider clock, ILogger logger, Action<Pr
 
         cancellationToken.ThrowIfCancellationRequested();
         ScriptLog.Started(logger, name);
-        if (!TryStart(command, out var running, out var problem))
+        if (!TryStart(command, out var process, out var problem))
         {
             return problem;
         }
 
-        var pid = running.Id;
-        var exit = WaitForExitCodeAsync(running);
+        var pid = process.Id;
+        var exit = WaitForExitCodeAsync(process);
         Completion = exit;
         using var deadline = new CancellationTokenSource(timeout, clock);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
@@ -109,7 +109,7 @@ internal sealed class ScriptRunner(TimeProvider clock, ILogger logger, Action<Pr
             // Switch threads before killing. The cancellation may have come from the event loop thread, which must not
             // be delayed because it may be about to fence PostgreSQL.
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-            Kill(name, running);
+            Kill(name, process);
             Completion = WaitForKilledProcessAsync(name, pid, exit);
             if (cancellationToken.IsCancellationRequested)
             {

@@ -47,7 +47,7 @@ internal sealed class SettingsSource : ISettingsSource
     /// <summary>
     /// The DCS document from which <see cref="_dynamic"/> was derived; null until a document has been read.
     /// </summary>
-    private JsonObject? _stored;
+    private JsonObject? _dcsDocument;
     private IParameterCatalog? _catalog;
 
     /// <summary>
@@ -172,7 +172,7 @@ internal sealed class SettingsSource : ISettingsSource
         lock (_lock)
         {
             var catalog = Catalog();
-            if (!_isSaved || (_stored is not null && catalog != _catalog))
+            if (!_isSaved || (_dcsDocument is not null && catalog != _catalog))
             {
                 var isCatalogNew = catalog != _catalog;
                 (_isSaved, _catalog) = (true, catalog);
@@ -368,7 +368,7 @@ internal sealed class SettingsSource : ISettingsSource
         _catalog = Catalog();
         if (TryReplaceSettings(CheckedConfig.Validate(stored, lastGood, _catalog), _options.Local))
         {
-            _stored = stored;
+            _dcsDocument = stored;
             _hasLastGood |= _dynamic.Invalid.IsEmpty;
             Listener?.ConfigurePostgres(_options.Postgres, GetFilteredDynamic());
             _isSaved = false;
@@ -389,14 +389,14 @@ internal sealed class SettingsSource : ISettingsSource
         lock (_lock)
         {
             var previous = _current;
-            if (_stored is not null && !_hasLastGood && inherited is not null && !inherited.Critical.Any())
+            if (_dcsDocument is not null && !_hasLastGood && inherited is not null && !inherited.Critical.Any())
             {
                 _hasLastGood = true;
-                Apply(_stored, inherited.Document);
+                Apply(_dcsDocument, inherited.Document);
             }
-            else if (_stored is not null && isCatalogNew)
+            else if (_dcsDocument is not null && isCatalogNew)
             {
-                Apply(_stored, _dynamic.Document);
+                Apply(_dcsDocument, _dynamic.Document);
             }
 
             // Do not save fallback values. After a restart they would be mistaken for the last good values.

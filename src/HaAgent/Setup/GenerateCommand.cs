@@ -68,30 +68,30 @@ internal static class GenerateCommand
         IReadOnlyDictionary<string, string> environment
     )
     {
-        var connection = LibpqSettings.Read(dsn, environment)
+        var connectionOptions = LibpqSettings.Read(dsn, environment)
             ?? throw new ConfigurationException("Failed to parse DSN string");
         var postgresql = root["postgresql"]!.AsObject(); // The template always has these sections.
         var authentication = postgresql["authentication"]!.AsObject();
         var superuser = authentication["superuser"]!.AsObject();
-        if (!connection.ContainsKey("user"))
+        if (!connectionOptions.ContainsKey("user"))
         {
-            connection["user"] = environment.GetValueOrDefault("HAAGENT_SUPERUSER_USERNAME")
+            connectionOptions["user"] = environment.GetValueOrDefault("HAAGENT_SUPERUSER_USERNAME")
                 ?? environment.GetValueOrDefault("PATRONI_SUPERUSER_USERNAME")
                 ?? Environment.UserName;
         }
 
-        if (!connection.ContainsKey("password"))
+        if (!connectionOptions.ContainsKey("password"))
         {
             var resolved = SecretFiles.Resolve(authentication, ["superuser.password"], environment);
             var configured = ValueParsers.GetText(resolved["superuser"]?["password"]);
             if ((configured == Placeholder.Text ? PasswordPrompt.Read() : configured) is { Length: > 0 } password)
             {
-                connection["password"] = password;
+                connectionOptions["password"] = password;
             }
         }
 
         var server = await RunningServer.InspectAsync(
-            connection,
+            connectionOptions,
             BoottimeTimeProvider.Instance,
             CancellationToken.None
         );
@@ -104,15 +104,15 @@ internal static class GenerateCommand
         // If the password is configured as a file, do not copy it into the configuration.
         if (!superuser.ContainsKey("password"))
         {
-            connection.Remove("password");
+            connectionOptions.Remove("password");
         }
 
-        foreach (var (key, value) in connection.Where(pair => pair.Key is not ("host" or "port" or "dbname")))
+        foreach (var (key, value) in connectionOptions.Where(pair => pair.Key is not ("host" or "port" or "dbname")))
         {
             superuser[key == "user" ? "username" : key] = value;
         }
 
-        if (connection.GetValueOrDefault("host") is null or ['/', ..])
+        if (connectionOptions.GetValueOrDefault("host") is null or ['/', ..])
         {
             postgresql["use_unix_socket"] = true; // The connection above succeeded through a Unix socket.
         }

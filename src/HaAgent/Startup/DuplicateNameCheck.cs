@@ -99,7 +99,7 @@ internal sealed class DuplicateNameCheck(
     {
         leases.IsNameUnverified = true;
         var cluster = await ReadClusterAsync(cancellationToken);
-        ReportSharedSlots(cluster);
+        ReportSlotNameConflicts(cluster);
         while (true)
         {
             var leaseIds = FindLeasesWithOwnName(cluster);
@@ -152,8 +152,8 @@ internal sealed class DuplicateNameCheck(
     /// </summary>
     private HashSet<long> FindLeasesWithOwnName(ClusterState cluster)
     {
-        var leader = cluster.Leader is { } key && key.Name == Name ? key.LeaseId : 0;
-        HashSet<long> leaseIds = [leader, cluster.FindMember(Name)?.LeaseId ?? 0];
+        var leaderLeaseId = cluster.Leader is { } key && key.Name == Name ? key.LeaseId : 0;
+        HashSet<long> leaseIds = [leaderLeaseId, cluster.FindMember(Name)?.LeaseId ?? 0];
         leaseIds.Remove(0);
         return leaseIds;
     }
@@ -214,7 +214,7 @@ internal sealed class DuplicateNameCheck(
         return false;
     }
 
-    private void ReportSharedSlots(ClusterState cluster)
+    private void ReportSlotNameConflicts(ClusterState cluster)
     {
         foreach (var member in cluster.Members.Where(other => other.Name != Name))
         {

@@ -14,7 +14,7 @@ internal sealed class RenewalDetector
     /// </summary>
     private static readonly TimeSpan Tolerance = TimeSpan.FromSeconds(2);
 
-    private readonly Dictionary<(long Lease, ulong RaftTerm), Instant> _latestExpiry = [];
+    private readonly Dictionary<(long Lease, ulong RaftTerm), Instant> _expiryUpperBounds = [];
 
     /// <summary>Records a TTL reading.</summary>
     /// <param name="requestedAt">Taken before the request was sent.</param>
@@ -30,7 +30,7 @@ internal sealed class RenewalDetector
         // A new etcd leader extends all leases, which would look like a renewal. Compare only readings from the same
         // Raft term.
         var key = (lease, reading.RaftTerm);
-        _latestExpiry.TryAdd(key, respondedAt + reading.Remaining + Tolerance);
-        return requestedAt + reading.Remaining > _latestExpiry[key];
+        _expiryUpperBounds.TryAdd(key, respondedAt + reading.Remaining + Tolerance);
+        return requestedAt + reading.Remaining > _expiryUpperBounds[key];
     }
 }

@@ -90,7 +90,7 @@ public sealed class SyncWarningsTests : IDisposable
     public void IgnoresOwnWritesAndThoseOfAnotherLeader()
     {
         Update(Leader());
-        _warnings.Expect(Leader(), new SyncPolicy.SyncChange.WriteSyncKey(1, ["b", "c"], new(1)));
+        _warnings.ExpectChange(Leader(), new SyncPolicy.SyncChange.WriteSyncKey(1, ["b", "c"], new(1)));
         Update(Leader().WithDcsUnavailable(), Leader(), WithSyncKey(new(new("a"), 1, ["b", "c"], new(2))));
         Update(
             WithSyncKey(new(new("b"), 0, ["c"], new(3))).WithLeader("b"),

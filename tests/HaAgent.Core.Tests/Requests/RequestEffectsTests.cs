@@ -34,9 +34,9 @@ public class RequestEffectsTests
         var later = view with { At = view.At + TimeSpan.FromMinutes(6) };
 
         time.Run(TimeSpan.Zero, () => effects.Admit(view, pending.Id));
-        time.Run(TimeSpan.Zero, () => effects.Update(later));
+        time.Run(TimeSpan.Zero, () => effects.CompleteFinishedRequests(later));
         time.Run(TimeSpan.Zero, () => write.SetResult(WriteOutcome.Written));
-        time.Run(TimeSpan.Zero, () => effects.Update(later));
+        time.Run(TimeSpan.Zero, () => effects.CompleteFinishedRequests(later));
 
         background.ThrowIfFaulted();
         Assert.Equal(0, background.Faults.Count);

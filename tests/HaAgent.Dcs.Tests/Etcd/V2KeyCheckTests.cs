@@ -165,7 +165,7 @@ public sealed class V2KeyCheckTests
     [InlineData(typeof(V2KeysResult.Unknown), V2KeyCheck.Answer.NotServed, V2KeyCheck.Answer.Unknown)]
     [InlineData(typeof(V2KeysResult.Unknown), V2KeyCheck.Answer.Unknown, V2KeyCheck.Answer.Unknown)]
     internal void CombinesResultsOfAllMembers(Type expected, params V2KeyCheck.Answer[] answers) =>
-        Assert.IsType(expected, V2KeyCheck.Combine([.. answers.Select(answer => ("http://a", answer, ""))]));
+        Assert.IsType(expected, V2KeyCheck.CombineResults([.. answers.Select(answer => ("http://a", answer, ""))]));
 
     private static Task<V2KeysResult> CheckAsync(EtcdTestAgent agent) =>
         agent.Dcs.CheckV2KeysAsync(TimeSpan.FromSeconds(10), EtcdTestAgent.Cancellation);

@@ -129,7 +129,7 @@ internal sealed class UndetectableRollbacks(
         var end = node.Server.Directory.WalEnd;
         var isFormerPrimary = commits.LastSync?.Leader == node.Name;
         var known = isFormerPrimary && status.Optime > flushed ? status.Optime : flushed;
-        return known.IsRecordEnd && end.Timeline <= status.Timeline && end.Lsn < known;
+        return known.IsKnownRecordEnd && end.Timeline <= status.Timeline && end.Lsn < known;
     }
 
     private void ForgetLostCommits(SimNode node, SimDirectory before, string coverageCounter)

@@ -153,7 +153,7 @@ internal sealed class WriteGateChecker(
     }
 
     private static bool IsBehind(WalPosition end, WalPosition known) =>
-        known.Lsn.IsRecordEnd && end.Timeline <= known.Timeline && end.Lsn < known.Lsn;
+        known.Lsn.IsKnownRecordEnd && end.Timeline <= known.Timeline && end.Lsn < known.Lsn;
 
     private string? CheckPeerPositions(SimNode node, SimNode[] peers, bool isPromotion)
     {
@@ -174,7 +174,7 @@ internal sealed class WriteGateChecker(
             var hasMore =
                 _samples[peer].PreviousPosition is var (branch, end)
                 && end > own.Written
-                && end.IsRecordEnd
+                && end.IsKnownRecordEnd
                 // The caller has checked that the branch is not null.
                 && branch.Includes(own.Branch!, own.Written, end);
             if (hasMore)

@@ -31,7 +31,7 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
     )
     {
         var checker = new ConfigChecker(catalog);
-        var repaired = checker.Repair(document, lastGood, DynamicSchema.GetRootConstraint, []);
+        var repaired = checker.RepairSection(document, lastGood, DynamicSchema.GetRootConstraint, []);
         return new CheckedConfig(repaired, [.. checker.Invalid]);
     }
 
@@ -51,7 +51,7 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
             return settings;
         }
 
-        var guessed = (hasLastGood ? [] : Critical).Select(setting => new UnsupportedSetting(
+        var guessedSettings = (hasLastGood ? [] : Critical).Select(setting => new UnsupportedSetting(
             $"the invalid {setting.Key}",
             "",
             EndangersCommits: true
@@ -60,7 +60,7 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
         {
             InvalidSettings = Invalid,
             IgnoredSlots = settings.IgnoredSlots.AddRange(Invalid.Select(GetSlotsToIgnore).OfType<IgnoredSlot>()),
-            Unsupported = settings.Unsupported.AddRange(guessed),
+            Unsupported = settings.Unsupported.AddRange(guessedSettings),
         };
     }
 
@@ -100,7 +100,7 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
 
         public List<InvalidSetting> Invalid { get; } = [];
 
-        public JsonObject Repair(
+        public JsonObject RepairSection(
             JsonObject section,
             JsonObject? lastGood,
             Func<string, SettingConstraint> getConstraint,
@@ -165,9 +165,9 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
                 return true;
             }
 
-            var before = Invalid.Count;
-            accepted = Repair(section, previous as JsonObject, constraint.Children, path);
-            return !constraint.IsAtomic || Invalid.Count == before;
+            var invalidCountBefore = Invalid.Count;
+            accepted = RepairSection(section, previous as JsonObject, constraint.Children, path);
+            return !constraint.IsAtomic || Invalid.Count == invalidCountBefore;
         }
 
         private InvalidSetting? FindViolation(
@@ -177,7 +177,7 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
         )
         {
             var hasCheckedChildren = value is JsonObject && constraint.Children is not null;
-            if (!IsCleanText(path[^1]) || (!hasCheckedChildren && !IsClean(value, MaxDepth)))
+            if (!IsValidText(path[^1]) || (!hasCheckedChildren && !IsValidValue(value, MaxDepth)))
             {
                 return new InvalidSetting(
                     path,
@@ -224,16 +224,16 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
                 _ => "(hidden)",
             };
 
-        private static bool IsClean(JsonNode? value, int depth) =>
+        private static bool IsValidValue(JsonNode? value, int depth) =>
             depth >= 0
             && value switch
             {
-                JsonObject mapping => mapping.All(pair => IsCleanText(pair.Key) && IsClean(pair.Value, depth - 1)),
-                JsonArray list => list.All(item => IsClean(item, depth - 1)),
-                _ => IsCleanText(ValueParsers.GetText(value) ?? ""),
+                JsonObject mapping => mapping.All(pair => IsValidText(pair.Key) && IsValidValue(pair.Value, depth - 1)),
+                JsonArray list => list.All(item => IsValidValue(item, depth - 1)),
+                _ => IsValidText(ValueParsers.GetText(value) ?? ""),
             };
 
-        private static bool IsCleanText(string text) =>
+        private static bool IsValidText(string text) =>
             !text.EnumerateRunes().Any(rune => rune.Value == 0 || rune == Rune.ReplacementChar);
     }
 }

@@ -28,12 +28,12 @@ internal static partial class DynamicSchema
         IsOptions
     );
 
-    private static readonly SettingConstraint Slot = new SettingConstraint(
+    private static readonly SettingConstraint SlotDefinition = new SettingConstraint(
         "must be a mapping with type: physical, or with type: logical, database and plugin",
         IsSlot
     ).OrEmpty();
 
-    private static readonly SettingConstraint RemoteSlot = new SettingConstraint(
+    private static readonly SettingConstraint SourceSlotName = new SettingConstraint(
         "must be the name of a slot or of a member",
         IsName
     )
@@ -140,7 +140,7 @@ internal static partial class DynamicSchema
         {
             "host" => ListOf("must be host names or IP addresses, separated by commas", IsHost),
             "port" => ListOf("must be port numbers from 1 to 65535, separated by commas", IsPort),
-            "primary_slot_name" => RemoteSlot,
+            "primary_slot_name" => SourceSlotName,
             "recovery_min_apply_delay" => Integer(0, int.MaxValue, "of ms, or a time such as 5min, ", "ms").OrBlank(),
             "restore_command" or "archive_cleanup_command" => Text,
             "create_replica_methods" => TextOrList,
@@ -149,7 +149,7 @@ internal static partial class DynamicSchema
 
     private static SettingConstraint GetSlotConstraint(string name) =>
         PermanentSlot.IsValidName(name)
-            ? Slot
+            ? SlotDefinition
             : new SettingConstraint($"is not a slot name. Use {SlotNameRequirement}", _ => false)
             {
                 RejectsNull = true,
@@ -197,11 +197,12 @@ internal static partial class DynamicSchema
 
     private static bool IsName(JsonNode value) => ValueParsers.GetText(value) is { } text && PrintableText.IsName(text);
 
-    private static bool IsSlot(JsonNode value) => DescribesSlot(value) && PermanentSlot.Read("", value) is not null;
+    private static bool IsSlot(JsonNode value) =>
+        HasValidSlotFields(value) && PermanentSlot.Read("", value) is not null;
 
-    private static bool IsSlotList(JsonNode value) => value is JsonArray list && list.All(DescribesSlot);
+    private static bool IsSlotList(JsonNode value) => value is JsonArray list && list.All(HasValidSlotFields);
 
-    private static bool DescribesSlot(JsonNode? value) =>
+    private static bool HasValidSlotFields(JsonNode? value) =>
         value is JsonObject mapping
         && IsLine(mapping["name"])
         && IsLine(mapping["type"])

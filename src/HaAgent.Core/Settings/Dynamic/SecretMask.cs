@@ -133,15 +133,15 @@ public static partial class SecretMask
                 continue;
             }
 
-            var unknown = value switch
+            var unmatchedPath = value switch
             {
                 JsonObject section => RestoreSection(section, original as JsonObject, path),
                 JsonArray items when RestoreItems(items, original as JsonArray ?? [], path) => null,
                 _ => CommandSetting.FormatPath(path),
             };
-            if (unknown is not null)
+            if (unmatchedPath is not null)
             {
-                return unknown;
+                return unmatchedPath;
             }
         }
 

@@ -30,7 +30,7 @@ internal sealed class EtcdWatch : IAsyncDisposable
     private readonly ILogger _log;
     private readonly CancellationTokenSource _stopSource = new();
     private Task _running = Task.CompletedTask;
-    private volatile int _failure = (int)DcsFailure.TimedOut;
+    private volatile int _lastFailure = (int)DcsFailure.TimedOut;
     private bool _wasFresh;
 
     public EtcdWatch(EtcdClient client, KeyCacheRefresher refresher, TimeProvider clock, ILogger log)
@@ -75,7 +75,7 @@ internal sealed class EtcdWatch : IAsyncDisposable
 
             return _refresher.ConfirmedAt is { } confirmed && IsFresh(confirmed)
                 ? new DcsReading.Available(_cache.State, confirmed)
-                : new DcsReading.Unavailable((DcsFailure)_failure);
+                : new DcsReading.Unavailable((DcsFailure)_lastFailure);
         }
     }
 
@@ -112,7 +112,7 @@ internal sealed class EtcdWatch : IAsyncDisposable
                 var channel = endpoint.GetChannel(EtcdChannelKind.Bulk);
                 var startedAt = _connection.Now;
                 var status = await RunSessionAsync(endpoint, endpointSwitched, cancellationToken);
-                _failure = (int)_client.RecordFailure(status);
+                _lastFailure = (int)_client.RecordFailure(status);
                 DcsLog.WatchEnded(_log, _keys.Prefix, endpoint.ToString(), status.ToString());
                 if (EtcdErrors.Classify(status) == EtcdStatusKind.RetryOtherEndpoint)
                 {

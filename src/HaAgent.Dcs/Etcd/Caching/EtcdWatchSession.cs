@@ -171,7 +171,7 @@ internal sealed class EtcdWatchSession(
         while (true)
         {
             Interlocked.Exchange(ref _checkedAt, connection.Now.Ticks);
-            await members.RefreshIfDueAsync(NextAttempt(), cancellationToken);
+            await members.RefreshIfDueAsync(CreateAttempt(), cancellationToken);
             var refreshed = refresher.NextSignal;
             if (connection.TermTracker.Epoch != epoch)
             {
@@ -201,7 +201,7 @@ internal sealed class EtcdWatchSession(
 
             if (
                 NextReadAt <= connection.Now
-                && await ReadAsync(NextAttempt(), cancellationToken) is { IsOk: false, Status: var status }
+                && await ReadAsync(CreateAttempt(), cancellationToken) is { IsOk: false, Status: var status }
             )
             {
                 return status;
@@ -221,7 +221,7 @@ internal sealed class EtcdWatchSession(
 
     private void RecordDelivery() => Interlocked.Exchange(ref _deliveredAt, connection.Now.Ticks);
 
-    private EtcdAttempt NextAttempt() => new(endpoint, connection.Now + connection.AttemptTimeout);
+    private EtcdAttempt CreateAttempt() => new(endpoint, connection.Now + connection.AttemptTimeout);
 
     private Task<GrpcReply<PrefixReadResult>> ReadAsync(EtcdAttempt attempt, CancellationToken cancellationToken) =>
         connection.RunAuthenticatedAsync(

@@ -117,14 +117,14 @@ internal sealed class KeyCache(NodeName self)
                 if (_aheadOfWatch.GetValueOrDefault(name) <= revision)
                 {
                     foundChanges |= _keys.GetValueOrDefault(name) != read.GetValueOrDefault(name);
-                    change |= Replace(name, read.GetValueOrDefault(name));
+                    change |= ReplaceKey(name, read.GetValueOrDefault(name));
                 }
             }
 
-            Advance(revision);
+            AdvanceRevision(revision);
         }
 
-        Raise(change);
+        RaiseChanged(change);
         return foundChanges;
     }
 
@@ -140,17 +140,17 @@ internal sealed class KeyCache(NodeName self)
                 // Skip events that are older than what a read or a write has already stored.
                 if (revision > _revision && revision >= _aheadOfWatch.GetValueOrDefault(name))
                 {
-                    change |= Replace(name, key);
+                    change |= ReplaceKey(name, key);
                 }
             }
 
             // Use the revision of the last event, not the one in the response header. A watch that is catching up
             // receives the events in batches, and every header contains etcd's newest revision, which may be ahead of
             // the batch.
-            Advance(events[^1].Revision);
+            AdvanceRevision(events[^1].Revision);
         }
 
-        Raise(change);
+        RaiseChanged(change);
     }
 
     /// <summary>Stores a key from the response to a write, unless the cache already has a newer revision.</summary>
@@ -165,12 +165,12 @@ internal sealed class KeyCache(NodeName self)
             // The watch or a later response may already have stored a newer revision.
             if (revision > _revision && revision >= _aheadOfWatch.GetValueOrDefault(name))
             {
-                change = Replace(name, key);
+                change = ReplaceKey(name, key);
                 _aheadOfWatch[name] = revision;
             }
         }
 
-        Raise(change);
+        RaiseChanged(change);
     }
 
     /// <summary>
@@ -190,7 +190,7 @@ internal sealed class KeyCache(NodeName self)
         return new OwnWrite(this, name);
     }
 
-    private void Advance(long revision)
+    private void AdvanceRevision(long revision)
     {
         _revision = Math.Max(_revision, revision);
         foreach (var (name, knownRevision) in _aheadOfWatch)
@@ -202,7 +202,7 @@ internal sealed class KeyCache(NodeName self)
         }
     }
 
-    private DcsChange Replace(string name, StoredKey? after)
+    private DcsChange ReplaceKey(string name, StoredKey? after)
     {
         var before = _keys.GetValueOrDefault(name);
         if (before == after)
@@ -252,7 +252,7 @@ internal sealed class KeyCache(NodeName self)
         };
     }
 
-    private void Raise(DcsChange change)
+    private void RaiseChanged(DcsChange change)
     {
         if (change != DcsChange.None)
         {

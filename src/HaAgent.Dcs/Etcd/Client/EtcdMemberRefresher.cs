@@ -50,19 +50,21 @@ internal sealed class EtcdMemberRefresher(EtcdConnection connection, ILogger log
         connection.MembersMayHaveChanged = false;
         var refreshInterval = connection.Timing.Ttl * 10;
         _nextRefreshAt = connection.Now + (_nextRefreshAt == Instant.Zero ? FirstRefreshInterval : refreshInterval);
-        var others = new List<Uri>();
+        var otherMemberUrls = new List<Uri>();
         var memberCount = 0;
         foreach (var member in list.Members.Where(member => member.ClientURLs.Count > 0 && !member.IsLearner))
         {
             memberCount++;
             if (member.ID != list.Header.MemberId)
             {
-                others.AddRange(member.ClientURLs.Select(ParseClientUrl).OfType<Uri>().Where(connection.IsUrlAllowed));
+                otherMemberUrls.AddRange(
+                    member.ClientURLs.Select(ParseClientUrl).OfType<Uri>().Where(connection.IsUrlAllowed)
+                );
             }
         }
 
-        connection.Endpoints.UpdateFromMemberList(attempt.Endpoint, others, memberCount);
-        var addresses = others.Append(attempt.Endpoint.Address).Select(url => url.Authority);
+        connection.Endpoints.UpdateFromMemberList(attempt.Endpoint, otherMemberUrls, memberCount);
+        var addresses = otherMemberUrls.Append(attempt.Endpoint.Address).Select(url => url.Authority);
         var members = string.Join(", ", addresses.Order(StringComparer.Ordinal));
         if (members != _loggedMembers)
         {

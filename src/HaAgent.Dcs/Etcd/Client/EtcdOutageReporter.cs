@@ -39,8 +39,8 @@ internal sealed class EtcdOutageReporter(Func<Instant> getNow, ILogger log)
         {
             var now = getNow();
             _failingSince = _failures.Count == 0 ? now : _failingSince;
-            var namesEndpoint = status.Message.StartsWith(endpoint, StringComparison.Ordinal);
-            _failures[endpoint] = namesEndpoint ? status : status.WithEndpoint(endpoint);
+            var startsWithEndpoint = status.Message.StartsWith(endpoint, StringComparison.Ordinal);
+            _failures[endpoint] = startsWithEndpoint ? status : status.WithEndpoint(endpoint);
             var duration = now - _failingSince;
             var delay = _failures.Count >= endpointCount ? MinDuration : MaxReportDelay;
             if (_reportedAt is null && duration >= delay)

@@ -10,8 +10,8 @@ internal sealed class EtcdEndpoints : IDisposable
     private readonly Func<Uri, IGrpcChannel> _connect;
     private readonly ImmutableArray<Uri> _configured;
     private readonly Random _random;
-    private readonly Dictionary<Uri, EtcdEndpoint> _known = [];
-    private ImmutableArray<Uri> _order;
+    private readonly Dictionary<Uri, EtcdEndpoint> _endpointsByAddress = [];
+    private ImmutableArray<Uri> _addresses;
     private EtcdEndpoint _current;
     private CancellationTokenSource _switchSource = new();
     private int _memberCount;
@@ -21,7 +21,7 @@ internal sealed class EtcdEndpoints : IDisposable
         _configured = configured;
         _connect = connect;
         _random = random;
-        _order = configured;
+        _addresses = configured;
         _memberCount = configured.Length;
         _current = GetOrAddEndpoint(configured[0]);
     }
@@ -48,7 +48,7 @@ internal sealed class EtcdEndpoints : IDisposable
         {
             lock (_lock)
             {
-                return _order;
+                return _addresses;
             }
         }
     }
@@ -89,12 +89,12 @@ internal sealed class EtcdEndpoints : IDisposable
         CancellationTokenSource switchSource;
         lock (_lock)
         {
-            if (endpoint != _current || _order.Length < 2)
+            if (endpoint != _current || _addresses.Length < 2)
             {
                 return false;
             }
 
-            _current = GetOrAddEndpoint(_order[(_order.IndexOf(endpoint.Address) + 1) % _order.Length]);
+            _current = GetOrAddEndpoint(_addresses[(_addresses.IndexOf(endpoint.Address) + 1) % _addresses.Length]);
             switchSource = _switchSource;
             _switchSource = new CancellationTokenSource();
         }
@@ -123,18 +123,18 @@ internal sealed class EtcdEndpoints : IDisposable
                 _random.Shuffle(shuffled);
             }
 
-            _order = [.. new[] { responder.Address }.Concat(shuffled).Concat(_configured).Distinct()];
+            _addresses = [.. new[] { responder.Address }.Concat(shuffled).Concat(_configured).Distinct()];
             _memberCount = Math.Max(1, memberCount);
-            if (!_order.Contains(_current.Address))
+            if (!_addresses.Contains(_current.Address))
             {
                 // The current endpoint is not in the new list, but calls may still be using it. Keep it open, and put
                 // it last.
-                _order = _order.Add(_current.Address);
+                _addresses = _addresses.Add(_current.Address);
             }
 
-            foreach (var removed in _known.Keys.Except(_order).ToArray())
+            foreach (var removed in _endpointsByAddress.Keys.Except(_addresses).ToArray())
             {
-                _known.Remove(removed, out var endpoint);
+                _endpointsByAddress.Remove(removed, out var endpoint);
                 endpoint!.Dispose();
             }
         }
@@ -148,7 +148,7 @@ internal sealed class EtcdEndpoints : IDisposable
     {
         lock (_lock)
         {
-            _order = [.. discovered.Concat(_order.Except(_configured)).Concat(_configured).Distinct()];
+            _addresses = [.. discovered.Concat(_addresses.Except(_configured)).Concat(_configured).Distinct()];
             _memberCount = discovered.Length;
             if (_configured.Contains(_current.Address))
             {
@@ -161,7 +161,7 @@ internal sealed class EtcdEndpoints : IDisposable
     {
         lock (_lock)
         {
-            foreach (var endpoint in _known.Values)
+            foreach (var endpoint in _endpointsByAddress.Values)
             {
                 endpoint.Dispose();
             }
@@ -172,10 +172,10 @@ internal sealed class EtcdEndpoints : IDisposable
 
     private EtcdEndpoint GetOrAddEndpoint(Uri address)
     {
-        if (!_known.TryGetValue(address, out var endpoint))
+        if (!_endpointsByAddress.TryGetValue(address, out var endpoint))
         {
             endpoint = new EtcdEndpoint(address, _connect);
-            _known.Add(address, endpoint);
+            _endpointsByAddress.Add(address, endpoint);
         }
 
         return endpoint;

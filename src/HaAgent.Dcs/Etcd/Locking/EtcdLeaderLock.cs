@@ -149,7 +149,7 @@ internal sealed class EtcdLeaderLock(
             return WriteOutcome.Conflict;
         }
 
-        var write = await DeleteAsync(
+        var write = await DeleteLeaderKeyAsync(
             HasOwnName(cached) ? cached.Lease : lease.Current?.Id ?? 0,
             deadline,
             cancellationToken
@@ -162,7 +162,7 @@ internal sealed class EtcdLeaderLock(
             }
 
             // The key has moved to another lease since it was cached, so repeat the deletion with that lease.
-            write = await DeleteAsync(write.Key.Lease, deadline, cancellationToken);
+            write = await DeleteLeaderKeyAsync(write.Key.Lease, deadline, cancellationToken);
         }
 
         if (write.Outcome is WriteOutcome.Unknown or WriteOutcome.Denied || HasOwnName(write.Key))
@@ -174,7 +174,11 @@ internal sealed class EtcdLeaderLock(
         return write.Outcome;
     }
 
-    private async Task<EtcdWriteResult> DeleteAsync(long leaseId, Instant deadline, CancellationToken cancellationToken)
+    private async Task<EtcdWriteResult> DeleteLeaderKeyAsync(
+        long leaseId,
+        Instant deadline,
+        CancellationToken cancellationToken
+    )
     {
         var write = await client.TransactAsync(
             EtcdChannelKind.Lease,
@@ -276,7 +280,7 @@ internal sealed class EtcdLeaderLock(
         var key = read.Find(DcsKeys.Leader);
         if (key is null && mayCreate)
         {
-            return await PutAsync(
+            return await PutLeaderKeyAsync(
                 current,
                 id => EtcdRequests.Create(_keys.LeaderPath, _self.Value, id),
                 attempt,
@@ -303,7 +307,7 @@ internal sealed class EtcdLeaderLock(
         }
 
         DcsLog.MovingLeaderKey(log, key.Lease, current.Id);
-        return await PutAsync(
+        return await PutLeaderKeyAsync(
             current,
             id =>
                 EtcdRequests.MoveToLease(
@@ -333,7 +337,7 @@ internal sealed class EtcdLeaderLock(
             {
                 var fresh = await lease.EnsureFreshAsync(RecentRenewalAge, attempt, cancellationToken);
                 return fresh.Message is { } current
-                    ? await PutAsync(current, buildTransaction, attempt, cancellationToken)
+                    ? await PutLeaderKeyAsync(current, buildTransaction, attempt, cancellationToken)
                     : GrpcReply<LeaseResult>.Failed(fresh.Status);
             },
             deadline,
@@ -342,7 +346,7 @@ internal sealed class EtcdLeaderLock(
     }
 
     /// <summary>Runs a transaction that attaches the leader key to the current lease.</summary>
-    private async Task<GrpcReply<LeaseResult>> PutAsync(
+    private async Task<GrpcReply<LeaseResult>> PutLeaderKeyAsync(
         EtcdLeaseState current,
         Func<long, TxnRequest> buildTransaction,
         EtcdAttempt attempt,

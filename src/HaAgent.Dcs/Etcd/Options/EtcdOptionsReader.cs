@@ -21,10 +21,10 @@ internal sealed class EtcdOptionsReader(JsonObject section, string sectionName)
     public EtcdOptions Read(DcsKeys keys, NodeName self)
     {
         var endpoints = ReadEndpoints();
-        var first = endpoints[0];
+        var firstEndpoint = endpoints[0];
         // With SRV discovery, the DNS records determine whether TLS is used, so the TLS options must be ready.
-        var mayUseTls = first.Scheme is "https" or EtcdOptions.SrvScheme;
-        var (urlUser, urlPassword) = ParseCredentials(first);
+        var mayUseTls = firstEndpoint.Scheme is "https" or EtcdOptions.SrvScheme;
+        var (urlUser, urlPassword) = ParseCredentials(firstEndpoint);
         var username = GetText("username") ?? urlUser;
         var password = GetText("password") ?? urlPassword;
         if (username is not null && password is null)
@@ -45,7 +45,7 @@ internal sealed class EtcdOptionsReader(JsonObject section, string sectionName)
             );
         }
 
-        RejectUnusedTlsSettings(first);
+        RejectUnusedTlsSettings(firstEndpoint);
         return new EtcdOptions
         {
             Endpoints = [.. endpoints.Select(WithoutCredentials)],
@@ -53,7 +53,7 @@ internal sealed class EtcdOptionsReader(JsonObject section, string sectionName)
             SrvSuffix = GetText("srv_suffix"),
             SectionName = sectionName,
             RequiresTls =
-                first.Scheme == Uri.UriSchemeHttps
+                firstEndpoint.Scheme == Uri.UriSchemeHttps
                 || ReadProtocol() == Uri.UriSchemeHttps
                 || FindTlsFileSetting() is not null,
             Keys = keys,

@@ -118,7 +118,7 @@ internal static class V2KeyCheck
             "/v2/keys" + string.Join('/', options.Keys.Prefix.TrimEnd('/').Split('/').Select(Uri.EscapeDataString));
         var answers = await Task.WhenAll(members.Select(QueryMemberAsync)).ConfigureAwait(false);
         cancellationToken.ThrowIfCancellationRequested();
-        return Combine(answers);
+        return CombineResults(answers);
 
         async Task<(string Url, Answer Answer, string Detail)> QueryMemberAsync(ImmutableArray<Uri> urls)
         {
@@ -131,7 +131,7 @@ internal static class V2KeyCheck
         }
     }
 
-    internal static V2KeysResult Combine(IReadOnlyCollection<(string Url, Answer Answer, string Detail)> answers)
+    internal static V2KeysResult CombineResults(IReadOnlyCollection<(string Url, Answer Answer, string Detail)> answers)
     {
         if (answers.FirstOrDefault(a => a.Answer == Answer.HasKeys) is { Url: { } url })
         {

@@ -33,7 +33,7 @@ internal sealed class AccessRules
 
     /// <summary>Whether a password, a client certificate or an allowlist restricts access.</summary>
     public bool IsProtected =>
-        RequiresCredentials || (ChecksAddress(includeMembers: true) && !_allowlist.AllowsAllAddresses);
+        RequiresCredentials || (RequiresAddressCheck(includeMembers: true) && !_allowlist.AllowsAllAddresses);
 
     private bool RequiresCredentials =>
         _expectedDigest is not null || _options.Tls is { VerifyClient: not ClientVerification.None };
@@ -70,7 +70,7 @@ internal sealed class AccessRules
 
         var members = _options.AllowlistIncludeMembers && includeMembers ? cluster : null;
         if (
-            ChecksAddress(includeMembers)
+            RequiresAddressCheck(includeMembers)
             && !await IsAddressAllowedAsync(request.RemoteAddress, members, cancellationToken)
         )
         {
@@ -95,12 +95,16 @@ internal sealed class AccessRules
     /// Checks that a <c>POST /failsafe</c> request names a known member and, if necessary, comes from that member's
     /// address. Call after <see cref="AuthorizeAsync"/> has allowed the request.
     /// </summary>
-    /// <param name="name">The member name that the sender claims as its own.</param>
+    /// <param name="memberName">The member name that the sender claims as its own.</param>
     /// <param name="cluster">
     /// The last known cluster state, however old; null if this process has never read the DCS.
     /// </param>
     /// <returns>The error response; null if the request is allowed.</returns>
-    public async ValueTask<HttpReply?> AuthorizeFailsafeAsync(RestRequest request, string name, ClusterState? cluster)
+    public async ValueTask<HttpReply?> AuthorizeFailsafeAsync(
+        RestRequest request,
+        string memberName,
+        ClusterState? cluster
+    )
     {
         if (cluster is null)
         {
@@ -110,10 +114,10 @@ internal sealed class AccessRules
             return null;
         }
 
-        var urls = GetPublishedUrls(name, cluster);
+        var urls = GetPublishedUrls(memberName, cluster);
         if (urls.Count == 0)
         {
-            var holdsLock = cluster.LeaderName.Value == name;
+            var holdsLock = cluster.LeaderName.Value == memberName;
             return holdsLock ? null : HttpReply.Text(403, "Access is denied: no member has this name");
         }
 
@@ -129,12 +133,12 @@ internal sealed class AccessRules
             : HttpReply.Text(403, $"Access is denied: {request.RemoteAddress} is not an address of this member");
     }
 
-    private static List<string> GetPublishedUrls(string name, ClusterState cluster)
+    private static List<string> GetPublishedUrls(string memberName, ClusterState cluster)
     {
         // Include the URL from the failsafe key, which still lists the leader after the leader's member key has
         // expired.
-        var member = cluster.Members.FirstOrDefault(member => member.Name.Value == name);
-        string?[] urls = [cluster.Failsafe?.GetValueOrDefault(name), member?.ApiUrl, member?.ConnUrl];
+        var member = cluster.Members.FirstOrDefault(member => member.Name.Value == memberName);
+        string?[] urls = [cluster.Failsafe?.GetValueOrDefault(memberName), member?.ApiUrl, member?.ConnUrl];
         return [.. urls.OfType<string>()];
     }
 
@@ -148,7 +152,7 @@ internal sealed class AccessRules
         && (request.GetHeader("Forwarded") ?? request.GetHeader("X-Forwarded-For") ?? request.GetHeader("X-Real-IP"))
             is null;
 
-    private bool ChecksAddress(bool includeMembers) =>
+    private bool RequiresAddressCheck(bool includeMembers) =>
         _allowlist.IsConfigured || (_options.AllowlistIncludeMembers && includeMembers);
 
     private HttpReply? CheckCredentials(RestRequest request)

@@ -12,7 +12,7 @@ namespace HaAgent.Rest.AccessControl;
 /// </remarks>
 internal sealed class OriginCheck(RestApiOptions options)
 {
-    private readonly string?[] _ownNames =
+    private readonly string?[] _ownHostNames =
     [
         "localhost",
         options.ListenHost,
@@ -47,5 +47,5 @@ internal sealed class OriginCheck(RestApiOptions options)
     private bool MayBeDnsRebinding(Uri page) =>
         options is { Authentication: null, Tls: null }
         && page.HostNameType is not (UriHostNameType.IPv4 or UriHostNameType.IPv6)
-        && !_ownNames.Contains(page.Host, StringComparer.OrdinalIgnoreCase);
+        && !_ownHostNames.Contains(page.Host, StringComparer.OrdinalIgnoreCase);
 }

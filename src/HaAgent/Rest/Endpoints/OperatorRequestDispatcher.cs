@@ -68,14 +68,14 @@ internal sealed class OperatorRequestDispatcher(RequestQueue requestQueue, TimeP
 
     /// <returns>Null on timeout.</returns>
     private async Task<RequestStatus?> WaitWithTimeoutAsync(
-        Task<RequestStatus> state,
+        Task<RequestStatus> statusTask,
         TimeSpan timeout,
         CancellationToken cancellationToken
     )
     {
         try
         {
-            return await state.WaitAsync(timeout, clock, cancellationToken);
+            return await statusTask.WaitAsync(timeout, clock, cancellationToken);
         }
         catch (TimeoutException)
         {

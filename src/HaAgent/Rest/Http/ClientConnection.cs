@@ -201,7 +201,7 @@ internal sealed class ClientConnection : ConnectionContext
     public override ValueTask DisposeAsync()
     {
         Abort();
-        _table.Remove();
+        _table.RecordDisposed();
         return base.DisposeAsync();
     }
 

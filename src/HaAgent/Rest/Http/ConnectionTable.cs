@@ -166,7 +166,7 @@ internal sealed class ConnectionTable : IDisposable
     }
 
     /// <summary>Records that a closed connection has released its memory.</summary>
-    public void Remove()
+    public void RecordDisposed()
     {
         lock (_lock)
         {

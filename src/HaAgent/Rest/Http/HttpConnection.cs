@@ -194,7 +194,7 @@ internal sealed class HttpConnection(ClientConnection client, ListenerContext co
                 this
             );
             return requestFeature.Method is "GET" or "HEAD" or "OPTIONS"
-                ? await HandleQueryAsync(request)
+                ? await HandleReadOnlyRequestAsync(request)
                 : await HandleActionAsync(request, requestFeature.Headers);
         }
         catch (BadHttpRequestException e)
@@ -214,7 +214,7 @@ internal sealed class HttpConnection(ClientConnection client, ListenerContext co
 
     /// <summary>Handles a GET, HEAD or OPTIONS request.</summary>
     /// <returns>Null if the connection was aborted before the response was ready.</returns>
-    private async ValueTask<HttpReply?> HandleQueryAsync(RestRequest request)
+    private async ValueTask<HttpReply?> HandleReadOnlyRequestAsync(RestRequest request)
     {
         var pendingReply = context.Handler(request);
         if (pendingReply.IsCompleted)

@@ -161,7 +161,7 @@ internal sealed class HttpListener : IAsyncDisposable
     private sealed class KestrelLoggerFactory(ILoggerFactory loggerFactory, TimeProvider clock) : ILoggerFactory
     {
         public ILogger CreateLogger(string categoryName) =>
-            new ThrottledLogger(loggerFactory.CreateLogger(categoryName), clock, minimum: LogLevel.Warning);
+            new ThrottledLogger(loggerFactory.CreateLogger(categoryName), clock, minimumLevel: LogLevel.Warning);
 
         public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException();
 

@@ -102,10 +102,12 @@ internal sealed record NonstandardRequest(RequestTarget Target, bool IsHttp11, b
     /// <summary>Accepts a host name or an IP address with an optional port. An empty value is also valid.</summary>
     private static bool IsValidHost(ReadOnlySpan<byte> host)
     {
-        var port = host.LastIndexOf((byte)':');
+        var colonIndex = host.LastIndexOf((byte)':');
         var name =
-            port > 0 && port < host.Length - 1 && !host[(port + 1)..].ContainsAnyExceptInRange((byte)'0', (byte)'9')
-                ? host[..port]
+            colonIndex > 0
+            && colonIndex < host.Length - 1
+            && !host[(colonIndex + 1)..].ContainsAnyExceptInRange((byte)'0', (byte)'9')
+                ? host[..colonIndex]
                 : host;
         return !name.ContainsAnyExcept(HostNameCharacters)
             || (name is [(byte)'[', _, _, _, .., (byte)']'] && !name[1..^1].ContainsAnyExcept(IPv6Characters));

@@ -45,19 +45,19 @@ internal sealed class RequestTarget
     public static RequestTarget Parse(string raw)
     {
         var rest = RemoveAuthority(CollapseLeadingSlashes(raw));
-        var fragment = rest.IndexOf('#', StringComparison.Ordinal);
-        if (fragment >= 0)
+        var fragmentStart = rest.IndexOf('#', StringComparison.Ordinal);
+        if (fragmentStart >= 0)
         {
-            rest = rest[..fragment];
+            rest = rest[..fragmentStart];
         }
 
         var queryStart = rest.IndexOf('?', StringComparison.Ordinal);
         var query = queryStart >= 0 ? rest[(queryStart + 1)..] : "";
         var path = queryStart >= 0 ? rest[..queryStart] : rest;
-        var parameters = path.IndexOf(';', path.LastIndexOf('/') + 1);
-        if (parameters >= 0)
+        var paramsStart = path.IndexOf(';', path.LastIndexOf('/') + 1);
+        if (paramsStart >= 0)
         {
-            path = path[..parameters];
+            path = path[..paramsStart];
         }
 
         path = CollapseLeadingSlashes(path);
@@ -79,14 +79,14 @@ internal sealed class RequestTarget
 
     private static string RemoveAuthority(string text)
     {
-        var scheme = text.IndexOf("://", StringComparison.Ordinal);
-        if (scheme < 1 || text.AsSpan(0, scheme).IndexOfAnyExcept(SchemeCharacters) >= 0)
+        var schemeEnd = text.IndexOf("://", StringComparison.Ordinal);
+        if (schemeEnd < 1 || text.AsSpan(0, schemeEnd).IndexOfAnyExcept(SchemeCharacters) >= 0)
         {
             return text;
         }
 
-        var path = text.AsSpan(scheme + 3).IndexOfAny("/?#");
-        return path < 0 ? "" : text[(scheme + 3 + path)..];
+        var pathStart = text.AsSpan(schemeEnd + 3).IndexOfAny("/?#");
+        return pathStart < 0 ? "" : text[(schemeEnd + 3 + pathStart)..];
     }
 
     private static readonly System.Buffers.SearchValues<char> SchemeCharacters = System.Buffers.SearchValues.Create(

@@ -5,9 +5,10 @@ namespace HaAgent.Rest.Http;
 /// <summary>
 /// Limits how often each event id is logged, so that REST clients cannot fill the log queue or the disk.
 /// </summary>
-/// <param name="minimum">Messages below this level are dropped.</param>
+/// <param name="minimumLevel">Messages below this level are dropped.</param>
 /// <remarks>The number of suppressed messages is logged before the next message with the same event id.</remarks>
-internal sealed class ThrottledLogger(ILogger inner, TimeProvider clock, LogLevel minimum = LogLevel.Trace) : ILogger
+internal sealed class ThrottledLogger(ILogger inner, TimeProvider clock, LogLevel minimumLevel = LogLevel.Trace)
+    : ILogger
 {
     public const int MessagesPerMinute = 100;
     public const int StackTracesPerMinute = 5;
@@ -17,7 +18,7 @@ internal sealed class ThrottledLogger(ILogger inner, TimeProvider clock, LogLeve
     public IDisposable? BeginScope<TState>(TState state)
         where TState : notnull => null;
 
-    public bool IsEnabled(LogLevel logLevel) => logLevel >= minimum && inner.IsEnabled(logLevel);
+    public bool IsEnabled(LogLevel logLevel) => logLevel >= minimumLevel && inner.IsEnabled(logLevel);
 
     public void Log<TState>(
         LogLevel logLevel,

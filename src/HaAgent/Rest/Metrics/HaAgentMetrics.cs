@@ -64,13 +64,17 @@ internal static class HaAgentMetrics
             "haagent_authority_left_seconds",
             "Time until the write authority of this node expires unless it is renewed; 0 if the node is not the leader, +Inf while paused without a lease."
         );
-        var delays = status?.RenewalDelays ?? DelayHistogram.Empty;
+        var renewalDelays = status?.RenewalDelays ?? DelayHistogram.Empty;
         metrics.WriteGauge(
             "haagent_lease_stall_seconds",
             "Longest delay in sending a due lease renewal.",
-            MetricsWriter.Format(delays.Max)
+            MetricsWriter.Format(renewalDelays.Max)
         );
-        metrics.WriteHistogram("haagent_lease_renewal_delay_seconds", "Delay in sending due lease renewals.", delays);
+        metrics.WriteHistogram(
+            "haagent_lease_renewal_delay_seconds",
+            "Delay in sending due lease renewals.",
+            renewalDelays
+        );
         metrics.WriteHistogram(
             "haagent_lease_renewal_answer_seconds",
             "Time from sending a lease renewal until the HA loop knew its result.",

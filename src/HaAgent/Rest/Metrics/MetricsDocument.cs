@@ -25,7 +25,11 @@ internal sealed class MetricsDocument
     {
         (_node, _process) = (node, process);
         var metrics = new MetricsWriter(scope, name);
-        metrics.WriteGauge("patroni_version", "Version of the emulated Patroni as one number.", GetPaddedVersion());
+        metrics.WriteGauge(
+            "patroni_version",
+            "Version of the emulated Patroni as one number.",
+            GetPatroniVersionNumber()
+        );
         WriteServer(metrics, node);
         WriteRecovery(metrics, node);
         WriteServerVersion(metrics, node);
@@ -182,7 +186,7 @@ internal sealed class MetricsDocument
         + "6=starting, 7=bootstrap_starting, 8=start_failed, 9=restarting, 10=restart_failed, 11=stopping, 12=stopped, "
         + "13=stop_failed, 14=crashed";
 
-    private static string GetPaddedVersion() =>
+    private static string GetPatroniVersionNumber() =>
         string.Concat(ProductVersion.Patroni.Split('.').Select(part => part.PadLeft(2, '0')));
 
     private static string FormatLsn(Lsn lsn) => lsn.Value.ToString(CultureInfo.InvariantCulture);

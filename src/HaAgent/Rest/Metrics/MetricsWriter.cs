@@ -41,9 +41,9 @@ internal sealed class MetricsWriter(string scope, string name)
     )
     {
         WriteHeader(metric, type, help, comment: null);
-        foreach (var (value, sample) in samples)
+        foreach (var (labelValue, sampleValue) in samples)
         {
-            WriteSample(metric, sample, (label, value));
+            WriteSample(metric, sampleValue, (label, labelValue));
         }
     }
 
@@ -51,12 +51,12 @@ internal sealed class MetricsWriter(string scope, string name)
     public void WriteHistogram(string metric, string help, DelayHistogram delays)
     {
         WriteHeader(metric, "histogram", help, comment: null);
-        for (var bound = 0; bound < DelayHistogram.Bounds.Length; bound++)
+        for (var bucket = 0; bucket < DelayHistogram.Bounds.Length; bucket++)
         {
             WriteSample(
                 metric + "_bucket",
-                Format(delays.CountUpTo(bound)),
-                ("le", Format(DelayHistogram.Bounds[bound]))
+                Format(delays.CountUpTo(bucket)),
+                ("le", Format(DelayHistogram.Bounds[bucket]))
             );
         }
 

@@ -41,7 +41,7 @@ internal static class RequestBody
             return (null, HttpReply.ErrorPage(length > RestRequest.MaxBodyBytes ? 413 : 400));
         }
 
-        if (EstimateValues(bytes) > MaxValues)
+        if (EstimateValueCount(bytes) > MaxValues)
         {
             return (null, HttpReply.ErrorPage(413));
         }
@@ -60,6 +60,6 @@ internal static class RequestBody
     /// Estimates the number of values without parsing. Every nested value follows a comma or an opening bracket or
     /// brace.
     /// </summary>
-    private static int EstimateValues(ReadOnlySpan<byte> json) =>
+    private static int EstimateValueCount(ReadOnlySpan<byte> json) =>
         json.Count((byte)',') + json.Count((byte)'[') + json.Count((byte)'{');
 }

@@ -96,7 +96,7 @@ internal static class RestartRequestParser
                 "role" => SetRole(text),
                 "postgres_version" => SetVersion(text),
                 "timeout" => SetTimeout(text),
-                "restart_pending" => SetPending(),
+                "restart_pending" => RequirePendingRestart(),
                 _ => ParsedRequest.Reject(400, $"Unknown filter for the scheduled restart: {field.Name}"),
             };
         }
@@ -171,7 +171,7 @@ internal static class RestartRequestParser
         /// <summary>
         /// Enables the pending-restart filter. As in Patroni, only the presence of the field matters, not its value.
         /// </summary>
-        private ParsedRequest? SetPending()
+        private ParsedRequest? RequirePendingRestart()
         {
             _filter = _filter with { RequiresPendingRestart = true };
             return null;

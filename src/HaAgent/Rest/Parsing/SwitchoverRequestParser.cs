@@ -59,8 +59,9 @@ internal static class SwitchoverRequestParser
         }
 
         DateTimeOffset? at =
-            scheduledAt.Length > 0 && TimestampParser.Parse(scheduledAt, out var read) == TimestampParseResult.Valid
-                ? read
+            scheduledAt.Length > 0
+            && TimestampParser.Parse(scheduledAt, out var parsedTime) == TimestampParseResult.Valid
+                ? parsedTime
                 : null;
         OperatorRequest request = isSwitchover
             ? new OperatorRequest.Switchover(new NodeName(leader), new NodeName(candidate), at, allowSlotLoss)
@@ -87,9 +88,9 @@ internal static class SwitchoverRequestParser
             return (400, "Switchover could be performed only from a specific leader");
         }
 
-        if (scheduledAt.Length > 0 && ValidateSchedule(isSwitchover, scheduledAt, isPaused, now) is { } schedule)
+        if (scheduledAt.Length > 0 && ValidateSchedule(isSwitchover, scheduledAt, isPaused, now) is { } scheduleError)
         {
-            return schedule;
+            return scheduleError;
         }
 
         if (isPaused && candidate.Length == 0)

@@ -30,8 +30,8 @@ internal static class FailsafeResponseParser
             return new FailsafeResponse(member, PromisedFor: null, "its ttl header is not a number of seconds");
         }
 
-        var isKnown = long.TryParse(GetHeader(response, "lsn"), CultureInfo.InvariantCulture, out var lsn) && lsn > 0;
-        return new FailsafeResponse(member, promisedFor, "") { Position = isKnown ? new Lsn((ulong)lsn) : Lsn.Unknown };
+        var hasLsn = long.TryParse(GetHeader(response, "lsn"), CultureInfo.InvariantCulture, out var lsn) && lsn > 0;
+        return new FailsafeResponse(member, promisedFor, "") { Position = hasLsn ? new Lsn((ulong)lsn) : Lsn.Unknown };
     }
 
     private static TimeSpan? ParsePromiseDuration(string? ttl)

@@ -26,7 +26,7 @@ internal sealed class MemberClient : IDisposable
 
     private readonly TimeSpan _connectTimeout;
     private readonly ILogger _logger;
-    private readonly ConcurrentDictionary<string, bool> _reportedPlainText = new();
+    private readonly ConcurrentDictionary<string, bool> _reportedPlainHttpAddresses = new();
     private volatile ClientState _state;
 
     public MemberClient(CtlOptions settings, TimeSpan connectTimeout, ILogger logger)
@@ -53,7 +53,7 @@ internal sealed class MemberClient : IDisposable
     {
         var (client, wasVerifying, _) = _state;
         var verifies = MemberTls.DoesAgentVerify(settings);
-        _reportedPlainText.Clear();
+        _reportedPlainHttpAddresses.Clear();
         try
         {
             _state =
@@ -117,7 +117,7 @@ internal sealed class MemberClient : IDisposable
             return settings.Authentication;
         }
 
-        if (_reportedPlainText.TryAdd(url.Authority, true))
+        if (_reportedPlainHttpAddresses.TryAdd(url.Authority, true))
         {
             PeersLog.PasswordWithheld(_logger, url.Authority);
         }

@@ -25,21 +25,21 @@ internal static class PeerStatusParser
             return new PeerResponse.Unreachable(PeerFailure.TimedOut);
         }
 
-        return FindWalSection(root) is { } position
-            ? ParseStatus(root, position)
+        return FindWalSection(root) is { } walSection
+            ? ParseStatus(root, walSection)
             : new PeerResponse.Unreachable(PeerFailure.NoPosition);
     }
 
-    private static PeerResponse.Answered ParseStatus(JsonElement root, JsonElement position)
+    private static PeerResponse.Answered ParseStatus(JsonElement root, JsonElement walSection)
     {
         var role = WireFormat.ParseRole(ReadText(root, "role"));
         var stateText = ReadText(root, "state");
-        var inRecovery = !position.TryGetProperty("location", out _) && role != PostgresRole.Primary;
+        var inRecovery = !walSection.TryGetProperty("location", out _) && role != PostgresRole.Primary;
         return new PeerResponse.Answered(
             inRecovery,
             inRecovery
-                ? Lsn.Max(ReadLsn(position, "received_location"), ReadLsn(position, "replayed_location"))
-                : ReadLsn(position, "location"),
+                ? Lsn.Max(ReadLsn(walSection, "received_location"), ReadLsn(walSection, "replayed_location"))
+                : ReadLsn(walSection, "location"),
             Timeline.FromInput(root.TryGetProperty("timeline", out var timeline) ? timeline.TryAsUInt32() : null),
             root.TryGetProperty("tags", out var tags) ? TagsReader.ReadPublished(tags) : Tags.None,
             WatchdogFailed: root.TryGetProperty("watchdog_failed", out var failed) && IsTruthy(failed),
@@ -47,11 +47,12 @@ internal static class PeerStatusParser
         )
         {
             StateText = stateText,
-            ReplayPaused = position.TryGetProperty("paused", out var paused) && paused.ValueKind == JsonValueKind.True,
-            HasMoreToReplay = ReadLsn(position, "received_location") > ReadLsn(position, "replayed_location"),
+            ReplayPaused =
+                walSection.TryGetProperty("paused", out var paused) && paused.ValueKind == JsonValueKind.True,
+            HasMoreToReplay = ReadLsn(walSection, "received_location") > ReadLsn(walSection, "replayed_location"),
             IsReplayingLocalWal =
-                position.TryGetProperty(StatusDocument.ReplayingLocalWalKey, out var replaysOwnWal)
-                && replaysOwnWal.ValueKind == JsonValueKind.True,
+                walSection.TryGetProperty(StatusDocument.ReplayingLocalWalKey, out var replayingLocalWal)
+                && replayingLocalWal.ValueKind == JsonValueKind.True,
             IsStreaming =
                 WireFormat.ParseReplicationState(ReadText(root, "replication_state")) == ReplicationState.Streaming,
             ClusterTimeline = ReadClusterTimeline(root),
@@ -77,8 +78,8 @@ internal static class PeerStatusParser
     private static JsonElement? FindObject(JsonElement parent, string name) =>
         parent.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.Object ? value : null;
 
-    private static Lsn ReadLsn(JsonElement position, string name) =>
-        position.TryGetProperty(name, out var value)
+    private static Lsn ReadLsn(JsonElement walSection, string name) =>
+        walSection.TryGetProperty(name, out var value)
         && value.ValueKind == JsonValueKind.Number
         && value.TryGetInt64(out var lsn)
             ? new Lsn((ulong)Math.Max(lsn, 0))

@@ -83,14 +83,14 @@ internal static class ClusterDocument
 
     private static JsonObject DescribeMember(Member member, ClusterState cluster, ClusterModes modes)
     {
-        var stored = JsonInput.ParseObject(member.Raw, allowDuplicates: true) ?? [];
+        var memberRecord = JsonInput.ParseObject(member.Raw, allowDuplicates: true) ?? [];
         var isLeader = cluster.LeaderName == member.Name && !member.Name.IsNone;
         var leadsAsPrimary = isLeader && !modes.IsStandbyCluster;
         var publishedState =
-            stored["state"] is JsonValue state && state.GetValueKind() == JsonValueKind.String
+            memberRecord["state"] is JsonValue state && state.GetValueKind() == JsonValueKind.String
                 ? state.GetValue<string>()
                 : "";
-        var described = new JsonObject
+        var memberJson = new JsonObject
         {
             ["name"] = member.Name.Value,
             ["role"] = GetRole(member, isLeader, cluster, modes),
@@ -99,35 +99,35 @@ internal static class ClusterDocument
         };
         if (Uri.TryCreate(member.ConnUrl, UriKind.Absolute, out var url) && url.Host.Length > 0)
         {
-            described["host"] = url.Host.Trim('[', ']');
-            described["port"] = url.Port > 0 ? url.Port : DefaultPostgresPort;
+            memberJson["host"] = url.Host.Trim('[', ']');
+            memberJson["port"] = url.Port > 0 ? url.Port : DefaultPostgresPort;
         }
 
         if (member.Timeline.IsKnown)
         {
-            described["timeline"] = member.Timeline.Value;
+            memberJson["timeline"] = member.Timeline.Value;
         }
 
         foreach (var name in CopiedMemberFields)
         {
-            if (stored.TryGetPropertyValue(name, out var value))
+            if (memberRecord.TryGetPropertyValue(name, out var value))
             {
-                described[name] = value?.DeepClone();
+                memberJson[name] = value?.DeepClone();
             }
         }
 
-        MaskPendingValues(described["pending_restart_reason"] as JsonObject ?? []);
+        MaskPendingRestartSecrets(memberJson["pending_restart_reason"] as JsonObject ?? []);
         if (!isLeader)
         {
-            AddPosition(described, "receive_lag", "receive_lsn", member.ReceiveLsn, cluster.Status.Optime);
-            AddPosition(described, "replay_lag", "replay_lsn", member.ReplayLsn, cluster.Status.Optime);
-            AddPosition(described, "lag", "lsn", member.Position, cluster.Status.Optime);
+            AddLagAndLsn(memberJson, "receive_lag", "receive_lsn", member.ReceiveLsn, cluster.Status.Optime);
+            AddLagAndLsn(memberJson, "replay_lag", "replay_lsn", member.ReplayLsn, cluster.Status.Optime);
+            AddLagAndLsn(memberJson, "lag", "lsn", member.Position, cluster.Status.Optime);
         }
 
-        return described;
+        return memberJson;
     }
 
-    private static void MaskPendingValues(JsonObject reasons)
+    private static void MaskPendingRestartSecrets(JsonObject reasons)
     {
         foreach (var (parameter, change) in reasons)
         {
@@ -156,10 +156,10 @@ internal static class ClusterDocument
         return "replica";
     }
 
-    private static void AddPosition(JsonObject described, string lagName, string lsnName, Lsn position, Lsn leaderLsn)
+    private static void AddLagAndLsn(JsonObject memberJson, string lagName, string lsnName, Lsn position, Lsn leaderLsn)
     {
-        described[lagName] = position.IsKnown ? Math.Max(0, leaderLsn.AheadOf(position).Value) : (JsonNode)"unknown";
-        described[lsnName] = position.IsKnown ? position.ToString() : "unknown";
+        memberJson[lagName] = position.IsKnown ? Math.Max(0, leaderLsn.AheadOf(position).Value) : (JsonNode)"unknown";
+        memberJson[lsnName] = position.IsKnown ? position.ToString() : "unknown";
     }
 
     private static void AddIfSet(JsonObject document, string key, NodeName name)

@@ -76,7 +76,7 @@ internal static class StatusDocument
         }
 
         AddPendingRestart(document, status);
-        AddNames(document, status.Scope, status.Name.Value);
+        AddPatroniSection(document, status.Scope, status.Name.Value);
         if (status.ScheduledRestart is { } scheduled)
         {
             document["scheduled_restart"] = JsonNode.Parse(scheduled.Json);
@@ -162,7 +162,7 @@ internal static class StatusDocument
             ["cluster_unlocked"] = true,
             ["dcs_last_seen"] = 0,
         };
-        AddNames(document, scope, name);
+        AddPatroniSection(document, scope, name);
         document["haagent"] = new JsonObject
         {
             ["version"] = ProductVersion.Current,
@@ -275,7 +275,7 @@ internal static class StatusDocument
         document["pending_restart_reason"] = reasons;
     }
 
-    private static void AddNames(JsonObject document, string scope, string name) =>
+    private static void AddPatroniSection(JsonObject document, string scope, string name) =>
         document["patroni"] = new JsonObject
         {
             ["version"] = ProductVersion.Patroni,

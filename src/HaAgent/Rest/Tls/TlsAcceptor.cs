@@ -51,7 +51,7 @@ internal sealed class TlsAcceptor(TimeProvider clock, ILogger logger)
                 );
             }
 
-            TlsLog.CertificateLoaded(logger, loaded.Serial, loaded.NotAfter);
+            TlsLog.CertificateLoaded(logger, loaded.SerialNumber, loaded.NotAfter);
             if (loaded.NotAfter <= now)
             {
                 TlsLog.CertificateExpired(logger, settings!.CertificateFile!, loaded.NotAfter);

@@ -25,7 +25,7 @@ internal sealed class TlsServerContext
         );
         _authorityThumbprints = string.Join(' ', GetThumbprints(authorities));
         VerifiesClients = settings.VerifyClient != ClientVerification.None;
-        Serial = serverCertificate.Certificate.SerialNumber;
+        SerialNumber = serverCertificate.Certificate.SerialNumber;
         NotAfter = serverCertificate.Certificate.NotAfter.ToUniversalTime();
         Ciphers = settings.Ciphers is null ? null : CipherNames.TryCreatePolicy(settings.Ciphers);
         HandshakeOptions = new SslServerAuthenticationOptions
@@ -52,7 +52,7 @@ internal sealed class TlsServerContext
     /// <summary>Whether state-changing requests require a client certificate.</summary>
     public bool VerifiesClients { get; }
 
-    public string Serial { get; }
+    public string SerialNumber { get; }
 
     public DateTimeOffset NotAfter { get; }
 
