@@ -41,7 +41,7 @@ internal static partial class LoopLog
         EventId = 1008,
         Level = LogLevel.Information,
         Message = "Found PostgreSQL running as {Role}. It will be fenced unless its leader lock is confirmed within "
-            + "{Within:0.0} s"
+            + "{Within:0.0} s (deadline inherited from the previous agent: {HasPredecessor})"
     )]
     public static partial void Adopted(ILogger logger, string role, double within, bool hasPredecessor);
 

@@ -77,7 +77,7 @@ public class FullDiskTests : ClusterTestBase
         }
 
         await Eventually.HoldsAsync("the log names the slot", ShortTimeout, () =>
-            leader.ReadLogTail(100).Contains("The replication slot forgotten keeps", StringComparison.Ordinal)
+            leader.ReadLogTail(100).Contains("The replication slot forgotten retains", StringComparison.Ordinal)
         );
         await WaitForListedProblemAsync(leader, "the replication slot forgotten retains more WAL");
         await AssertWritableAsync(leader.Name);

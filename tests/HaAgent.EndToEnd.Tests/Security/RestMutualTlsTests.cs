@@ -58,7 +58,7 @@ public class RestMutualTlsTests : ClusterTestBase
 
         await File.WriteAllTextAsync(certificates.ServerCertificate, "nothing");
         candidate.Agent.Send(Signal.Hangup);
-        await WaitForLogAsync(candidate, "password and allowlist too: restapi.certfile = ");
+        await WaitForLogAsync(candidate, "previous password and allowlist: restapi.certfile = ");
         using var client = new RestClient(candidate.Configuration.RestPort, CombineCertificates(renewed, certificates));
         Assert.Equal(200, await client.CheckHealthAsync("/primary"));
         await AssertWritableAsync(candidate.Name);
