@@ -116,8 +116,10 @@ internal sealed class ReloadReporter(SqlSession session, ServerContext context)
             return SecretMask.MaskConnectionString(value);
         }
 
-        // Any parameter of an extension may be a secret.
-        return name.Contains('.', StringComparison.Ordinal) ? SecretMask.Text : SecretMask.MaskParameter(name, value);
+        // A command or any parameter of an extension may contain a secret.
+        var mayBeSecret =
+            name.Contains('.', StringComparison.Ordinal) || name.EndsWith("_command", StringComparison.Ordinal);
+        return mayBeSecret ? SecretMask.Text : SecretMask.MaskParameter(name, value);
     }
 
     private void LogPendingRestart(IEnumerable<PendingParameter> pending, List<string> changedExternally)

@@ -63,14 +63,12 @@ internal sealed partial class ExitReporter(ServerContext context)
     {
         var lines = log.Split('\n');
         var start = Array.FindLastIndex(lines, StartupLine().IsMatch) + 1;
-        return
-        [
-            .. lines[start..]
-                .Where(line => ExitLine().IsMatch(line))
-                .TakeLast(MaxLogLines)
-                .Select(SecretMask.MaskCredentials),
-        ];
+        return [.. lines[start..].Where(line => ExitLine().IsMatch(line)).TakeLast(MaxLogLines).Select(MaskSecrets)];
     }
+
+    /// <summary>PostgreSQL quotes a failed command, such as <c>recovery_end_command</c>, with its arguments.</summary>
+    private static string MaskSecrets(string line) =>
+        SecretMask.MaskCredentials(QuotedCommand().Replace(line, SecretMask.Text));
 
     /// <summary>Returns the probable cause of the exit, followed by the relevant lines of the server log.</summary>
     /// <returns>
@@ -110,6 +108,9 @@ internal sealed partial class ExitReporter(ServerContext context)
 
     [GeneratedRegex("LOG:  (starting PostgreSQL|database system is ready)")]
     private static partial Regex StartupLine();
+
+    [GeneratedRegex("""(?<=command ").*(?=")""")]
+    private static partial Regex QuotedCommand();
 
     [GeneratedRegex(
         """

@@ -20,4 +20,15 @@ public class ExitReporterTests
         var lines = Log.Split('\n');
         Assert.Equal([lines[3], lines[5], lines[7]], ExitReporter.SelectLogLines(Log));
     }
+
+    [Fact]
+    public void MasksArgumentsOfFailedCommand()
+    {
+        const string Log = """FATAL:  recovery_end_command "notify.sh "a" hunter2": command not found""";
+
+        Assert.Equal(
+            ["""FATAL:  recovery_end_command "<masked>": command not found"""],
+            ExitReporter.SelectLogLines(Log)
+        );
+    }
 }
