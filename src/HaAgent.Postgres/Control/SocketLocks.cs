@@ -76,6 +76,7 @@ internal static class SocketLocks
         if (
             lines.Length < 2
             || !int.TryParse(lines[0], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var signedPid)
+            || signedPid == int.MinValue
         )
         {
             return false;

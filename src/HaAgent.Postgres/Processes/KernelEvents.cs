@@ -143,7 +143,12 @@ internal sealed class KernelEvents : IDisposable
                 return;
             }
 
-            _done |= _once;
+            // Never assign false here, because Dispose may be setting the flag on another thread.
+            if (_once)
+            {
+                _done = true;
+            }
+
             _callback();
         }
 
