@@ -202,10 +202,10 @@ internal sealed class EtcdWatch : IAsyncDisposable
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return GrpcStatus.Unconfirmed("the client has switched to another endpoint") with
-            {
-                IsCausedByClient = true,
-            };
+            var cause = endpointSwitched.IsCancellationRequested
+                ? "the client has switched to another endpoint"
+                : "the watch made no progress";
+            return GrpcStatus.Unconfirmed(cause) with { IsCausedByClient = true };
         }
         finally
         {
