@@ -77,6 +77,7 @@ public static unsafe partial class Libc
     /// </remarks>
     public static long getdents64(int descriptor, byte* buffer, long size)
     {
+        // The system call number is 217 on x86-64 and 61 on ARM64.
         var number = RuntimeInformation.ProcessArchitecture == Architecture.X64 ? 217 : 61;
         return syscall(number, descriptor, (long)buffer, size, 0);
     }

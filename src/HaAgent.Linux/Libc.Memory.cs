@@ -20,7 +20,7 @@ public static unsafe partial class Libc
     [LibraryImport(LibraryName)]
     public static partial void free(void* memory);
 
-    /// <summary>Returns the free memory of the native heap to the kernel. See malloc_trim(3).</summary>
+    /// <summary>Releases unused native heap memory to the kernel. See malloc_trim(3).</summary>
     [LibraryImport(LibraryName)]
     public static partial int malloc_trim(nuint keep);
 

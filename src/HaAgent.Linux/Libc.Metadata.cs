@@ -19,7 +19,7 @@ public static unsafe partial class Libc
     public const int S_IRWXO = 0x7;
     public const int S_IROTH = 0x4;
 
-    // The directory, flags and field masks of statx(2).
+    // The special directory descriptor, the flags and the field masks for statx(2).
     public const int AT_FDCWD = -100;
     public const int AT_SYMLINK_NOFOLLOW = 0x100;
     public const int AT_STATX_DONT_SYNC = 0x4000;
@@ -30,7 +30,7 @@ public static unsafe partial class Libc
     public const uint STATX_BASIC_STATS = 0x7ff;
     public const uint STATX_BTIME = 0x800;
 
-    // The size of the longest path in bytes, including the terminating NUL; see realpath(3).
+    // The maximum size of a path in bytes, including the terminating NUL; see realpath(3).
     public const int PATH_MAX = 4096;
 
     /// <summary>Returns 0 if the real user of this process has the given access to a file. See access(2).</summary>
@@ -58,7 +58,7 @@ public static unsafe partial class Libc
 
     /// <summary>
     /// Returns the path with all symbolic links resolved, or null on error. If <paramref name="resolved"/> is null, the
-    /// caller must <paramref name="free"/> the result. See realpath(3).
+    /// caller must <c>free</c> the result. See realpath(3).
     /// </summary>
     [LibraryImport(LibraryName, StringMarshalling = StringMarshalling.Utf8)]
     public static partial byte* realpath(string path, byte* resolved);

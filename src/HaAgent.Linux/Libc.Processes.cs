@@ -7,10 +7,10 @@ public static unsafe partial class Libc
     // An option of waitpid(2).
     public const int WNOHANG = 1;
 
-    // A policy of sched_setscheduler(2).
+    // A scheduling policy for sched_setscheduler(2).
     public const int SCHED_FIFO = 1;
 
-    // A resource of getrlimit(2).
+    // The limit on open files, for getrlimit(2).
     public const int RLIMIT_NOFILE = 7;
 
     // An operation of prctl(2).

@@ -42,7 +42,7 @@ public static unsafe partial class Libc
     /// <summary>Returns a descriptor that refers to a process, or -1. See pidfd_open(2).</summary>
     public static int pidfd_open(int pid) => (int)syscall(SYS_pidfd_open, pid, 0, 0, 0);
 
-    /// <summary>Sends a signal to the process of a pidfd. See pidfd_send_signal(2).</summary>
+    /// <summary>Sends a signal to the process that a pidfd refers to. See pidfd_send_signal(2).</summary>
     public static int pidfd_send_signal(int descriptor, int signal) =>
         (int)syscall(SYS_pidfd_send_signal, descriptor, signal, 0, 0);
 }

@@ -113,7 +113,9 @@ public sealed class LocalPostgresServer : IPostgresServer
     /// <summary>The current result of merging the local and the dynamic configuration.</summary>
     public PostgresEffectiveConfiguration Configuration => _context.Configuration;
 
-    /// <summary>The server's parameter catalog as last read, or null if no server has been queried yet.</summary>
+    /// <summary>
+    /// The parameter catalog last read from the server or from the cache file, or null if there is none.
+    /// </summary>
     public IParameterCatalog? Catalog => _catalogs.Complete;
 
     /// <summary>

@@ -238,8 +238,8 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
     }
 
     /// <summary>
-    /// Waits for the callbacks that report the last state change. If PostgreSQL keeps running, the agent exits at once
-    /// instead, so that it does not delay the agent that takes over.
+    /// Waits for the callbacks that report the last state change. Does not wait if PostgreSQL is left running, because
+    /// that would delay the next agent on this node.
     /// </summary>
     private async Task DrainCallbacksAsync()
     {

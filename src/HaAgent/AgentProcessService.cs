@@ -20,7 +20,7 @@ internal sealed class AgentProcessService(AgentComposition agent, IHostApplicati
         // Disable the host's default configuration sources and file watchers. The YAML configuration was already read.
         var builder = Host.CreateApplicationBuilder(new HostApplicationBuilderSettings { DisableDefaults = true });
         builder.Services.AddSingleton(log);
-        // Do not limit the shutdown time, because the shutdown checkpoint of PostgreSQL can take long.
+        // Do not limit the shutdown time, because PostgreSQL's shutdown checkpoint can take a long time.
         builder.Services.Configure<HostOptions>(options => options.ShutdownTimeout = Timeout.InfiniteTimeSpan);
         if (agent.Status.IsEnabled)
         {
@@ -65,7 +65,7 @@ internal sealed class AgentProcessService(AgentComposition agent, IHostApplicati
         {
             _exitCode.SetResult(await RunUntilStoppedAsync());
         }
-#pragma warning disable CA1031 // Pass the exception to RunAsync. The host would log it with a stack trace.
+#pragma warning disable CA1031 // Pass the exception to RunAsync. Otherwise the host would log it with a stack trace.
         catch (Exception e)
 #pragma warning restore CA1031
         {

@@ -92,8 +92,7 @@ internal static class Program
     }
 
     /// <summary>
-    /// Reads and checks the local configuration. Then removes the variables that supplied settings from the environment
-    /// of this process.
+    /// Reads and checks the local configuration. Then unsets the environment variables that supplied settings.
     /// </summary>
     /// <returns>The options, and the warnings to log once the log is open.</returns>
     /// <exception cref="ConfigurationException">The configuration is invalid.</exception>

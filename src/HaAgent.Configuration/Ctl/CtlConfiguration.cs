@@ -118,6 +118,7 @@ public sealed class CtlConfiguration
             .FirstOrDefault(path => !string.IsNullOrEmpty(path));
         if (explicitPath is not null && !defaults.Contains(explicitPath))
         {
+            // The error message is Patroni's wording.
             return FileAccessChecks.CanRead(explicitPath)
                 ? explicitPath
                 : throw new ConfigurationException(

@@ -7,7 +7,7 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Configuration.Ctl;
 
 /// <summary>The value of the <c>-d/--dcs-url</c> option: <c>[scheme://][host][:port][/namespace]</c>.</summary>
-/// <param name="Scheme">The name of the DCS section that the URL replaces.</param>
+/// <param name="Scheme">The DCS type, which is also the name of its configuration section.</param>
 /// <param name="Host">The host; an IPv6 address has no brackets.</param>
 /// <param name="Port">The port; defaults to the standard port of the scheme.</param>
 /// <param name="Namespace">The DCS namespace; null if the URL has none.</param>

@@ -115,7 +115,8 @@ public static class ConfigurationTemplate
         MergePatch.Apply(root, overlay.Patch);
         foreach (var user in root["postgresql"]!["authentication"]!.AsObject().Select(pair => pair.Value!.AsObject()))
         {
-            // A password must not be given twice, so remove the placeholder if a file or credential supplies it.
+            // If the password comes from a file or a systemd credential, remove the placeholder. Setting both is an
+            // error.
             var hasPasswordFile = SecretFiles.GetKeyVariants("password").Skip(1).Any(user.ContainsKey);
             if (hasPasswordFile && ValueParsers.GetText(user["password"]) == Placeholder.Text)
             {

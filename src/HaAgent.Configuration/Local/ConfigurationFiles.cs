@@ -37,6 +37,7 @@ internal static class ConfigurationFiles
             return merged;
         }
 
+        // The error message is Patroni's wording.
         return FileAccessChecks.IsRegularFile(path)
             ? ReadFile(path)
             : throw new ConfigurationException("invalid config path");

@@ -8,8 +8,8 @@ namespace HaAgent.Configuration.Local;
 public static class DcsSections
 {
     /// <summary>
-    /// The section names of all DCS types that Patroni supports. A section that is not in <see cref="Supported"/> is
-    /// rejected.
+    /// The section names of all DCS types that Patroni supports. HaAgent supports only those in
+    /// <see cref="Supported"/>.
     /// </summary>
     public static readonly ImmutableArray<string> Known =
     [
@@ -32,7 +32,8 @@ public static class DcsSections
 
     /// <summary>Returns the first supported section that exists and is not empty.</summary>
     /// <exception cref="ConfigurationException">
-    /// No supported section is configured. The message contains advice for <c>haagentctl</c> users.
+    /// No supported section is configured. The message is Patroni's wording, followed by advice for <c>haagentctl</c>
+    /// users.
     /// </exception>
     public static (string Name, JsonObject Section) Choose(JsonObject root) =>
         Find(root)

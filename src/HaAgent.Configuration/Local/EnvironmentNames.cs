@@ -27,7 +27,7 @@ internal static class EnvironmentNames
     public const string WholeConfiguration = "CONFIGURATION";
 
     /// <summary>
-    /// Maps each variable that is listed by its full name to its setting. The other variables match a suffix in
+    /// Maps variable names to their settings. For variables that are recognized by their suffix, see
     /// <see cref="Generic"/>.
     /// </summary>
     public static readonly FrozenDictionary<string, VariableTarget> Fixed = BuildFixedNames().ToFrozenDictionary();
@@ -43,8 +43,8 @@ internal static class EnvironmentNames
     }.ToFrozenDictionary();
 
     /// <summary>
-    /// The suffixes that are accepted after any section name, such as <c>HOSTS</c> in <c>PATRONI_ETCD3_HOSTS</c>, and
-    /// their types. <see cref="FindGenericType"/> has the exceptions.
+    /// The suffixes that are accepted after a section name, such as <c>HOSTS</c> in <c>PATRONI_ETCD3_HOSTS</c>, and
+    /// their types. <see cref="FindGenericType"/> adds special cases for the Citus and etcd sections.
     /// </summary>
     public static readonly FrozenDictionary<string, VariableType> Generic = new (VariableType Type, string Suffixes)[]
     {

@@ -33,7 +33,8 @@ internal sealed record EnvironmentOverlay(
 
     /// <summary>
     /// Reads the variables. <c>HAAGENT_X</c> takes precedence over <c>PATRONI_X</c>. An empty variable counts as unset,
-    /// except for those in <see cref="EnvironmentNames.Generic"/>.
+    /// unless it is recognized by its suffix (<see cref="EnvironmentNames.FindGenericType"/>); such a variable clears
+    /// the setting.
     /// </summary>
     public static EnvironmentOverlay Read(IReadOnlyDictionary<string, string> environment)
     {

@@ -25,7 +25,9 @@ internal static class FileAccessChecks
         && status.Owner == EffectiveUser
         && (status.Mode & (Libc.S_IRWXG | Libc.S_IRWXO)) == 0;
 
-    /// <summary>Returns whether every user can read the file. Follows symbolic links.</summary>
+    /// <summary>
+    /// Returns whether the file's mode grants read access to others (<c>o+r</c>). Follows symbolic links.
+    /// </summary>
     public static bool IsReadableByAll(string path) =>
         Stat(path, followLinks: true) is { } status && (status.Mode & Libc.S_IROTH) != 0;
 

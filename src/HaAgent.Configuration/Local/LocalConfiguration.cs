@@ -110,6 +110,7 @@ public sealed class LocalConfiguration
         LegacySettings.Upgrade(root);
         if (root.Count == 0)
         {
+            // "Config is empty" is Patroni's wording.
             throw new ConfigurationException(
                 path is null
                     ? "Config is empty. Specify the path of a YAML file, or set PATRONI_ or HAAGENT_ variables."
@@ -180,8 +181,8 @@ public sealed class LocalConfiguration
     }
 
     /// <summary>
-    /// Throws if an environment variable sets a TLS setting that the inline YAML lacks. When inline YAML is used, all
-    /// other variables are ignored, which must not silently disable TLS or certificate verification.
+    /// Throws if an environment variable sets a TLS setting that the inline YAML lacks. With inline YAML, all other
+    /// variables are ignored, and ignoring this one could silently disable TLS or certificate verification.
     /// </summary>
     private static void RejectIgnoredTlsVariables(EnvironmentOverlay overlay, JsonObject inline)
     {

@@ -13,12 +13,12 @@ public static class Placeholder
 {
     public const string Text = "#FIXME";
 
-    /// <summary>Returns the paths of the settings whose value is the placeholder, with or without a port.</summary>
+    /// <summary>Returns the paths of the settings whose value is <c>#FIXME</c> or <c>#FIXME:PORT</c>.</summary>
     public static ImmutableArray<string> FindPaths(JsonObject root) => [.. Search(root, "")];
 
     /// <summary>
-    /// Returns an error for each remaining placeholder. Placeholders must be rejected, because one that was used as a
-    /// password would be a publicly known password.
+    /// Returns an error for each remaining placeholder, so that the publicly known text <c>#FIXME</c> is never used as
+    /// a password.
     /// </summary>
     public static IEnumerable<ConfigurationException> GetErrors(JsonObject root) =>
         FindPaths(root)

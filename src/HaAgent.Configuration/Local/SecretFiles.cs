@@ -35,13 +35,13 @@ public static class SecretFiles
     internal static string[] GetKeyVariants(string key) => [key, key + FileSuffix, key + CredentialSuffix];
 
     /// <summary>
-    /// Returns a copy of the configuration in which the given secrets have been read from their files and stored under
-    /// their ordinary keys.
+    /// Returns a copy of the configuration in which, for each given secret, <c>KEY_file</c> or <c>KEY_credential</c> is
+    /// replaced by <c>KEY</c> with the content of the file.
     /// </summary>
     /// <param name="settings">Paths such as <c>etcd3.password</c>. The files of other secrets are not opened.</param>
     /// <param name="warnings">Receives a warning for each file that all users can read.</param>
     /// <exception cref="ConfigurationException">
-    /// A secret is given twice, or its file is missing, unreadable, empty or not a single line.
+    /// More than one of a secret's three keys is set, or its file is missing, unreadable, empty or not a single line.
     /// </exception>
     public static JsonObject Resolve(
         JsonObject root,

@@ -11,8 +11,8 @@ namespace HaAgent.Configuration.Local;
 internal static class SettingTree
 {
     /// <summary>
-    /// The sections whose values are hidden in messages. If a scalar is mistakenly given in place of such a section,
-    /// the scalar is likely to contain a password, as in a URL or <c>user:password</c>.
+    /// The sections that are never printed as a whole in messages. If a scalar is mistakenly given in place of such a
+    /// section, the scalar is likely to contain a password, as in a URL or <c>user:password</c>.
     /// </summary>
     private static readonly string[] SectionsWithSecrets =
     [

@@ -51,9 +51,9 @@ public sealed record CommandPolicy
     /// <see cref="AllowsFromDcs"/> is true.
     /// </summary>
     /// <remarks>
-    /// A value that equals the one in the local <c>bootstrap.dcs</c> is allowed, because the local file is trusted. The
-    /// address from which a standby cluster replicates is always allowed, because without that address the cluster
-    /// would promote itself.
+    /// A value that equals the one in the local <c>bootstrap.dcs</c> is allowed, because the local file is trusted.
+    /// <c>standby_cluster.host</c> and <c>standby_cluster.port</c> are always allowed, because without them a standby
+    /// cluster would promote itself.
     /// </remarks>
     public IEnumerable<CommandSetting> FindForbiddenSettings(JsonObject document) =>
         AllowsFromDcs

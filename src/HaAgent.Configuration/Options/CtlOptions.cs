@@ -24,8 +24,8 @@ public sealed record CtlOptions
     public string? KeyFilePassword { get; init; }
 
     /// <summary>
-    /// Whether the members are expected to use TLS. True if this node's REST API uses TLS. If <c>restapi.listen</c> is
-    /// not set, a configured CA or client certificate also makes the value true.
+    /// Whether the members are expected to use TLS. True if <c>restapi.certfile</c> is set. If <c>restapi.listen</c> is
+    /// not set, also true if a CA or a client certificate is configured.
     /// </summary>
     public bool ExpectsTls { get; init; }
 

@@ -65,8 +65,8 @@ internal static class KeySpelling
     }
 
     /// <summary>
-    /// Returns the part of the key before any colon or equals sign. If the space is missing in
-    /// <c>{password:secret}</c>, YAML parses the value as part of the key, and that value must not be printed.
+    /// Returns the part of the key before any colon or equals sign. In <c>{password:secret}</c>, which lacks a space
+    /// after the colon, YAML parses the value as part of the key. That value must not be printed.
     /// </summary>
     public static string StripValue(string key) => key.Split([':', '='], 2)[0];
 

@@ -9,8 +9,7 @@ namespace HaAgent.Configuration.Options;
 /// <summary>Reads the settings that restrict access to the REST API.</summary>
 /// <remarks>
 /// Every method throws <see cref="ConfigurationException"/> if a key is present but invalid. An empty value is invalid
-/// too: it may come from an unset variable in a template, and must not disable the restriction. Error messages never
-/// contain a password.
+/// too, so that an unset variable in a template cannot disable a restriction. Error messages never contain a password.
 /// </remarks>
 internal static class RestAccessReader
 {

@@ -33,7 +33,10 @@ public sealed record RestApiOptions
     /// <summary>The credentials required for requests that change something; null if none are required.</summary>
     public BasicCredentials? Authentication { get; init; }
 
-    /// <summary>The allowed networks, addresses and host names, as configured. Empty means no restriction.</summary>
+    /// <summary>
+    /// The allowed networks, addresses and host names, as configured. If the list is empty and
+    /// <see cref="AllowlistIncludeMembers"/> is false, every address is allowed.
+    /// </summary>
     public ImmutableArray<string> Allowlist { get; init; } = [];
     public bool AllowlistIncludeMembers { get; init; }
     public CommandPolicy Commands { get; init; } = new();
@@ -62,6 +65,7 @@ public sealed record RestApiOptions
     {
         var section = root["restapi"] as JsonObject ?? [];
         var listen = ValueParsers.GetText(section["listen"]);
+        // The two error messages about "listen" are Patroni's wording.
         if (string.IsNullOrEmpty(listen))
         {
             throw ConfigurationException.WithMessage(

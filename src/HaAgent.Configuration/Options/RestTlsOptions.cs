@@ -20,7 +20,8 @@ public enum ClientVerification
 }
 
 /// <summary>
-/// The TLS settings of the <c>restapi</c> section. The files that they name are validated only when they are read.
+/// The TLS settings of the <c>restapi</c> section. The certificate and key files are validated later, by
+/// <see cref="Tls.ServerTls.Read"/>.
 /// </summary>
 /// <param name="CertificateFile">
 /// A PEM file with the certificate and its intermediates. The file also holds the key if <see cref="KeyFile"/> is null.

@@ -99,8 +99,8 @@ internal static class SecurityKeys
     }
 
     /// <summary>
-    /// Rejects a repeated section that lacks a security setting of the earlier section. YAML keeps only the last
-    /// occurrence of a key, so that setting would be lost.
+    /// Rejects a section that appears twice if only its first occurrence contains some security setting. YAML keeps
+    /// only the last occurrence, so that setting would be lost.
     /// </summary>
     /// <exception cref="ConfigurationException">Only the earlier section contains a security setting.</exception>
     public static void CheckRepeatedSection(string name, JsonNode? earlier, JsonNode? later)
@@ -138,7 +138,7 @@ internal static class SecurityKeys
         }
     }
 
-    /// <summary>Returns whether a top-level key is a security setting that has lost its indentation.</summary>
+    /// <summary>Returns whether a top-level key is a security setting that belongs inside a section.</summary>
     private static bool IsMisplaced(string key, JsonObject restapi) =>
         key switch
         {

@@ -24,9 +24,8 @@ public static class MemberTls
     }
 
     /// <summary>
-    /// Creates the options for an agent. The chain is verified if a CA or a client certificate is configured. As in
-    /// Patroni, the host name is never checked, and <c>ctl.insecure</c> disables verification unless there is a client
-    /// certificate.
+    /// Creates the options for an agent. The chain is verified if a client certificate is configured, or if a CA is
+    /// configured and <c>ctl.insecure</c> is not set. As in Patroni, the host name is never checked.
     /// </summary>
     /// <exception cref="ConfigurationException">A certificate or key file is unusable.</exception>
     public static SslClientAuthenticationOptions CreateForAgent(CtlOptions settings)
@@ -37,8 +36,8 @@ public static class MemberTls
 
     /// <summary>
     /// Creates the options for an agent that must start even though <see cref="CreateForAgent"/> has failed. With these
-    /// options the agent presents no client certificate. If verification is enabled and the CA file is unusable too,
-    /// the agent accepts no server certificate.
+    /// options the agent presents no client certificate. If verification is enabled and the CA file is unusable, the
+    /// agent rejects every server certificate.
     /// </summary>
     public static SslClientAuthenticationOptions CreateFallback(CtlOptions settings)
     {

@@ -11,11 +11,11 @@ using HaAgent.Core.Settings;
 namespace HaAgent.Configuration.Validation;
 
 /// <summary>
-/// Implements <c>--validate-config</c>, which reports all problems of a configuration without changing anything.
+/// Implements <c>--validate-config</c>, which reports all problems in a configuration without changing anything.
 /// </summary>
 /// <remarks>
-/// Each problem is one line. The checks that Patroni also has use its format, <c>PATH VALUE PROBLEM</c>. Unknown keys
-/// are ignored, except for misspelled security settings.
+/// Each problem is one line. If Patroni has the same check, the line has Patroni's format, <c>PATH VALUE PROBLEM</c>.
+/// Unknown keys are ignored, except for misspelled security settings.
 /// </remarks>
 public static class ConfigurationValidator
 {
@@ -71,7 +71,8 @@ public static class ConfigurationValidator
             validation.ReportUnlessDuplicate(error);
         }
 
-        // Report each placeholder only once: omit the other errors that it causes for the same setting.
+        // A setting that still holds a placeholder already has an error that says so. Omit the other errors that the
+        // placeholder causes for that setting.
         var placeholders = Placeholder.FindPaths(configuration.Root);
         return
         [
@@ -301,6 +302,7 @@ public static class ConfigurationValidator
         {
             if (tags.ContainsKey(boolean) && tags.ContainsKey(priority))
             {
+                // The wording and the two spaces are Patroni's.
                 validation.Report($"tags  Multiple of ('{boolean}', '{priority}') provided");
             }
 

@@ -46,8 +46,8 @@ internal static class NetworkProbes
         }
         catch (SocketException failure)
         {
-            // Only a definite response proves that the name does not exist. A temporary failure may mean that the name
-            // server is down, for example after a power outage.
+            // Only HostNotFound and NoData prove that the name does not exist. Another error may mean that the name
+            // server is temporarily down, for example after a power outage.
             return failure.SocketErrorCode is SocketError.HostNotFound or SocketError.NoData
                 ? Resolution.DoesNotExist
                 : Resolution.Unknown;

@@ -261,6 +261,10 @@ internal static class PostgresqlValidator
         }
     }
 
+    /// <summary>
+    /// Returns the problem with an existing data directory, in Patroni's wording; null if the directory is empty or
+    /// valid.
+    /// </summary>
     private static async Task<string?> FindContentProblemAsync(
         string directory,
         string? postgres,

@@ -7,9 +7,9 @@ namespace HaAgent.Configuration.Validation;
 
 /// <summary>Checks the type and the size of each local setting.</summary>
 /// <remarks>
-/// The code that reads the settings treats a value of the wrong type as absent, because most of that code also reads
-/// the dynamic configuration. Without this check, a list in place of <c>postgresql.parameters</c> would drop all
-/// parameters without an error. Null and an empty string always count as absent.
+/// The code that reads the settings does not reject a value of the wrong type, but treats it as absent. (Most of that
+/// code is shared with the dynamic configuration.) Without this check, a list given for <c>postgresql.parameters</c>
+/// would drop all parameters without an error. Null and an empty string always count as absent.
 /// </remarks>
 internal sealed class SettingTypeChecker(JsonObject root)
 {

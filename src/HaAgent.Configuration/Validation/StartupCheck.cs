@@ -241,6 +241,7 @@ public static class StartupCheck
         var state = await NetworkProbes.ProbePortAsync(restapi.ListenHost, restapi.ListenPort, cancellationToken);
         if (DescribePortProblem(state, restapi.ListenPort) is { } restProblem)
         {
+            // The message begins with Patroni's wording.
             throw ConfigurationException.WithMessage(
                 "restapi.listen",
                 configuration.GetText("restapi.listen"),

@@ -43,6 +43,7 @@ public static class UnsupportedFeatureCheck
     [
         (
             "bootstrap.users",
+            // This is Patroni's wording, including the grammatical error.
             "User creation is not be supported starting from v4.0.0. Please use \"bootstrap.post_bootstrap\" script to create users."
         ),
     ];

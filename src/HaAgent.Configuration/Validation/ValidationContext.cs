@@ -231,7 +231,7 @@ internal sealed class ValidationContext(JsonObject root, bool ignoreListenPort, 
         }
     }
 
-    /// <summary>Checks that a <c>host:port</c> of the DCS accepts a TCP connection.</summary>
+    /// <summary>Checks that a DCS address (<c>host:port</c>) accepts a TCP connection.</summary>
     public async Task CheckReachableAsync(string path, JsonNode? node, int defaultPort)
     {
         var text = ValueParsers.GetText(node);

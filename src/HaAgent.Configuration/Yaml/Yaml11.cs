@@ -85,7 +85,10 @@ public static class Yaml11
     private static string NormalizeMessage(string problem) =>
         (problem.Length == 0 ? "malformed YAML" : char.ToLowerInvariant(problem[0]) + problem[1..]).TrimEnd('.') + ".";
 
-    /// <summary>Returns whether YAML can represent the character without escaping. False for a tab.</summary>
+    /// <summary>Returns whether the character may be written to YAML without escaping.</summary>
+    /// <remarks>
+    /// The printable set of the YAML specification also includes tab, carriage return, U+FEFF and U+10FFFF.
+    /// </remarks>
     internal static bool IsPrintable(Rune c) =>
         c.Value
             is (>= ' ' and <= '~')

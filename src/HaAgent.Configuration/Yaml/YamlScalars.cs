@@ -11,6 +11,7 @@ namespace HaAgent.Configuration.Yaml;
 /// <summary>The type of a YAML 1.1 scalar.</summary>
 internal enum YamlScalarKind
 {
+    /// <summary>A list or a map.</summary>
     NotScalar,
     Text,
     Null,

@@ -75,8 +75,8 @@ public sealed record ClusterState
     public long Epoch { get; init; }
 
     /// <summary>
-    /// The highest timeline in any record. This includes a timeline that a member has reserved for a promotion but not
-    /// yet started.
+    /// The highest timeline in <c>/haagent/timelines</c>, <c>/history</c> and <c>/status</c>; at least 1. This includes
+    /// a timeline that a member has reserved for a promotion but not yet started.
     /// </summary>
     public Timeline HighestTimeline =>
         Timeline.Max(new Timeline(1), Timelines.Highest, ClusterTimeline, Status.Timeline);
@@ -142,9 +142,10 @@ public sealed record ClusterState
     /// Whether <c>/history</c> shows that the position is not part of the cluster's history: the position is past the
     /// switch point of its timeline, or the cluster skipped that timeline.
     /// </summary>
-    /// <returns>
-    /// Also false if the history or the position is unknown. Callers then compare LSNs only, as Patroni does.
-    /// </returns>
+    /// <remarks>
+    /// The result is false if the history, the timeline or the position is unknown. Callers then compare only LSNs, as
+    /// Patroni does.
+    /// </remarks>
     public bool IsOnAbandonedBranch(Timeline timeline, Lsn position) =>
         timeline.IsKnown
         && position.IsKnown
@@ -181,11 +182,13 @@ public sealed record ConfigDocument(string Json, DcsVersion Version)
     public bool IsEmpty => Json.All(c => c is '{' or '}' || char.IsWhiteSpace(c));
 
     /// <summary>
-    /// Returns whether the document is empty although settings were in effect, which means that the DCS has lost them.
-    /// The <c>pause</c> setting does not count, because resuming a cluster removes that setting and may leave the
-    /// document empty.
+    /// Returns whether the DCS has lost the settings: the document is empty, but settings are in effect.
     /// </summary>
     /// <param name="current">The settings in effect.</param>
+    /// <remarks>
+    /// The <c>pause</c> setting does not count, because resuming a cluster removes that setting and may leave the
+    /// document empty.
+    /// </remarks>
     public bool HasLostSettings(HaSettings current)
     {
         ArgumentNullException.ThrowIfNull(current);

@@ -8,14 +8,14 @@ public abstract record DcsReading
     private DcsReading() { }
 
     /// <summary>
-    /// A consistent snapshot. It comes from a linearizable read, or from a cache that such a read filled and a watch
-    /// keeps current.
+    /// A consistent snapshot, from a linearizable read or from the cache. The cache is filled by such a read and kept
+    /// current by a watch.
     /// </summary>
     /// <param name="AsOf">When the snapshot was last known to be current.</param>
     public sealed record Available(ClusterState Cluster, Instant AsOf) : DcsReading;
 
     /// <summary>
-    /// The DCS gave no usable response before the deadline. This result does not prove that the leader lock is held, or
+    /// The DCS gave no usable response before the deadline. This result proves neither that the leader lock is held nor
     /// that it is lost (S6 in docs/invariants.md).
     /// </summary>
     public sealed record Unavailable(DcsFailure Failure) : DcsReading;

@@ -5,11 +5,13 @@ namespace HaAgent.Core.Cluster;
 /// <summary>
 /// Records that the DCS was restored, wiped or replaced, and that no leader has repaired the cluster's keys yet.
 /// </summary>
-/// <param name="Evidence">How the rollback was detected, for the log. "Its" in the text refers to the DCS.</param>
+/// <param name="Evidence">
+/// How the rollback was detected, for the log. The text describes the DCS, as in "its Raft term or revision decreased".
+/// </param>
 /// <remarks>See docs/adr/0028-dcs-rollback.md.</remarks>
 public sealed record DcsRollback(Instant NoticedAt, string Evidence)
 {
-    /// <summary>Whether this node was the leader in its last snapshot before the rollback.</summary>
+    /// <summary>Whether the last leader that this node saw before the rollback was this node itself.</summary>
     public bool WasLeader { get; init; }
 
     /// <summary>The versions of the leader key and of the leader's member key when the rollback was noticed.</summary>
@@ -86,7 +88,8 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
     }
 
     /// <summary>
-    /// Returns whether <c>/config</c> exists and every record that the rollback may have restored has been replaced.
+    /// Returns whether <c>/config</c> exists, and <c>/config</c>, <c>/failover</c> and <c>/sync</c> no longer have
+    /// their stale versions.
     /// </summary>
     internal bool IsRepairedIn(ClusterState cluster) =>
         cluster.Config is not null

@@ -14,12 +14,12 @@ public sealed record DcsState
     public LeaderLoss? Loss { get; private init; }
 
     /// <summary>
-    /// When this node last saw the leader change the leader key, the leader's member key or <c>/status</c>.
+    /// When this node last saw a change in the leader key, the leader's member key or <c>/status</c>.
     /// </summary>
     public Instant? LeaderActiveAt { get; private init; }
 
     /// <summary>
-    /// The start of the current period in which the DCS has been available and has held this node's member key; null if
+    /// The time since which the DCS has been continuously available and has contained this node's member key; null if
     /// the DCS is unavailable or lacks that key.
     /// </summary>
     public Instant? RegisteredSince { get; private init; }
@@ -39,18 +39,17 @@ public sealed record DcsState
     /// <summary>Whether a DCS rollback was detected since this agent started.</summary>
     public bool HasRolledBack { get; private init; }
 
-    /// <summary>Whether timing settings below Patroni's minimums may be used.</summary>
+    /// <summary>The state that determines whether timing settings below Patroni's minimums are allowed.</summary>
     public ShortTimingState ShortTiming { get; private init; } = ShortTimingState.Unknown;
 
     /// <summary>
     /// Returns whether the last leader provably released the lock: the leader key is gone, but that leader's member key
-    /// is still attached to the lease that the leader key had. This test is stricter than
-    /// <see cref="LeaderLoss.ByExpiry"/>, because a wrong result could allow two primaries.
+    /// is still attached to the lease that the leader key had.
     /// </summary>
     /// <remarks>
-    /// Another member may have been leader since the last snapshot, unseen by this node, and may now run in failsafe
-    /// mode. Such a leader would have written <c>/failsafe</c> first, so the test also requires that key to be
-    /// unchanged.
+    /// This test is stricter than the one for <see cref="LeaderLoss.ByExpiry"/>, because a wrong result could allow two
+    /// primaries. It also requires <c>/failsafe</c> to be unchanged: another member might have become leader between
+    /// two snapshots and now be running in failsafe mode. Such a leader would have written that key first.
     /// </remarks>
     internal bool WasLockReleased(ClusterState cluster) =>
         cluster.Leader is null

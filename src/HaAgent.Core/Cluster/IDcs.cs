@@ -26,7 +26,7 @@ public interface IDcs : IAsyncDisposable
     Task<DcsReading> ReadAsync(Instant deadline, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Performs a linearizable read that bypasses the cache, for operator requests and configuration changes.
+    /// Performs a linearizable read that bypasses the cache. Used for operator requests and configuration changes.
     /// </summary>
     Task<DcsReading> ReadFreshAsync(Instant deadline, CancellationToken cancellationToken);
 
@@ -68,8 +68,8 @@ public interface IDcs : IAsyncDisposable
     /// Deletes the leader key if it still has this node's name. If the call fails, the key expires with its lease.
     /// </summary>
     /// <remarks>
-    /// After <see cref="WriteOutcome.Unknown"/> the deletion may still happen, but never to a key that was acquired or
-    /// renewed after this call.
+    /// After <see cref="WriteOutcome.Unknown"/>, the request may still take effect later. It cannot delete a key that
+    /// was acquired or renewed after this call.
     /// </remarks>
     Task<WriteOutcome> ReleaseAsync(Instant deadline, CancellationToken cancellationToken);
 
@@ -79,8 +79,8 @@ public interface IDcs : IAsyncDisposable
     Task<WriteOutcome> WriteMemberAsync(string json, Instant deadline, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Renews the lease of this node's member key, while this node is not the leader. If the agent has no lease, a new
-    /// one is granted.
+    /// Renews the lease of this node's member key. Used while this node is not the leader. If the agent has no lease, a
+    /// new one is granted.
     /// </summary>
     Task<WriteOutcome> RenewSessionAsync(Instant deadline, CancellationToken cancellationToken);
 

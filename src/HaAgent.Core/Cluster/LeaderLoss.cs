@@ -5,14 +5,14 @@ namespace HaAgent.Core.Cluster;
 /// <summary>Describes how the leader key disappeared.</summary>
 /// <param name="ByExpiry">True if the lease expired, false if the leader released the lock, null if unknown.</param>
 /// <param name="IsEarly">
-/// Whether the lease expired less than <c>ttl</c> after the leader's last visible activity in the DCS.
+/// Whether the lease expired less than <c>ttl</c> after the leader's last visible activity in the DCS. Always false if
+/// this node was the leader.
 /// </param>
 public sealed record LeaderLoss(Instant At, NodeName Leader, bool? ByExpiry, bool IsEarly)
 {
     /// <summary>
-    /// A lease counts as expiring early only if it falls short of <c>ttl</c> by more than this tolerance. The tolerance
-    /// covers the timer granularity of the DCS, and the fact that the leader's last visible write comes shortly after
-    /// its last renewal.
+    /// An expiry counts as early only if it is early by more than this tolerance. The tolerance allows for the timer
+    /// granularity of the DCS, and for the short delay between the leader's last renewal and its last visible write.
     /// </summary>
     internal static readonly TimeSpan ExpiryTolerance = TimeSpan.FromSeconds(2);
 }

@@ -17,13 +17,13 @@ public sealed record Member
     /// <summary>The REST API URL, <c>http://host:port/patroni</c>; null if not published.</summary>
     public string? ApiUrl { get; init; }
 
-    /// <summary>The published state; null if it is missing or unknown to this version.</summary>
+    /// <summary>The published state; null if it is missing or this agent does not recognize it.</summary>
     public PostgresState? State { get; init; }
 
     /// <summary>The state as it was published, for display only; <c>unknown</c> if missing.</summary>
     public string StateText { get; init; } = "unknown";
 
-    /// <summary>The published role; null if it is missing or unknown to this version.</summary>
+    /// <summary>The published role; null if it is missing or this agent does not recognize it.</summary>
     public PostgresRole? Role { get; init; }
 
     /// <summary>The role as it was published, for display only; null if missing.</summary>
@@ -71,8 +71,8 @@ public sealed record Member
     public ImmutableArray<string>? UsableLogicalSlots { get; init; }
 
     /// <summary>
-    /// Whether the member has detected a DCS rollback (such as a restore from a backup) that, to the member's
-    /// knowledge, no leader has repaired yet.
+    /// Whether the member has detected a DCS rollback, such as a restore from a backup, and has not yet seen a leader
+    /// repair it.
     /// </summary>
     public bool ReportsDcsRollback { get; init; }
 
@@ -80,8 +80,8 @@ public sealed record Member
     public Timeline ClusterTimeline { get; init; }
 
     /// <summary>
-    /// Whether the member's data directory may lack commits that this member once acknowledged, for example because the
-    /// directory was replaced, restored or rewound.
+    /// Whether the member's data directory may lack commits that the member acknowledged earlier, for example because
+    /// the directory was replaced, restored or rewound.
     /// </summary>
     public bool IsDataUnverified { get; init; }
 

@@ -38,8 +38,8 @@ public sealed class RequiredSlots(ClusterState cluster, ImmutableArray<string> n
 
     /// <summary>Ranks a candidate by its slot copies; lower is better.</summary>
     /// <returns>
-    /// 0 if the candidate has all copies or no slot is required; 1 if the candidate does not report its copies
-    /// (Patroni); otherwise 1 plus the number of missing copies.
+    /// 0 if the candidate has all copies or no slot is required; 1 if the candidate runs Patroni, which does not report
+    /// its copies; otherwise 1 plus the number of missing copies.
     /// </returns>
     public int Rank(NodeName member)
     {
@@ -48,8 +48,8 @@ public sealed class RequiredSlots(ClusterState cluster, ImmutableArray<string> n
         return missing > 0 || isUnknown ? 1 + missing : 0;
     }
 
-    /// <summary>Checks that at least one switchover candidate is not known to lack a slot.</summary>
-    /// <returns>The error message for the operator; null if a candidate qualifies or the list is empty.</returns>
+    /// <summary>Rejects a switchover if every candidate is known to lack a slot.</summary>
+    /// <returns>The error message for the operator; null if a candidate qualifies or there are no candidates.</returns>
     public string? CheckSwitchover(IReadOnlyCollection<NodeName> candidates)
     {
         ArgumentNullException.ThrowIfNull(candidates);

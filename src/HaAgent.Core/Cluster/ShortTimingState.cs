@@ -44,7 +44,7 @@ public sealed record ShortTimingState(
     );
 
     /// <summary>
-    /// The first member, by name, that does not support short timing; the empty name if all members do.
+    /// The first member in name order that does not support short timing; the empty name if all members support it.
     /// </summary>
     public NodeName BlockingMember
     {
@@ -63,7 +63,8 @@ public sealed record ShortTimingState(
     }
 
     /// <summary>
-    /// Returns when a leader may switch to short timing; null if not all members are known to support short timing.
+    /// Returns the earliest time at which a leader can switch to short timing; null if not all members are known to
+    /// support short timing.
     /// </summary>
     public Instant? GetActivationTime(TimeSpan currentTtl) => SupportedSince + (WaitingPeriodInTtls * currentTtl);
 

@@ -7,7 +7,7 @@ namespace HaAgent.Core.Cluster;
 /// key.
 /// </summary>
 /// <param name="Highest">
-/// The highest ID known to be used, or reserved for a promotion. A reserved ID may never have been used.
+/// The highest ID that is known to be used or is reserved for a promotion. A reserved ID can remain unused.
 /// </param>
 /// <param name="Current">
 /// The timeline of the last leader that recorded its timeline; unknown if no leader has done so.
@@ -38,6 +38,6 @@ public sealed record TimelineNumbers(
     public bool DescribesTimelineAfter(HistoryLine last) =>
         Current > Parent.Timeline
         && Parent == new WalPosition(last.ParentTimeline, last.SwitchPoint)
-        // Also compare the leader, because two members may be promoted at the same LSN.
+        // Also compare the leader, because two members might have been promoted at the same LSN.
         && (last.NewLeader is null || last.NewLeader == Leader.Value);
 }

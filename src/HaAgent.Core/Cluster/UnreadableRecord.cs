@@ -1,6 +1,6 @@
 namespace HaAgent.Core.Cluster;
 
-/// <summary>A DCS key of the cluster whose name or value is invalid.</summary>
+/// <summary>One of the cluster's DCS keys that has an invalid name or value.</summary>
 /// <param name="Key">The key without the cluster's prefix, for example <c>members/a</c>. Safe to print.</param>
 /// <param name="Problem">What is wrong, for example <c>quorum is not a number from 0 to 1</c>. Safe to print.</param>
 /// <param name="ValueHash">A hash of the value, to detect a change. Comparable only within one process.</param>

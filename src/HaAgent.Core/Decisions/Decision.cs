@@ -29,7 +29,7 @@ public abstract record Decision
 
     /// <summary>Renew the lease and confirm that this node holds the leader lock.</summary>
     /// <param name="MayCreate">
-    /// Whether to create a missing leader key. Must be false after the loss of a confirmed lease.
+    /// Whether to create a missing leader key. Must be false if this node has lost a confirmed lease.
     /// </param>
     public sealed record RenewLease(bool MayCreate, Reason Reason) : Decision(Reason);
 
@@ -86,7 +86,7 @@ public abstract record Decision
     public sealed record RespondToPermissionRequest(long JobId, bool IsGranted, Reason Reason) : Decision(Reason);
 
     /// <summary>
-    /// Try to create the <c>initialize</c> key. The node that creates the key may bootstrap the cluster.
+    /// Try to create the <c>initialize</c> key. Only the node that creates the key is allowed to bootstrap the cluster.
     /// </summary>
     public sealed record CreateInitializeKey(Reason Reason) : Decision(Reason);
 
@@ -99,7 +99,7 @@ public abstract record Decision
     /// <summary>Delete the <c>initialize</c> key of a failed bootstrap, so that another node can try.</summary>
     public sealed record DeleteInitializeKey(Reason Reason) : Decision(Reason);
 
-    /// <summary>Write the dynamic configuration that this node knows to <c>/config</c>.</summary>
+    /// <summary>Write this node's copy of the dynamic configuration to <c>/config</c>.</summary>
     /// <param name="Version">The expected version of the key. The write fails if the key has changed.</param>
     public sealed record WriteConfig(DcsVersion Version, Reason Reason) : Decision(Reason);
 

@@ -37,7 +37,8 @@ public enum RuleFailure
     Wait,
 
     /// <summary>
-    /// Continue with the next rule set. This is safe for rules that only start what an operator has requested.
+    /// Continue with the next rule set. This is safe for rules whose only purpose is to start an action that an
+    /// operator has requested.
     /// </summary>
     Skip,
 

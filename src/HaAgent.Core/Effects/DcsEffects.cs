@@ -37,9 +37,9 @@ internal sealed class DcsEffects(
         var sentAt = Now;
         renewalMeter.RecordSent(view.State.Leadership.RenewAt, sentAt, view.State.Leadership.Authority);
 
-        // If the server may be writable, the renewal must finish before fencing is due. Take that time from the view's
-        // write authority, which has no deadline while the cluster is paused. The deadline of the stored lease may pass
-        // during a pause, and would then leave no time for any renewal.
+        // If the server may be writable, the renewal must finish before fencing is due. Take the fencing time from
+        // view.Authority, which has no deadline while the cluster is paused. The deadline in Leadership.Authority can
+        // pass during a pause, and would then leave no time for any renewal.
         var deadline =
             view.MayBeWritable() && view.State.Leadership.Authority is not WriteAuthority.None
                 ? Instant.Min(GetDeadline(view), view.Authority.FenceAt)
@@ -238,9 +238,10 @@ internal sealed class DcsEffects(
     }
 
     /// <summary>
-    /// Clears the <c>/failover</c> request after this node has won the election. While the cluster is paused, only a
-    /// switchover request that names another member as the leader is changed. If that request names this node as the
-    /// candidate, only its leader field is removed, so that the other members can still see the request.
+    /// Clears the <c>/failover</c> request if this node has won the election. While the cluster is paused, the request
+    /// is left unchanged unless it is a switchover request that names another member as the leader. If such a request
+    /// names this node as the candidate, the candidate field is kept, so that the other members can still see the
+    /// request.
     /// </summary>
     private async Task ClearFailoverRequestAsync(NodeView view, LeaseResult result)
     {
@@ -254,7 +255,8 @@ internal sealed class DcsEffects(
             return; // The request has no leader field, or names this node as the leader.
         }
 
-        // A switchover to another candidate is obsolete, because the leader that it named is gone.
+        // Unless the cluster is paused and this node is the candidate, clear the whole request. A switchover to another
+        // candidate is obsolete, because the leader that it named is gone.
         var keepCandidate = view.Settings.Pause && request.Candidate == view.Self;
         var value = FailoverRecordWriter.Write(
             NodeName.None,
@@ -342,8 +344,8 @@ internal sealed class DcsEffects(
 
     private async Task WriteRecordAsync(string record, Func<Task<WriteOutcome>> write)
     {
-        // EvaluateAsync does not back off after an exception. A long backoff would be dangerous, because the lease is
-        // not renewed while this write is pending.
+        // Use EvaluateAsync because it does not back off after an exception. A long backoff would be dangerous, because
+        // the lease is not renewed while this write is pending.
         var outcome = await loop.Faults.EvaluateAsync($"the {record} record", write, WriteOutcome.Unknown);
         LogIfNotWritten(record, outcome);
         if (outcome != WriteOutcome.Written)

@@ -145,8 +145,8 @@ internal sealed class DecisionExecutor(
 
         var hasStartTimedOut = fence.Reason.Id == ReasonId.StartTimedOut;
 
-        // After fencing for a start timeout or for a lease that is only close to expiry, the lease may still be renewed
-        // and reused. In the other cases the lease must not be reused.
+        // If the reason for fencing is a start timeout, or a lease that is about to expire, the lease can still be
+        // renewed and reused afterwards. In all other cases the lease must not be reused.
         var mayKeepLease = hasStartTimedOut || fence.Reason.Id == ReasonId.LeaseAboutToExpire;
         loop.Node.Apply(new FenceStarted(hasStartTimedOut, view.At));
         loop.Background.Run(FenceAsync(view, fence.Deadline, mayKeepLease));

@@ -62,8 +62,8 @@ internal sealed class FailsafeEffects(
     }
 
     /// <summary>
-    /// Promises the requesting leader not to take over. The promise takes effect immediately, but the request is
-    /// acknowledged only after the promise has been saved to disk.
+    /// Promises the requesting leader that this node will not take over. The promise takes effect immediately, but the
+    /// request is acknowledged only after the promise has been saved to disk.
     /// </summary>
     public void GivePromise(PendingRequest pending, OperatorRequest.Failsafe request)
     {
@@ -97,8 +97,8 @@ internal sealed class FailsafeEffects(
             EffectsLog.FailsafeRefused(logger, level, refusal.Name, refusal.Detail);
         }
 
-        // The leader may stay primary only if every member gave a promise. The shortest promise determines for how
-        // long, up to a maximum of ttl.
+        // The leader stays primary only if every member gave a promise, and only for the duration of the shortest
+        // promise, but at most for ttl.
         var allPromised = responses.All(response => response.PromisedFor is not null);
         var promisedFor = allPromised
             ? responses.Select(response => response.PromisedFor).Append(view.Settings.Ttl).Min()
@@ -121,6 +121,7 @@ internal sealed class FailsafeEffects(
             return;
         }
 
+        // Patroni treats the response as a promise only if the body is exactly "Accepted".
         pending.Finish(RequestOutcome.Done, "Accepted");
         await DeleteWhenExpiredAsync(promise);
     }

@@ -108,7 +108,7 @@ internal sealed class JobRunner(
             result = new JobResult.Failed(StepResult.InternalError.Detail);
         }
 
-        var duration = Instant.Now(loop.Clock) - Current!.StartedAt; // Current is still set here.
+        var duration = Instant.Now(loop.Clock) - Current!.StartedAt; // Not null: the job was just running.
         Current = null;
         _cancellation!.Dispose(); // Not null: set together with Current.
         _cancellation = null;
@@ -188,7 +188,7 @@ internal sealed class JobRunner(
 
     /// <summary>
     /// Arms the lease guard before the server becomes writable, so that the lease deadline is enforced even if the
-    /// agent then hangs.
+    /// agent then hangs. On success, raises <see cref="AboutToBecomeWritable"/>.
     /// </summary>
     /// <returns>False if the server must not become writable.</returns>
     private bool TryArmGuard(JobSpec spec)

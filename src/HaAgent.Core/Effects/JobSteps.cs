@@ -31,10 +31,14 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
     /// discarded.
     /// </summary>
     private static readonly TimeSpan LeaderRecheckThreshold = TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// After <c>primary_stop_timeout</c> has expired, how much longer a handover waits for the shutdown checkpoint.
+    /// </summary>
     private static readonly TimeSpan FinalCheckTimeout = TimeSpan.FromMilliseconds(200);
 
     /// <summary>
-    /// During a restart, how long the archiver and the WAL senders may keep running after the shutdown checkpoint.
+    /// During a restart, how long to wait for the archiver and the WAL senders after the shutdown checkpoint.
     /// </summary>
     private static readonly TimeSpan RestartExitTimeout = TimeSpan.FromSeconds(5);
 
@@ -168,10 +172,10 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
                 );
             }
 
-            // Detect a promotion that cannot finish because replay is paused. A promotion ends a pause that an operator
-            // requested, but only a shutdown ends a pause caused by insufficient parameter settings. Replay can also be
-            // reported as paused while it continues (a pending pause request, or PostgreSQL 13), so check that the
-            // replay LSN has stopped advancing.
+            // Detect a promotion that cannot finish because replay is paused. If an operator requested the pause, the
+            // promotion ends it. If insufficient parameter settings caused the pause, only a shutdown ends it. Replay
+            // can also be reported as paused although it is still running (while a pause request is pending, or on
+            // PostgreSQL 13), so check that the replay LSN has stopped advancing.
             var replayed = (await postgres.ProbeAsync(Now + ProbeTimeout, CancellationToken.None)).Sql
                 is SqlReading.Answered { InRecovery: true, ReplayPaused: true } sql
                 ? sql.Replayed
@@ -425,8 +429,8 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
 
     /// <summary>Runs crash recovery if necessary, and then pg_rewind.</summary>
     /// <param name="requestPermission">
-    /// Requests permission just before pg_rewind runs. Crash recovery can take hours, and the leader may have changed
-    /// since the job began (S5 in docs/invariants.md).
+    /// Asks the rules for permission just before pg_rewind runs. Crash recovery can take hours, and the leader may have
+    /// changed since the job began (S5 in docs/invariants.md).
     /// </param>
     public async Task<JobResult> RewindAsync(
         JobSpec.Rewind rewind,

@@ -77,6 +77,7 @@ internal sealed class RequestEffects(
         }
     }
 
+    /// <summary>Executes an admitted request. The response texts in this method are Patroni's wording.</summary>
     private async Task ExecuteAsync(NodeView view, PendingRequest pending)
     {
         switch (pending.Request)

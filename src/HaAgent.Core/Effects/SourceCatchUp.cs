@@ -11,7 +11,9 @@ internal sealed class SourceCatchUp(IPostgresServer postgres, TimeProvider clock
 {
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>If no WAL arrives for this long, the standby is pointed at the source host that is ahead.</summary>
+    /// <summary>
+    /// If no WAL arrives for this long, the local server is pointed at the source host that is ahead.
+    /// </summary>
     private static readonly TimeSpan RedirectDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(1);
@@ -30,8 +32,8 @@ internal sealed class SourceCatchUp(IPostgresServer postgres, TimeProvider clock
             survey = await postgres.SurveySourceAsync(source, cancellationToken);
         }
 
-        // Catch up only once, and only if no source host is a primary. While a primary accepts writes, its standbys
-        // would be ahead again after each attempt.
+        // Make a single attempt to catch up, and none if a source host is a primary. While a primary accepts writes,
+        // its standbys would be ahead again after each attempt.
         if (!HasPrimary(survey) && SourceLossCheck.FindHostAhead(survey) is { } ahead)
         {
             var received = await CatchUpAsync(ahead.Address, ahead.Position, cancellationToken);
@@ -50,8 +52,8 @@ internal sealed class SourceCatchUp(IPostgresServer postgres, TimeProvider clock
     }
 
     /// <summary>
-    /// Returns whether querying the source hosts again may give a better result. A host that did not respond may be
-    /// restarting as a standby.
+    /// Returns whether querying the source hosts again may give a better result. For example, a host that could not be
+    /// queried may be restarting as a standby.
     /// </summary>
     private static bool IsWorthRetrying(SourceSurvey survey)
     {
@@ -107,10 +109,10 @@ internal sealed class SourceCatchUp(IPostgresServer postgres, TimeProvider clock
     }
 
     /// <summary>
-    /// Points the standby at a single source host, without a replication slot, and returns whether that succeeded. The
-    /// normal recovery settings could block the transfer: they may require a writable host or a slot, or they may delay
-    /// replay.
+    /// Points the local server at a single source host, without a replication slot. The normal recovery settings could
+    /// block the transfer: they may require a writable host or a slot, or they may delay replay.
     /// </summary>
+    /// <returns>Whether the new settings were applied.</returns>
     private async Task<bool> RedirectAsync(Upstream source, CancellationToken cancellationToken)
     {
         var withoutSlot = source with { Remote = source.Remote is { } remote ? remote with { Slot = null } : null };

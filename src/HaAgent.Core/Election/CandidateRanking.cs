@@ -3,7 +3,7 @@ using HaAgent.Core.Model;
 namespace HaAgent.Core.Election;
 
 /// <summary>
-/// Compares this node with the other members to decide whether this node may try to acquire the leader lock.
+/// Compares this node with the other members to decide whether this node should try to acquire the leader lock.
 /// </summary>
 internal static class CandidateRanking
 {
@@ -52,7 +52,7 @@ internal static class CandidateRanking
     /// ignored.
     /// </param>
     /// <param name="isOnAbandonedBranch">
-    /// Tests whether a member's position lies past the point at which the cluster switched to a newer timeline. Such a
+    /// Tests whether a member is on an old timeline, past the point at which the cluster left that timeline. Such a
     /// position ranks below any position in the cluster's history, whatever its LSN.
     /// </param>
     /// <remarks>

@@ -35,7 +35,7 @@ public interface IPeers
 
 /// <summary>One member's response to <c>POST /failsafe</c>.</summary>
 /// <param name="PromisedFor">
-/// For how long after the request the member will not become leader; null if the member refused or did not respond.
+/// The duration of the promise, counted from the request; null if the member refused or did not respond.
 /// </param>
 /// <param name="Detail">The reason for a missing promise, for the log.</param>
 public readonly record struct FailsafeResponse(NodeName Name, TimeSpan? PromisedFor, string Detail)

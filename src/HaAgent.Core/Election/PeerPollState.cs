@@ -11,9 +11,9 @@ public sealed record PeerPollState
         ImmutableDictionary<NodeName, PeerReading>.Empty;
 
     /// <summary>
-    /// When a TLS handshake with any member first failed since a leader was last seen; null if no handshake has failed.
-    /// Such a member is alive but cannot be queried, so the election waits for the member. The wait is limited, and
-    /// counts from this instant.
+    /// The time of the first failed TLS handshake with any member; null if none has failed since a leader was last
+    /// seen. A member whose handshake fails is alive but cannot be queried, so the election waits for that member. The
+    /// wait is limited, and counts from this time.
     /// </summary>
     public Instant? TlsFailedSince { get; private init; }
 

@@ -62,7 +62,10 @@ public enum PeerFailure
     /// <summary>The connection was refused, so no agent is listening.</summary>
     Refused,
 
-    /// <summary>The request timed out, so the member's state is unknown (invariant S6 in docs/invariants.md).</summary>
+    /// <summary>
+    /// The request timed out or failed in another way, for example with a connection reset or an invalid response. The
+    /// member's state is unknown (invariant S6 in docs/invariants.md).
+    /// </summary>
     TimedOut,
 
     /// <summary>

@@ -53,8 +53,8 @@ internal static class NumberText
     }
 
     /// <summary>
-    /// Parses a decimal number, which may have a fraction or an exponent, or be too large for 64 bits. Returns null if
-    /// the number is octal, hexadecimal or invalid.
+    /// Parses a decimal number. Accepts a fraction, an exponent, and integers that are too large for 64 bits. Returns
+    /// null if the number is octal, hexadecimal or invalid.
     /// </summary>
     public static double? ParseReal(string number)
     {

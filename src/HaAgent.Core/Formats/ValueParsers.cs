@@ -28,8 +28,8 @@ public static class ValueParsers
     /// even.
     /// </summary>
     /// <param name="baseUnit">
-    /// The unit of the result, such as <c>MB</c>, <c>ms</c> or <c>8kB</c>. The value may have a unit suffix only if a
-    /// base unit is given.
+    /// The unit of the result, such as <c>MB</c>, <c>ms</c> or <c>8kB</c>. If null, a value with a unit suffix is
+    /// invalid.
     /// </param>
     /// <returns>Null if the value is invalid.</returns>
     public static long? ParseInteger(JsonNode? node, string? baseUnit = null) => ParseInteger(GetText(node), baseUnit);

@@ -107,7 +107,7 @@ internal static class CallbackPlanner
             return (reported with { Pid = 0 }, new Callback(CallbackKind.OnStop, reported.Role));
         }
 
-        // A crashed primary may restart in a moment. Report a demotion only once this node has lost the leader lock.
+        // A crashed primary may restart in a moment. Do not report a demotion until this node has lost the leader lock.
         var hasLostLock = reported.Role == PostgresRole.Primary && !view.HasLease();
         return hasLostLock && view.IsStoppedAndIdle() && !view.IsPaused()
             ? (

@@ -100,8 +100,8 @@ internal static class ConfigurationTask
     }
 
     /// <summary>
-    /// Whether the running job is only waiting for a standby to start. The standby may need a different upstream server
-    /// to finish starting.
+    /// Whether the running job is only waiting for the local server to start as a standby. The server may need a
+    /// different upstream server to finish starting.
     /// </summary>
     private static bool IsJobWaitingForStandby(NodeView view) =>
         view.Job is { Spec: JobSpec.StartReplica or JobSpec.BaseBackup } && view.IsStartingUp();

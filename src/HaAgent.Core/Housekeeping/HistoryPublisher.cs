@@ -8,14 +8,14 @@ using HaAgent.Core.Server;
 namespace HaAgent.Core.Housekeeping;
 
 /// <summary>
-/// Writes <c>/history</c> and <c>/haagent/timelines</c>, which records the timeline IDs used so far. Both are built
-/// from the local server's timeline history file.
+/// Writes <c>/history</c> and <c>/haagent/timelines</c>. The latter records the timeline IDs used so far. Both keys are
+/// built from the local server's timeline history file.
 /// </summary>
 internal sealed class HistoryPublisher(IDcs dcs, IPostgresServer postgres)
 {
     /// <summary>
-    /// Writes each of the two keys if it is out of date. Writes nothing if the history file is missing or empty, except
-    /// on timeline 1, which has no such file.
+    /// Writes each of the two keys if it is out of date. Timeline 1 has no history file, and its history is empty. On
+    /// any other timeline, nothing is written if the file is missing or empty.
     /// </summary>
     /// <returns>
     /// The outcome for each key. A key whose write was skipped is reported as <see cref="WriteOutcome.Written"/>.

@@ -19,8 +19,8 @@ internal static class HistoryTask
 
     /// <summary>
     /// Returns the history write, if any, that must happen before a handover releases the leader lock. An agent that
-    /// stops right after a promotion may not have written the history yet. Replicas need the history before the
-    /// election, to detect that their WAL continues on the old timeline past the switch point.
+    /// stops right after a promotion may not have written the history yet. A replica needs the history before the
+    /// election, to check whether it has WAL on the old timeline beyond the switch point.
     /// </summary>
     public static HousekeepingTask.WriteHistory? GetIfDueBeforeRelease(NodeView view) =>
         view.State.Operation is Switchover { Step: SwitchoverStep.Confirming, Timeline: var timeline }

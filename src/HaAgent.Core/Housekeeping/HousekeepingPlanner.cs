@@ -80,15 +80,15 @@ internal static class HousekeepingPlanner
             return null;
         }
 
-        var requestVersion = view.Cluster!.Failover.Version; // A requested candidate implies that the DCS was read.
+        var requestVersion = view.Cluster!.Failover.Version; // If this node is the candidate, the DCS was read.
         return view.State.Housekeeping.ConnectionsOpenedFor == requestVersion
             ? null
             : new HousekeepingTask.WarmUp(Candidates.GetOthers(view), requestVersion);
     }
 
     /// <summary>
-    /// Returns whether the DCS session (the lease of the member key) must be renewed. The session is renewed at every
-    /// tick, the loop's regular run once per <c>loop_wait</c>, even if the tick comes slightly early. Skipping a tick
+    /// Returns whether the DCS session (the lease of the member key) must be renewed. A tick occurs once per
+    /// <c>loop_wait</c>, and the session is renewed at every tick, even one that comes slightly early. Skipping a tick
     /// would leave a gap of twice <c>loop_wait</c>, which can be almost the whole <c>ttl</c>.
     /// </summary>
     private static bool IsSessionRenewalDue(NodeView view) =>

@@ -31,6 +31,7 @@ internal abstract record HousekeepingTask(string Name)
     public sealed record WriteHistory(Timeline Timeline, ImmutableArray<HistoryLine> Stored)
         : HousekeepingTask("history record");
 
+    /// <summary>Overwrites the unreadable DCS record of recreated slots with its last readable content.</summary>
     public sealed record RepairRecreatedSlots(string Json, DcsVersion ExpectedVersion)
         : HousekeepingTask("record of recreated slots");
 

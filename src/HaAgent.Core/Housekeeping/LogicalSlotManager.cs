@@ -34,7 +34,7 @@ internal sealed class LogicalSlotManager(
     /// <summary>
     /// Starts a round of slot maintenance once per <c>loop_wait</c>, and after a server start or a role change. No
     /// round starts while the previous round is running or slots cannot be changed. The disk space check and the
-    /// reminders about lost slots run in either case.
+    /// reminders about lost slots run whether or not a round starts.
     /// </summary>
     public void Start(NodeView view)
     {
@@ -286,11 +286,11 @@ internal sealed class LogicalSlotManager(
         }
     }
 
-    /// <summary>Returns changes that advance each copy that is not yet usable to its current position again.</summary>
+    /// <summary>For each copy that is not yet usable, returns another advance to its current position.</summary>
     /// <remarks>
     /// The first advance to a position moves the copy's <c>catalog_xmin</c> only part of the way. A second advance to
-    /// the same position moves <c>catalog_xmin</c> as far as on the primary. Without the second advance, the copy for
-    /// an idle consumer would never be verified.
+    /// the same position moves <c>catalog_xmin</c> as far as on the primary. Without the second advance, a copy would
+    /// never be verified while the slot's consumer is idle.
     /// </remarks>
     private IEnumerable<SlotChange> GetRepeatedAdvances(
         NodeView view,

@@ -9,8 +9,8 @@ using HaAgent.Core.Status;
 namespace HaAgent.Core.Housekeeping;
 
 /// <summary>
-/// Publishes this node's member record in the DCS. A change of state is published immediately. A change of only the
-/// LSNs or the base backup's progress waits for the next tick, the loop's regular run once per <c>loop_wait</c>.
+/// Publishes this node's member record in the DCS. A change of state is published immediately. If only the LSNs or the
+/// base backup's progress have changed, the write waits for the next tick. A tick occurs once per <c>loop_wait</c>.
 /// </summary>
 internal static partial class MemberRecordTask
 {
@@ -81,7 +81,7 @@ internal static partial class MemberRecordTask
         );
     }
 
-    /// <summary>Returns whether periodic work is due, which is at each tick and before the work's first run.</summary>
+    /// <summary>Returns true at each tick, and whenever the periodic work has not run yet.</summary>
     public static bool IsPeriodicWorkDue(NodeView view, Instant? lastRunAt) => view.IsTick || lastRunAt is null;
 
     /// <summary>

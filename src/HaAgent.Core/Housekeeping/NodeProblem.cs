@@ -14,7 +14,7 @@ namespace HaAgent.Core.Housekeeping;
 /// </summary>
 /// <remarks>
 /// The member record is readable without authentication, and the output of an external command may contain a password.
-/// The text therefore never quotes such output and refers to the member's log instead.
+/// The text therefore never quotes such output. Instead, it refers to the member's log.
 /// </remarks>
 internal static class NodeProblem
 {

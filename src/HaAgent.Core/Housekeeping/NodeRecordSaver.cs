@@ -61,9 +61,9 @@ internal sealed partial class NodeRecordSaver(INodeRecordFile file, LoopServices
     }
 
     /// <summary>
-    /// Returns whether the record must be saved at once. While the server runs, WAL and DCS positions change constantly
-    /// and can wait for the next periodic save. After a failed save, no change is urgent, so that retries are
-    /// rate-limited.
+    /// Returns whether the changed record must be saved at once. Every change is urgent, with two exceptions. While the
+    /// server runs, WAL and DCS positions change constantly and can wait for the next periodic save. After a failed
+    /// save, no change is urgent, so that retries are rate-limited.
     /// </summary>
     private bool IsUrgent(NodeView view, NodeRecord record) =>
         _lastError.Length == 0

@@ -25,7 +25,7 @@ internal sealed class SlotCopyVerifier
     private readonly HashSet<string> _localCopies = [];
 
     /// <summary>
-    /// The unverified copies whose catalog rows the primary's own slot still protected at the last comparison.
+    /// The unverified copies whose catalog rows were still protected by the primary's own slot at the last comparison.
     /// </summary>
     private readonly HashSet<string> _protected = [];
 
@@ -70,7 +70,7 @@ internal sealed class SlotCopyVerifier
 
     /// <summary>Compares the local copies with the primary's slots.</summary>
     /// <param name="leaderSlots">The slots of the primary.</param>
-    /// <param name="copies">The local copies that have all their WAL. No other copy can be safe.</param>
+    /// <param name="copies">The local copies that have all their WAL. Only these can be verified.</param>
     /// <returns>The names of the copies that have just been verified.</returns>
     public IEnumerable<string> Verify(LeaderSlots leaderSlots, IEnumerable<SlotReading> copies)
     {

@@ -54,7 +54,7 @@ internal sealed class SlotSpaceMonitor(IPostgresServer postgres, LoopServices lo
             return;
         }
 
-        // Use a lower limit for a slot that is already reported, so that the report does not flap.
+        // Halve the limit for a slot that is already published as oversized, so that the result does not flap.
         var limit = slot == loop.Node.State.Housekeeping.OversizedSlot ? bytes / 2 : bytes;
         PublishOversizedSlot(retained > Math.Max((ulong)limit, MinReportedBytes) ? slot : null);
         if (_warning.IsDue(slot, retained, (ulong)bytes))

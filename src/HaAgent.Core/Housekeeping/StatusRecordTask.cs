@@ -29,8 +29,8 @@ internal static class StatusRecordTask
             return null;
         }
 
-        // Never publish a lower position than /status already shows for this node on the same timeline. The higher
-        // position is the evidence that this primary has lost WAL.
+        // Never publish a lower position than /status already shows for this node on the same timeline. If the position
+        // has moved backward, this primary has lost WAL, and the old value must remain as evidence.
         var cluster = view.Cluster!; // A leader key implies that the DCS was read.
         var timeline = sql.InRecovery ? Timeline.Unknown : sql.Timeline;
         var isSameTimeline = timeline.IsKnown && cluster.Status.Timeline == timeline;

@@ -43,7 +43,7 @@ internal sealed class SyncWarnings(ILogger logger)
 
         LogIfChanged(ref _distrusted, view.State.Replication.Distrusted.Problem, SyncLog.StandbyNameDistrusted);
         LogIfChanged(ref _stalled, SyncPolicy.FindStalledStandby(view), SyncLog.StandbyStalled);
-        // Without both readings, keep the previous warnings.
+        // If the DCS or PostgreSQL could not be read, leave these two warnings unchanged.
         if (view.Cluster is { } cluster && view.Sql() is { } sql)
         {
             CheckShortfall(view, cluster, sql);

@@ -8,15 +8,15 @@ namespace HaAgent.Core.Leadership;
 /// </summary>
 public sealed record FailsafeRequestSent(Instant At) : NodeEvent;
 
-/// <summary>All members have responded to the failsafe request or timed out.</summary>
+/// <summary>Every member has responded to the failsafe request, or the request has timed out.</summary>
 /// <param name="SentAt">The time just before the first request was sent.</param>
 /// <param name="PromisedFor">
-/// The shortest time for which a member promised not to become leader; null if any member did not acknowledge the
-/// request.
+/// The shortest time for which a member promised not to become leader, at most <c>ttl</c>; null if any member did not
+/// acknowledge the request.
 /// </param>
 public sealed record FailsafeResponsesReceived(Instant SentAt, TimeSpan? PromisedFor, Instant At) : NodeEvent;
 
-/// <summary>The leader and a member have exchanged slot positions in a failsafe request or its response.</summary>
+/// <summary>Slot positions have arrived in a failsafe request or in the responses to one.</summary>
 /// <param name="Positions">For each slot name, the LSN before which the slot's consumer needs no WAL.</param>
 public sealed record SlotPositionsReceived(ImmutableDictionary<string, Lsn> Positions) : NodeEvent;
 

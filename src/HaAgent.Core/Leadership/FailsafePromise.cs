@@ -11,8 +11,8 @@ namespace HaAgent.Core.Leadership;
 public sealed record FailsafePromise(NodeName To, Instant GivenAt, Instant Until)
 {
     /// <summary>
-    /// Whether a DCS snapshot taken after the promise has shown a leader key. Only then does a later release of the
-    /// leader lock end the promise early.
+    /// Whether a DCS snapshot taken after the promise was given has shown a leader key. Only then does a later release
+    /// of the leader lock end the promise early.
     /// </summary>
     public bool HasSeenLeaderKey { get; init; }
 

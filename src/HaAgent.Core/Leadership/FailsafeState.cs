@@ -33,8 +33,9 @@ public sealed record FailsafeState
     public FailsafePromise? Promise { get; private init; }
 
     /// <summary>
-    /// Whether there is no leader key and this node may be missing from <c>/failsafe</c>. The last leader may then
-    /// still be primary without this node's acknowledgement, so this node must not become leader.
+    /// Whether this node may be missing from <c>/failsafe</c> while there is no leader key. The last leader may then
+    /// still be primary without a promise from this node, so this node must not become leader. Always false if that
+    /// leader released the lock or cannot be using failsafe mode.
     /// </summary>
     public bool IsUnlisted { get; private init; }
 
@@ -62,7 +63,9 @@ public sealed record FailsafeState
 
     internal FailsafeState WithRequestSent(Instant at) => this with { RequestSentAt = at };
 
-    /// <summary>Whether the responses belong to the latest round under the current write authority.</summary>
+    /// <summary>
+    /// Whether the responses belong to the round in progress. A new write authority cancels that round.
+    /// </summary>
     internal bool IsWaitingFor(FailsafeResponsesReceived responses) => RequestSentAt == responses.SentAt;
 
     internal FailsafeState Apply(FailsafeResponsesReceived responses) =>
@@ -93,7 +96,9 @@ public sealed record FailsafeState
             IsWritingList = false,
         };
 
-    /// <summary>Resets the leader's state when this node gains a new write authority.</summary>
+    /// <summary>
+    /// Discards the state that this node tracks as leader. Called when it gains a new write authority.
+    /// </summary>
     internal FailsafeState WithNewAuthority() =>
         this with
         {
@@ -136,7 +141,7 @@ public sealed record FailsafeState
             };
         }
 
-        // An unreadable list may omit this node.
+        // If the list is unreadable, assume that it omits this node.
         var mayBeLeftOut =
             cluster.IsUnreadable(DcsRecord.Failsafe) || (list is { IsEmpty: false } && !list.ContainsKey(self.Value));
         return this with

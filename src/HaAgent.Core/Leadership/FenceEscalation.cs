@@ -26,7 +26,7 @@ internal sealed class FenceEscalation(IPostgresServer postgres, ILeaseGuard guar
     /// </summary>
     internal static readonly TimeSpan ImmediateShutdownGrace = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>The time that an immediate shutdown gets if the deadline had passed before fencing began.</summary>
+    /// <summary>The time that an immediate shutdown gets before SIGKILL, if fencing began after the deadline.</summary>
     private static readonly TimeSpan OverdueShutdownGrace = TimeSpan.FromMilliseconds(20);
 
     internal static readonly TimeSpan KillInterval = TimeSpan.FromMilliseconds(100);

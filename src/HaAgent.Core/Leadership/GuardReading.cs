@@ -20,8 +20,8 @@ public sealed record GuardReading(bool HasFired, bool IsServerGone, Instant? Mis
     public bool IsOff { get; init; }
 
     /// <summary>
-    /// Whether the guard fired before this agent started. If so, the server was a primary, although this agent never
-    /// saw it in that role.
+    /// Whether the guard fired before this agent process started. If so, the server was a primary, although this
+    /// process never saw it in that role.
     /// </summary>
     public bool FiredBeforeStartup { get; init; }
 

@@ -38,7 +38,8 @@ public interface ILeaseGuard
     bool TryArm(Instant deadline, Instant leaseEnd, long leaseId);
 
     /// <summary>
-    /// Clears the deadline. Called when no client backend exists or can start, or when the cluster is paused.
+    /// Clears the deadline. Called when the server cannot accept writes, during a bootstrap, or when the cluster is
+    /// paused.
     /// </summary>
     /// <param name="requireNoServerProcesses">
     /// Whether to verify first that no backend has outlived the postmaster.

@@ -7,8 +7,8 @@ namespace HaAgent.Core.Leadership;
 public interface IPromiseFile
 {
     /// <summary>
-    /// Reads the last promise. If the file is unreadable or from an earlier boot, the elapsed time is unknown, so the
-    /// promise's duration counts from now.
+    /// Reads the last promise. If the file is from an earlier boot, the elapsed time is unknown, so the promise's
+    /// duration counts from now. An unreadable file counts as a promise of a fixed duration that starts now.
     /// </summary>
     /// <returns>The promise, or null if none is saved.</returns>
     FailsafePromise? Read();

@@ -37,7 +37,9 @@ public sealed record RecordWriteCompleted : NodeEvent;
 public sealed record LockReleaseStarted : NodeEvent;
 
 /// <summary>The request to release the leader lock has ended.</summary>
-/// <param name="IsConfirmed">Whether the DCS confirmed the release. If not, the lock ends with its lease.</param>
+/// <param name="IsConfirmed">
+/// Whether the DCS confirmed the release. If not, the lock may remain until its lease expires.
+/// </param>
 /// <param name="AbstainFor">
 /// How long this node abstains from elections; <see cref="TimeSpan.MaxValue"/> means forever.
 /// </param>
@@ -58,7 +60,7 @@ public sealed record TimelineReservationCompleted(Timeline Next, WriteOutcome Ou
     : NodeEvent;
 
 /// <summary>
-/// The DCS client has received new timing settings. If <c>ttl</c> has changed, write authority is capped at the length
-/// of a lease with the new <c>ttl</c>.
+/// The DCS client is about to receive new timing settings. If <c>ttl</c> has changed, write authority is limited to
+/// what a lease with the new <c>ttl</c> would grant from now.
 /// </summary>
 public sealed record TimingConfigured(Timing Timing, Instant At) : NodeEvent;

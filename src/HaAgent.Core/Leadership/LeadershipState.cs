@@ -42,11 +42,13 @@ public sealed record LeadershipState
     /// <summary>How the lock was obtained, or is being obtained.</summary>
     public LockOrigin Origin { get; private init; }
 
-    /// <summary>After a DCS rollback, the time until which this leader may reclaim the lock; otherwise null.</summary>
+    /// <summary>
+    /// After a DCS rollback, the time until which this node may reclaim the lock that it held; otherwise null.
+    /// </summary>
     public Instant? ReclaimUntil { get; private init; }
 
     /// <summary>
-    /// The lease guard's deadline for a lease whose renewal was just refused. The refusal may turn out to come from a
+    /// The lease guard's deadline at the time when the DCS refused a renewal. The refusal may turn out to come from a
     /// DCS rollback (a restored or wiped DCS). In that case, the lock can be reclaimed until this deadline.
     /// </summary>
     private Instant? RefusedDeadline { get; init; }
@@ -88,7 +90,9 @@ public sealed record LeadershipState
             }
             : this;
 
-    /// <summary>Grants provisional authority to a running primary whose lease may still be valid.</summary>
+    /// <summary>
+    /// Grants provisional authority to a server that may be primary, although its lease is not confirmed.
+    /// </summary>
     internal LeadershipState WithProvisionalAuthority(Instant until) =>
         this with
         {
@@ -193,7 +197,7 @@ public sealed record LeadershipState
 
     /// <summary>
     /// Whether the write authority comes from a confirmed lease or from failsafe promises. No other member can become
-    /// leader while such an authority is valid. The authority may have expired.
+    /// leader while such an authority is valid. This property does not check whether the authority has expired.
     /// </summary>
     internal bool HasConfirmedAuthority => Authority is WriteAuthority.Lease or WriteAuthority.FailsafePromises;
 
@@ -210,9 +214,10 @@ public sealed record LeadershipState
             : this;
 
     /// <summary>
-    /// Revokes write authority after fencing. A lease that is still valid is kept if the only cause of the fencing was
-    /// that the lease was about to expire.
+    /// Revokes write authority after fencing, unless the lease is still valid and <paramref name="mayKeepLease"/> is
+    /// true.
     /// </summary>
+    /// <param name="mayKeepLease">Whether the server was fenced only because the lease was about to expire.</param>
     internal LeadershipState WithFenceEnded(bool mayKeepLease, Instant at) =>
         mayKeepLease && Authority is WriteAuthority.Lease && !Authority.HasExpired(at)
             ? this
@@ -230,7 +235,8 @@ public sealed record LeadershipState
         };
 
     /// <summary>
-    /// Records new timing settings. If <c>ttl</c> changes, write authority is capped at the length of a new lease.
+    /// Records new timing settings. If <c>ttl</c> changes, write authority is limited to what a lease with the new
+    /// <c>ttl</c> would grant from now.
     /// </summary>
     internal LeadershipState WithTiming(Timing timing, Instant at)
     {

@@ -15,7 +15,10 @@ public abstract record LeaseGuardCommand
     /// <summary>Makes the guard stop the server at <see cref="Deadline"/>.</summary>
     public sealed record Arm(Instant Deadline, Instant LeaseEnd, long LeaseId) : LeaseGuardCommand;
 
-    /// <summary>Clears the deadline, because the server cannot accept writes or the cluster is paused.</summary>
+    /// <summary>
+    /// Clears the deadline. Sent when the server cannot accept writes, during a bootstrap, or when the cluster is
+    /// paused.
+    /// </summary>
     /// <param name="RequireNoServerProcesses">
     /// Whether to verify first that no backend has outlived the postmaster.
     /// </param>

@@ -25,7 +25,7 @@ public enum LockOrigin
     Switchover,
 
     /// <summary>
-    /// An operator named this node in a manual failover, and so accepted the loss of any WAL that this node lacks.
+    /// An operator requested a manual failover to this node, and so accepted the loss of any WAL that this node lacks.
     /// </summary>
     ManualFailover,
 

@@ -15,7 +15,7 @@ public sealed record PromotionState
     public Timeline ReservedTimeline { get; private init; }
 
     /// <summary>
-    /// When the current series of denied attempts to reserve the ID began; null unless the last attempt was denied.
+    /// When the DCS began to deny the attempts to reserve the ID; null unless the last attempt was denied.
     /// </summary>
     public Instant? DeniedSince { get; private init; }
 
@@ -62,7 +62,8 @@ public sealed record PromotionState
     internal PromotionState WithStep(PromotionStep step) => this with { Step = step };
 
     /// <summary>
-    /// Discards the approval of <c>pre_promote</c>, which applies only to the lease that is being released.
+    /// Discards the approval by the <c>pre_promote</c> script. That approval is valid only under the lease that is
+    /// being released.
     /// </summary>
     internal PromotionState WithoutApproval() =>
         Step == PromotionStep.Approved ? WithStep(PromotionStep.NotAttempted) : this;

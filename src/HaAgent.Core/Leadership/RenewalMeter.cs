@@ -4,7 +4,8 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Core.Leadership;
 
 /// <summary>
-/// Measures the delay and the latency of lease renewals. These metrics show whether other work blocks the loop.
+/// Measures how late lease renewals are sent and how long they take. These metrics show whether other work blocks the
+/// loop.
 /// </summary>
 internal sealed class RenewalMeter(ILogger logger)
 {

@@ -29,11 +29,14 @@ public sealed record SafetyConstants
     public TimeSpan KillInterval { get; init; } = FenceEscalation.KillInterval;
 
     /// <summary>
-    /// A lease that expires earlier than expected by at most this much still counts as a regular expiry.
+    /// A lease counts as expiring early only if it falls short of <c>ttl</c> by more than this tolerance.
     /// </summary>
     public TimeSpan ExpiryTolerance { get; init; } = LeaderLoss.ExpiryTolerance;
 
-    /// <summary>The longest time from the decision to kill until every server process has been sent SIGKILL.</summary>
+    /// <summary>
+    /// The assumed upper bound on the time from the decision to kill the server until all of its processes have been
+    /// sent SIGKILL.
+    /// </summary>
     public required TimeSpan MaxKillLatency { get; init; }
 
     /// <summary>
@@ -46,6 +49,6 @@ public sealed record SafetyConstants
     /// <summary>The smallest margin that the guard assumes between its deadline and the end of the lease.</summary>
     public required TimeSpan GuardMinMargin { get; init; }
 
-    /// <summary>The longest delay of a timer after the host resumes from suspension.</summary>
+    /// <summary>The assumed upper bound on how late a timer fires.</summary>
     public required TimeSpan MaxTimerDelay { get; init; }
 }

@@ -14,7 +14,8 @@ namespace HaAgent.Core.Leadership;
 public static class SafetyProof
 {
     /// <summary>
-    /// Checks the timing settings in effect, and any configured shorter timing settings that may take effect later.
+    /// Checks the regular timing settings and, if configured, the short timing settings (values below Patroni's
+    /// minimums).
     /// </summary>
     /// <returns>
     /// A message that names the timing settings, the first failed condition and the constant that the condition checks;

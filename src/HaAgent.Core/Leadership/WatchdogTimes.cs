@@ -8,7 +8,7 @@ namespace HaAgent.Core.Leadership;
 /// derived from the remaining lease time at each keepalive.
 /// <para>
 /// When the process that has the device open is killed, the kernel sends one more keepalive with the last timeout.
-/// Keepalives are frequent and their timeouts decrease, so that extra keepalive delays the reset by at most
+/// Because keepalives are frequent and their timeouts decrease, the extra keepalive delays the reset by at most
 /// <see cref="KeepaliveInterval"/>. The proof is in docs/safety.md.
 /// </para>
 /// </remarks>
@@ -22,8 +22,8 @@ public static class WatchdogTimes
     private static readonly TimeSpan Reserve = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The shortest timeout for which the requested margin is kept. If keeping the margin would need a shorter timeout,
-    /// only <see cref="Reserve"/> is kept. An agent that cannot renew its lease then has time to shut PostgreSQL down
+    /// The margin is given up once keeping it would need a timeout shorter than this. From then on, only
+    /// <see cref="Reserve"/> is kept, so that an agent that cannot renew its lease has time to shut PostgreSQL down
     /// before the reset.
     /// </summary>
     private static readonly TimeSpan MinPreferredTimeout = TimeSpan.FromSeconds(2);
@@ -31,11 +31,12 @@ public static class WatchdogTimes
     /// <summary>Returns the timeout for the next keepalive.</summary>
     /// <param name="remaining">The time until the lease expires.</param>
     /// <param name="margin">
-    /// The time between the reset and the end of the lease while renewals succeed. A running agent that cannot renew
-    /// uses this time to shut PostgreSQL down.
+    /// How long before the end of the lease the device should reset the host if the agent hangs. An agent that is
+    /// running but cannot renew the lease uses this time to shut PostgreSQL down.
     /// </param>
     /// <returns>
-    /// The timeout in seconds. Below 1, it is too late for a keepalive, and the previous timeout stays in effect.
+    /// The timeout in seconds. A value below 1 means that it is too late for a keepalive, and the previous timeout
+    /// stays in effect.
     /// </returns>
     public static int GetTimeoutSeconds(TimeSpan remaining, TimeSpan margin)
     {

@@ -84,8 +84,8 @@ public abstract record WriteAuthority
     public sealed record Provisional(Instant Deadline) : WriteAuthority
     {
         /// <summary>
-        /// The time reserved for a fast shutdown before the deadline, at which the lease guard process stops the
-        /// server.
+        /// The time reserved for a fast shutdown before the deadline. At the deadline, the lease guard process stops
+        /// the server.
         /// </summary>
         internal static readonly TimeSpan Margin = TimeSpan.FromMilliseconds(500);
 

@@ -14,8 +14,8 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Core.Loop;
 
 /// <summary>
-/// Runs one cycle of the HA loop. A cycle repeats iterations, each of which observes, decides and acts, until the
-/// decision is to wait.
+/// Runs one cycle of the HA loop. A cycle consists of iterations, each of which observes, decides and acts. It ends
+/// when the decision is to wait.
 /// </summary>
 internal sealed class Cycle(
     HaLoopDependencies dependencies,
@@ -85,8 +85,8 @@ internal sealed class Cycle(
     }
 
     /// <summary>
-    /// Builds a view of the current state. A changed dynamic configuration is applied first, unless it is an old one
-    /// that came back with a restore of the DCS.
+    /// Builds a view of the current state. A changed dynamic configuration is applied first, unless it is an old
+    /// version that a DCS restore brought back.
     /// </summary>
     public NodeView BuildView()
     {
@@ -174,8 +174,8 @@ internal sealed class Cycle(
 
     private void StartHousekeeping(NodeView view)
     {
-        // Housekeeping publishes WAL positions, so start it only when no lease renewal or other DCS request of the
-        // rules is pending.
+        // Housekeeping publishes WAL positions, and those writes should follow a lease renewal rather than overlap with
+        // it. So start housekeeping only if no DCS request sent by a rule is pending.
         if (
             view.State.Leadership.PendingDcsRequest == DcsRequest.None
             && housekeepers.Runner.TryStart(
@@ -268,8 +268,8 @@ internal sealed class Cycle(
         !IsRoutine(result) && _lastLogged != (result.RuleId, result.Decision.Reason.Id);
 
     /// <summary>
-    /// Returns the log level of a decision. Releasing the lock because of a failure causes a failover, so that decision
-    /// is logged as a warning.
+    /// Returns the log level of a decision. If the lock is released because of a failure, a failover follows, so the
+    /// level is Warning.
     /// </summary>
     private static LogLevel GetLevel(Decision decision) =>
         decision

@@ -184,8 +184,8 @@ public static class Decider
         {
             RuleFailure.Skip => true,
 
-            // Continue by waiting, except in two cases: the agent was asked to exit, or waiting would keep the leader
-            // lock for a server that is not acting as the leader.
+            // Keep running and wait, except in two cases: the agent was asked to exit, or this node would keep the
+            // leader lock while its server is not acting as the leader.
             RuleFailure.Wait => !view.State.IsShutdownRequested && (!view.HasLeaderKey() || RunsAsLeader(view)),
             _ => false,
         };

@@ -27,7 +27,7 @@ public sealed class HaLoop : IDisposable
 
     /// <summary>
     /// The delay after a cycle that reached the iteration limit. Such a cycle wakes the loop again. Without a delay,
-    /// the loop would spin and leave no time for timers and for responses to its requests.
+    /// the loop would spin and leave no time to process timers and responses.
     /// </summary>
     private static readonly TimeSpan IterationLimitBackoff = TimeSpan.FromMilliseconds(100);
 
@@ -101,7 +101,9 @@ public sealed class HaLoop : IDisposable
         dependencies.Guard.Changed += _wake.Set;
     }
 
-    /// <summary>Raised on the loop thread after each cycle, as a sign of life. Handlers must return quickly.</summary>
+    /// <summary>
+    /// Raised on the loop thread after each cycle, to show that the loop is not stuck. Handlers must return quickly.
+    /// </summary>
     public event Action? CycleCompleted;
 
     /// <summary>Raised on the loop thread for each event, together with the resulting state.</summary>
@@ -144,7 +146,7 @@ public sealed class HaLoop : IDisposable
         }
         catch (Exception exception)
         {
-            // The fault barrier catches the exceptions of all work except lease handling and fencing. So this exception
+            // The fault barrier catches exceptions everywhere except in lease handling and fencing. So this exception
             // comes from the lease or fencing code, and the server must stop accepting writes.
             LoopLog.FatalError(_logger, exception);
             await FenceBeforeExitAsync();
@@ -402,8 +404,8 @@ public sealed class HaLoop : IDisposable
 
         var view = _cycle.BuildView();
 
-        // If the DCS snapshot shows the lock as lost, it is newer than the renewal's response. Do not extend the
-        // deadline then.
+        // A DCS snapshot that shows the lock as lost is newer than the response to the renewal. In that case, do not
+        // extend the deadline.
         if (
             !view.HasOtherLeader()
             && !view.IsLeaderless()
@@ -428,8 +430,8 @@ public sealed class HaLoop : IDisposable
             return;
         }
 
-        // A rejected command is sent again in the next cycle. If the guard has fired meanwhile, that cycle starts
-        // immediately.
+        // A rejected command is sent again in the next cycle. If the guard has fired since the view was built, that
+        // cycle starts immediately.
         _lastGuardCommand =
             command.ApplyTo(_dependencies.Guard) && command is not LeaseGuardCommand.Reset ? command : null;
         if (_dependencies.Guard.Latest.HasFired != view.Guard.HasFired)

@@ -77,6 +77,7 @@ internal sealed class PatroniLogLines(ILogger logger)
         _yieldedTo = (reason.Id, peer);
     }
 
+    /// <summary>Returns Patroni's name for the kind of demotion that corresponds to the reason for fencing.</summary>
     private static string GetDemotionMode(ReasonId reason) =>
         reason switch
         {

@@ -58,7 +58,7 @@ internal sealed class StatusPublisher(
                     AbandonedBranch.MustWithholdPosition(view) || Eligibility.MustWithholdPosition(view),
                 ClusterTimeline = view.State.Data.Record.ClusterTimeline,
 
-                // During a DCS outage, judge by the last snapshot. A leader that it shows may still be accepting writes
+                // During a DCS outage, use the last snapshot. The leader in that snapshot may still be accepting writes
                 // that this server lacks.
                 IsUnsafeForReads = PublishedState.IsUnsafeForReads(view with { Dcs = _lastSnapshot ?? view.Dcs }),
                 AreCommitsDelayed = SyncPolicy.AreCommitsBlocked(view) == true,
@@ -118,8 +118,8 @@ internal sealed class StatusPublisher(
     }
 
     /// <summary>
-    /// Returns how long a published status stays valid. The value matches how long the loop of a primary may stall
-    /// before <c>/liveness</c> fails.
+    /// Returns how long a published status stays valid. On a primary, <c>/liveness</c> fails after the HA loop has
+    /// stalled for the same length of time.
     /// </summary>
     private static TimeSpan GetValidity(HaSettings settings) => settings.Ttl + settings.LoopWait;
 

@@ -40,7 +40,7 @@ internal sealed class TimingUpdater(HaLoopDependencies dependencies, NodeContext
         var updated = view with { State = view.State.Apply(timingEvent) };
         if (GuardPolicy.GetCommand(updated) is LeaseGuardCommand.Arm arm && !arm.ApplyTo(dependencies.Guard))
         {
-            return view; // The lease guard rejected the new deadline, which the next iteration handles.
+            return view; // The lease guard has fired or rejected the deadline. The next iteration handles that.
         }
 
         node.Apply(timingEvent);
@@ -93,10 +93,8 @@ internal sealed class TimingUpdater(HaLoopDependencies dependencies, NodeContext
         }
     }
 
-    /// <summary>
-    /// Returns whether fencing or a job is using a deadline from the current, longer lease. If so, the leader key must
-    /// stay on that lease until the fencing or the job ends.
-    /// </summary>
+    /// <summary>Returns whether fencing or a job is using a deadline from the current, longer lease.</summary>
+    /// <remarks>The leader key must stay on that lease until the fencing or the job ends.</remarks>
     private static bool MustKeepLongerLease(NodeView view) =>
         view.State.Server.IsBeingFenced || view.Job is { Spec: JobSpec.StartPrimary or JobSpec.Promote };
 }

@@ -17,11 +17,12 @@ public readonly record struct Lsn(ulong Value) : IComparable<Lsn>
 
     public bool IsKnown => Value != 0;
 
-    /// <summary>
-    /// Whether this LSN, taken as a flush position, is certain to be the end of a WAL record. PostgreSQL flushes and
-    /// sends either whole records or whole pages, so a flush position can lie inside a record only at a page boundary.
-    /// Replay after a crash stops before an incomplete record, and so may never reach such a position.
-    /// </summary>
+    /// <summary>Whether this LSN, taken as a flush position, is certain to be the end of a WAL record.</summary>
+    /// <remarks>
+    /// PostgreSQL flushes and sends either whole records or whole pages, so a flush position can lie inside a record
+    /// only if it is at a page boundary. Replay after a crash stops before an incomplete record, so it might never
+    /// reach such a position.
+    /// </remarks>
     public bool IsKnownRecordEnd => Value % PageSize != 0;
 
     /// <summary>

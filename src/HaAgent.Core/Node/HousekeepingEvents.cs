@@ -24,9 +24,7 @@ public sealed record StatusWritten(Instant At) : NodeEvent;
 /// <summary>An attempt to create, advance or drop replication slots has ended, successfully or not.</summary>
 public sealed record SlotsChanged(Instant At) : NodeEvent;
 
-/// <summary>
-/// The set of member slots that the leader keeps, even while their members are absent, has been recomputed.
-/// </summary>
+/// <summary>The leader has recomputed which member slots it keeps even if their members are absent.</summary>
 /// <param name="Slots">For each slot name, when the slot's member was last seen.</param>
 public sealed record SlotsRetained(ImmutableSortedDictionary<string, Instant> Slots) : NodeEvent;
 
@@ -39,7 +37,7 @@ public sealed record SlotsCompared(ImmutableArray<string> ToCopy) : NodeEvent;
 public sealed record SlotCreationFailed(ImmutableArray<string> Names) : NodeEvent;
 
 /// <summary>The local copies of the logical slots have been checked.</summary>
-/// <param name="Pid">The postmaster that was checked. A restart voids the result.</param>
+/// <param name="Pid">The PID of the postmaster at the time of the check. A restart invalidates the result.</param>
 /// <param name="Names">The copies from which a consumer could continue after a promotion.</param>
 public sealed record SlotCopiesVerified(int Pid, ImmutableArray<string> Names) : NodeEvent
 {
@@ -56,11 +54,11 @@ public sealed record SlotsMeasured(string? OversizedSlot) : NodeEvent;
 public sealed record StandbysCounted(string? Shortfall) : NodeEvent;
 
 /// <summary>
-/// The checkpoint after a promotion has started. Other members cannot run pg_rewind until the checkpoint completes.
+/// The post-promotion checkpoint has started. Other members cannot run pg_rewind until the checkpoint completes.
 /// </summary>
 public sealed record CheckpointStarted : NodeEvent;
 
-/// <summary>The checkpoint after a promotion has ended.</summary>
+/// <summary>The post-promotion checkpoint has ended.</summary>
 /// <param name="IsDone">False if the checkpoint failed and must be repeated.</param>
 public sealed record CheckpointEnded(bool IsDone) : NodeEvent;
 

@@ -34,8 +34,8 @@ public sealed record HousekeepingState
     public ImmutableArray<string> SlotsToCopy { get; private init; } = [];
 
     /// <summary>
-    /// The logical slots that the last attempt failed to create or copy. A failed attempt lists all the slots that it
-    /// covered, so some of the listed slots may exist.
+    /// The logical slots that the last attempt failed to create or copy. After a failure, all slots of that attempt are
+    /// listed, so some of them might exist.
     /// </summary>
     public ImmutableArray<string> FailedSlots { get; private init; } = [];
 

@@ -7,7 +7,7 @@ namespace HaAgent.Core.Node;
 /// <summary>The agent has inspected the local server for the first time since the agent started.</summary>
 /// <param name="View">The first readings. The view's <see cref="NodeView.State"/> is ignored.</param>
 /// <param name="Deadline">
-/// The deadline for stopping the server that the previous agent process gave to the lease guard, or null.
+/// The lease guard deadline that the previous agent process set for stopping the server, or null.
 /// </param>
 public sealed record ServerAdopted(NodeView View, Instant? Deadline) : NodeEvent;
 

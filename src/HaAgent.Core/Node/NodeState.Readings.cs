@@ -428,8 +428,8 @@ public sealed partial record NodeState
     /// Returns whether a standby has rejected connections for longer than <c>loop_wait</c> plus <c>retry_timeout</c>.
     /// </summary>
     /// <remarks>
-    /// Such a standby may be waiting for WAL that its leader never had, so it needs a divergence check. The check reads
-    /// only the standby's control file, and is harmless if the standby just has a lot of WAL to replay.
+    /// Such a standby may be waiting for WAL that its leader never had, so it needs a divergence check. The check needs
+    /// only the control file from the standby, and is harmless if the standby just has a lot of WAL to replay.
     /// </remarks>
     private static bool IsStartupOverdue(NodeView view) =>
         view.IsStartingStandby()

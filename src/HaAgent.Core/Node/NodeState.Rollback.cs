@@ -159,7 +159,8 @@ public sealed partial record NodeState
     }
 
     /// <summary>
-    /// Returns the position that this node has flushed according to <c>/status</c>, or an unknown position.
+    /// Returns the position that this node has flushed according to <c>/status</c>, or an unknown position. For a
+    /// stopped leader, this can be the optime.
     /// </summary>
     private WalPosition GetFlushedFromStatus(NodeView view, DataDirectory.Initialized directory, ClusterStatus status)
     {
@@ -236,7 +237,8 @@ public sealed partial record NodeState
             return Timeline.Max(record.ClusterTimeline, cluster.ClusterTimeline, cluster.Status.Timeline);
         }
 
-        // A standby cluster has no timeline of its own once this server streams without divergence.
+        // In a standby cluster, forget the recorded timeline once this server streams without divergence. From then on,
+        // the cluster has no timeline of its own.
         return IsStreamingWithoutDivergence(view) ? Timeline.Unknown : record.ClusterTimeline;
     }
 
@@ -247,7 +249,7 @@ public sealed partial record NodeState
     /// <remarks>
     /// A leader adds a standby to <c>/sync</c> only after the standby has caught up. So once this node's name has been
     /// absent from <c>/sync</c>, any later entry refers to the current directory. If <c>/sync</c> lists no standbys,
-    /// the leader's own entry is ignored, and only its WAL position is checked.
+    /// this node does not count as listed, even as the leader. Only its WAL position is checked then.
     /// </remarks>
     private static bool MustStayUnverified(NodeView view, DataEvidence data, SyncState sync)
     {

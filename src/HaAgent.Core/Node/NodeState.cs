@@ -27,7 +27,7 @@ public sealed partial record NodeState
     public PromotionState Promotion { get; private init; } = new();
 
     /// <summary>
-    /// Whether WAL is arriving. Null unless the local server is a replica that has reported its position.
+    /// Tracks whether WAL is arriving. Null unless the local server is a replica that has reported its position.
     /// </summary>
     public WalProgressSample? WalProgress { get; private init; }
 
@@ -91,7 +91,7 @@ public sealed partial record NodeState
     /// <summary>Whether SIGTERM or SIGINT has been received, or the agent has decided to exit.</summary>
     public bool IsShutdownRequested { get; private init; }
 
-    /// <summary>When the agent began to plan a stop of the running server; null if no stop is planned.</summary>
+    /// <summary>Since when a stop of the running server has been planned; null if no stop is planned.</summary>
     public Instant? StopPlannedSince { get; private init; }
 
     /// <summary>Whether another running agent uses this node's name.</summary>

@@ -18,7 +18,7 @@ namespace HaAgent.Core.Node;
 /// <param name="Job">The running job, or null.</param>
 /// <param name="Requests">The unfinished REST requests, oldest first.</param>
 /// <param name="RandomNumber">
-/// A non-negative random number for arbitrary choices, so that the rules remain pure functions.
+/// A non-negative random number for arbitrary choices. It is an input so that the rules remain pure functions.
 /// </param>
 public sealed record NodeView(
     NodeName Self,

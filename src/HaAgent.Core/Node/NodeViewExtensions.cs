@@ -10,8 +10,8 @@ namespace HaAgent.Core.Node;
 internal static class NodeViewExtensions
 {
     /// <summary>
-    /// How long the lease guard (the separate process that stops PostgreSQL if the agent hangs) may take to start. On
-    /// an overloaded machine, the start can take several seconds.
+    /// The time allowed for starting the lease guard (the separate process that stops PostgreSQL if the agent hangs).
+    /// On an overloaded machine, the start can take several seconds.
     /// </summary>
     public static readonly TimeSpan GuardStartTimeout = TimeSpan.FromSeconds(20);
 
@@ -43,7 +43,7 @@ internal static class NodeViewExtensions
     public static NodeName LeaderName(this NodeView view) => view.Cluster?.LeaderName ?? NodeName.None;
 
     /// <summary>
-    /// Returns whether this node has a confirmed lease on the leader lock that has not expired on the local clock.
+    /// Returns whether this node's lease on the leader lock is confirmed and has not expired on the local clock.
     /// Returns false if the lease guard has fired.
     /// </summary>
     public static bool HasLease(this NodeView view) =>
@@ -55,8 +55,8 @@ internal static class NodeViewExtensions
     public static bool HoldsLock(this NodeView view) => view.HasLeaderKey() && view.HasLease();
 
     /// <summary>
-    /// Returns whether this node may accept writes because of an unexpired lease or unexpired failsafe promises.
-    /// Returns false if the lease guard has fired.
+    /// Returns whether an unexpired lease or unexpired failsafe promises allow this node to accept writes. Returns
+    /// false if the lease guard has fired.
     /// </summary>
     public static bool HasValidAuthority(this NodeView view) =>
         view.State.Leadership is { HasConfirmedAuthority: true } leadership
@@ -89,6 +89,7 @@ internal static class NodeViewExtensions
     public static bool IsPrimary(this NodeView view) =>
         view.IsRunning() && (view.Sql() is { } sql ? !sql.InRecovery : view.State.Server.Role == LocalRole.Primary);
 
+    /// <summary>Returns whether the last probe found the server in recovery; false if the probe failed.</summary>
     public static bool IsReplica(this NodeView view) => view.Sql() is { InRecovery: true };
 
     /// <summary>
@@ -174,7 +175,7 @@ internal static class NodeViewExtensions
     /// <summary>Converts a wall-clock time to an instant on the monotonic clock.</summary>
     public static Instant ToInstant(this NodeView view, DateTimeOffset at) => view.At + (at - view.Utc);
 
-    /// <summary>Returns how late a scheduled switchover or restart may still start.</summary>
+    /// <summary>Returns the maximum delay after which a scheduled switchover or restart is still started.</summary>
     public static TimeSpan GetScheduleTolerance(this NodeView view) => view.Settings.LoopWait * 1.5;
 
     /// <summary>Returns whether the lease guard has been missing for so long that its start must have failed.</summary>
@@ -319,7 +320,7 @@ internal static class NodeViewExtensions
             : Model.Timeline.Unknown;
 
     /// <summary>
-    /// Returns whether the local data may be newer than the leader's, and must therefore not be rewound or removed
+    /// Returns whether the local data might be newer than the leader's. Such data must not be rewound or removed
     /// automatically.
     /// </summary>
     public static bool HasNewerHistory(this NodeView view)

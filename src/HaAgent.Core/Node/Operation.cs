@@ -3,7 +3,8 @@ using HaAgent.Core.Model;
 namespace HaAgent.Core.Node;
 
 /// <summary>
-/// A procedure that takes several decisions, such as a switchover or a restart. A node runs at most one at a time.
+/// A procedure that spans several iterations of the HA loop, such as a switchover or a restart. A node runs at most one
+/// at a time.
 /// </summary>
 public abstract record Operation
 {
@@ -18,8 +19,8 @@ public abstract record Operation
     public virtual bool IsFinished => false;
 
     /// <summary>
-    /// Whether an operator has requested this operation for the local server. Starting such an operation clears the
-    /// backoff after earlier failures.
+    /// Whether this is a restart or a reinitialization that an operator has requested. Starting such an operation
+    /// clears any backoff from earlier failures.
     /// </summary>
     public virtual bool IsOperatorRequested => false;
 

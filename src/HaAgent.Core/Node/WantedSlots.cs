@@ -166,12 +166,12 @@ internal static class WantedSlots
         sql.InRecovery && Disqualification.Find(view)?.Id == ReasonId.NoFailoverTag ? [] : view.Settings.PermanentSlots;
 
     /// <summary>
-    /// Returns whether this replica may restart now to copy slots. To keep replicas from restarting at the same time,
-    /// each has its own recurring wall-clock window and waits while another replica is restarting.
+    /// Returns whether this replica is allowed to restart now to copy slots. To keep replicas from restarting at the
+    /// same time, each has its own recurring wall-clock window and waits while another replica is restarting.
     /// </summary>
     /// <remarks>
     /// Before it restarts, a synchronous standby waits up to two <c>loop_wait</c> periods for its removal from
-    /// <c>/sync</c>. A window lasts three, so the restart can still begin within the window.
+    /// <c>/sync</c>. A window lasts three periods, so the restart can still begin within the window.
     /// </remarks>
     private static bool IsInRestartWindow(NodeView view)
     {
@@ -192,10 +192,10 @@ internal static class WantedSlots
                 == replicas.FindIndex(replica => replica.Name == view.Self);
     }
 
-    /// <summary>
-    /// Returns whether this node keeps a slot for every member. A node that may become leader does so, to have the WAL
-    /// that the members need after a failover.
-    /// </summary>
+    /// <summary>Returns whether this node keeps a slot for every member.</summary>
+    /// <remarks>
+    /// A node that can become leader keeps these slots so that it has the WAL that the members need after a failover.
+    /// </remarks>
     private static bool KeepsSlotsForAllMembers(NodeView view) =>
         view.Settings.MemberSlotsTtl > TimeSpan.Zero && !view.Settings.Tags.NoFailover;
 
@@ -213,8 +213,9 @@ internal static class WantedSlots
         !sql.InRecovery || view.IsStandbyLeader();
 
     /// <summary>
-    /// Returns the LSN before which the member needs no WAL. The value comes from <c>/status</c>. For a cascading
-    /// replica, or if <c>/status</c> has no value, the position in the member key is used if that position is higher.
+    /// Returns the LSN before which the member needs no WAL. This is normally the slot position in <c>/status</c>. For
+    /// a cascading replica, or if <c>/status</c> has no value, it is the higher of that position and the position in
+    /// the member key.
     /// </summary>
     private static Lsn GetConsumedLsn(SqlReading.Answered sql, ClusterState cluster, Member member)
     {

@@ -49,8 +49,8 @@ public sealed record Bootstrap : Operation
                 or { Job: JobSpec.BaseBackup, Result: JobResult.Started { Outcome: not StartOutcome.Failed } };
 
     /// <summary>
-    /// Returns whether the bootstrap must be aborted, because the server has stopped or the DCS shows an existing
-    /// cluster. The keys of an existing cluster must not be overwritten.
+    /// Returns true if the server has stopped or the DCS shows an existing cluster. The keys of an existing cluster
+    /// must not be overwritten.
     /// </summary>
     private static bool MustAbort(NodeView view) =>
         !view.IsRunning() || view.HasOtherLeader() || view.HasSystemIdMismatch();

@@ -13,8 +13,8 @@ namespace HaAgent.Core.Operations;
 internal static class FailsafePromiseCheck
 {
     /// <summary>
-    /// Admits the request only if this node neither may accept writes nor is about to, and no member other than the
-    /// requester holds the leader lock.
+    /// Rejects the request if this node might be accepting writes or is about to accept them, or if a member other than
+    /// the requester holds the leader lock.
     /// </summary>
     /// <remarks>
     /// This node cannot win the lock unnoticed during the check: while its own request for the lock is pending, rule
@@ -29,6 +29,7 @@ internal static class FailsafePromiseCheck
 
         if (view.MayBeWritable() || view.State.Server.IsBeingFenced)
         {
+            // This response text is Patroni's.
             return new AdmissionResult.Rejected(RequestOutcome.NotAllowed, "Running as a leader");
         }
 

@@ -59,7 +59,7 @@ internal static class JobDecisions
     }
 
     /// <summary>
-    /// Checks that the lease lasts long enough, so that the server would not be fenced as soon as it became writable.
+    /// Checks that enough of the lease remains. Otherwise the server would be fenced as soon as it became writable.
     /// </summary>
     /// <returns>A decision to wait for the next renewal of the lease, or null if enough time is left.</returns>
     public static Decision? WaitIfLeaseEndsSoon(NodeView view)

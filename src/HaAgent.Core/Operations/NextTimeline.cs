@@ -18,13 +18,14 @@ namespace HaAgent.Core.Operations;
 internal static class NextTimeline
 {
     /// <summary>
-    /// Returns whether a timeline ID must be reserved in the DCS, because this node has no reservation or a higher ID
-    /// has been reserved after this node's.
+    /// Returns whether a timeline ID must be reserved in the DCS. That is the case if this node has no reservation, or
+    /// if a higher ID has been reserved since.
     /// </summary>
     /// <remarks>
-    /// If the DCS denies the write, for example because the agent's DCS user may write only Patroni's keys, the
-    /// reservation is skipped after one <c>loop_wait</c> so that the cluster gets a primary. The reservation is not
-    /// skipped if the DCS is unavailable, because another member could then become leader before the ID is recorded.
+    /// The DCS can deny the write, for example if the agent's DCS user has write access only to Patroni's keys. The
+    /// reservation is then skipped after one <c>loop_wait</c>, so that the cluster gets a primary. The reservation is
+    /// not skipped if the DCS is unavailable, because another member could then become leader before the ID is
+    /// recorded.
     /// </remarks>
     public static bool MustBeReserved(NodeView view) => !IsReserved(view) && !view.State.Promotion.CanSkipReservation;
 

@@ -7,7 +7,7 @@ namespace HaAgent.Core.Operations;
 
 /// <summary>The replacement of this node's data directory with a new replica, at an operator's request.</summary>
 /// <param name="FromLeader">
-/// True to take the base backup from the leader even if a member has the <c>clonefrom</c> tag.
+/// True to copy from the leader with pg_basebackup, regardless of <c>clonefrom</c> tags and the configured methods.
 /// </param>
 public sealed record Reinitialization(bool FromLeader) : Operation
 {
@@ -28,8 +28,8 @@ public sealed record Reinitialization(bool FromLeader) : Operation
     /// <summary>Decides whether a reinitialization may start.</summary>
     /// <param name="view">The current view.</param>
     /// <param name="force">
-    /// True to cancel the running job if it can be canceled, and to replace an earlier reinitialization or a restart
-    /// that has already stopped the server.
+    /// True to cancel the running job if it can be canceled. The new operation can then also replace a restart that has
+    /// already stopped the server, or any earlier reinitialization.
     /// </param>
     internal static AdmissionResult Evaluate(NodeView view, bool force)
     {
@@ -63,6 +63,7 @@ public sealed record Reinitialization(bool FromLeader) : Operation
             _ => this,
         };
 
+    /// <summary>Returns why the request must be rejected, or null. The first two messages are Patroni's.</summary>
     private static string? FindObstacle(NodeView view)
     {
         if (view.LeaderName().IsNone)
@@ -91,8 +92,8 @@ public sealed record Reinitialization(bool FromLeader) : Operation
     }
 
     /// <summary>
-    /// Returns whether the reinitialization must be aborted, because this node is the leader or may be needed as the
-    /// next leader. This node may be needed if the cluster loses its leader before the local data has been removed.
+    /// Returns true if this node is the leader or might be needed as the next leader. It might be needed if the cluster
+    /// loses its leader before the local data has been removed.
     /// </summary>
     private static bool MustAbort(NodeView view)
     {

@@ -27,7 +27,7 @@ internal static class ReplicaPlanner
     /// </summary>
     /// <param name="view">The current view.</param>
     /// <param name="leaderOnly">
-    /// True to use only pg_basebackup, and to ignore members with the <c>clonefrom</c> tag.
+    /// True to ignore <c>clonefrom</c> tags, and to use pg_basebackup regardless of the configured methods.
     /// </param>
     /// <param name="isRequested">
     /// True if the replica is created because an operator has requested a reinitialization.

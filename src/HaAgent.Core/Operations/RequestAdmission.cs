@@ -31,8 +31,8 @@ internal static class RequestAdmission
     /// <summary>Checks whether a job, fencing, or an operation is in progress on the local server.</summary>
     /// <param name="view">The current view.</param>
     /// <param name="force">
-    /// True for a forced reinitialization, which may replace an earlier reinitialization or a restart that has already
-    /// stopped the server.
+    /// True for a forced reinitialization. It can replace a restart that has already stopped the server, or any earlier
+    /// reinitialization.
     /// </param>
     /// <returns>A rejection or a deferral if the server is busy, or null if the server is idle.</returns>
     public static AdmissionResult? CheckBusy(NodeView view, bool force = false)

@@ -11,7 +11,8 @@ namespace HaAgent.Core.Operations;
 /// </summary>
 /// <param name="RequestId">The ID of the request that waits for the result, or 0 for a scheduled restart.</param>
 /// <param name="AsPrimary">
-/// Whether the server must start as primary, because it was the primary or the stopped server of the leader.
+/// Whether the server must start as primary. True if it was running as primary. If it was not running, true if this
+/// node held the lease and is not in a standby cluster.
 /// </param>
 /// <param name="Timeout">How long the start may take; null means <c>primary_start_timeout</c>.</param>
 public sealed record Restart(long RequestId, bool AsPrimary, TimeSpan? Timeout) : Operation
@@ -60,7 +61,7 @@ public sealed record Restart(long RequestId, bool AsPrimary, TimeSpan? Timeout) 
             return busy;
         }
 
-        // Without the lease, another member may have been promoted, so the agent must not start a primary.
+        // If this node has no lease, another member may have been promoted, so the agent must not start a primary.
         var isStoppedPrimary = !view.IsRunning() && view.Directory() is { HasStandbySignal: false };
         var wouldStartAsPrimary = view.MayBeWritable() || (view.IsPaused() && isStoppedPrimary);
         if (wouldStartAsPrimary && !view.HasLease())

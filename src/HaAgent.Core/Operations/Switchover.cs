@@ -33,7 +33,7 @@ public sealed record Switchover(NodeName Candidate, bool ForShutdown) : Operatio
     public Lsn FinalPosition { get; private init; }
 
     /// <summary>
-    /// The LSN after the shutdown checkpoint, or unknown if that LSN could not be read. No server on the same timeline
+    /// The end of the shutdown checkpoint record, or unknown if it could not be read. No server on the same timeline
     /// can be beyond this LSN.
     /// </summary>
     public Lsn WalEnd { get; private init; }
@@ -44,6 +44,7 @@ public sealed record Switchover(NodeName Candidate, bool ForShutdown) : Operatio
     /// <summary>The members that were streaming from the server when it stopped.</summary>
     public ImmutableArray<NodeName> StreamingMembers { get; private init; } = [];
 
+    /// <summary>Patroni's label for this operation.</summary>
     public override string Label => "switchover: demote";
 
     public override Instant? ShutdownCompletedAt => ShutDownAt;
@@ -103,8 +104,8 @@ public sealed record Switchover(NodeName Candidate, bool ForShutdown) : Operatio
     }
 
     /// <summary>
-    /// Records that the lock was released. If the shutdown was not clean, returns null to end the operation, and the
-    /// rules for a stopped server then repair and start the server.
+    /// Records that the lock was released. If the shutdown was not clean, ends the operation instead by returning null.
+    /// The rules for a stopped server then repair and start the server.
     /// </summary>
     private Switchover? ApplyLockRelease() =>
         Step == SwitchoverStep.StopFailed ? null : this with { Step = SwitchoverStep.Released };
@@ -122,6 +123,6 @@ public enum SwitchoverStep
     /// <summary>The lock has been released, and the server will start as a replica.</summary>
     Released,
 
-    /// <summary>The shutdown was not clean, so no other member can be shown to have all WAL.</summary>
+    /// <summary>The shutdown was not clean, so there is no way to verify that another member has all WAL.</summary>
     StopFailed,
 }

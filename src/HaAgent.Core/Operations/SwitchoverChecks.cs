@@ -21,7 +21,7 @@ internal static class SwitchoverChecks
 
     public static AdmissionResult Evaluate(NodeView view, RequestView request)
     {
-        // Reject a request while another one is in progress, because it would change the other request's candidate.
+        // Reject a new request while another one is in progress. The new one would change the other's candidate.
         if (GetActionInProgress(view) is { } action)
         {
             return new AdmissionResult.Rejected(RequestOutcome.Unavailable, $"{action} already in progress");
@@ -69,7 +69,7 @@ internal static class SwitchoverChecks
             return handover.Label;
         }
 
-        // While a pre_promote script runs, the operator may replace the request to name another candidate.
+        // While a pre_promote script runs, a new request is allowed, so that the operator can name another candidate.
         var hasRequestInDcs = view.GetFailoverRequest() is not null && view.Job is not { Spec: JobSpec.PrePromote };
         if (view.LeaderName().IsNone || !(hasRequestInDcs || view.Requests.Any(IsAdmittedAndImmediate)))
         {
@@ -170,6 +170,7 @@ internal static class SwitchoverChecks
 
         if (!candidate.IsNone)
         {
+            // The grammatical error is in Patroni's text.
             return cluster.FindMember(candidate) is null ? "candidate does not exists" : null;
         }
 

@@ -20,8 +20,8 @@ internal static class WriteGate
 {
     /// <summary>
     /// The timeout for polling the members. It is short because the responses are only additional evidence, and clients
-    /// are waiting for a primary. A node that merely found its name in the leader key uses the normal poll timeout
-    /// instead.
+    /// are waiting for a primary. The normal poll timeout applies instead if the leader key already had this node's
+    /// name (<see cref="LockOrigin.Inherited"/>).
     /// </summary>
     private static readonly TimeSpan ShortPollTimeout = TimeSpan.FromMilliseconds(100);
 
@@ -86,8 +86,8 @@ internal static class WriteGate
 
         var abstainFor = reason.Id switch
         {
-            // The other primary's agent fences it on seeing that this node holds the lock. Give that server time to
-            // restart as a replica and join the election.
+            // The other primary is fenced as soon as its agent sees that this node holds the lock. Give that server
+            // time to restart as a replica and join the election.
             ReasonId.PeerIsPrimary => view.Settings.Ttl,
 
             // Do not abstain: nothing is wrong with this node, and the election already waits after a DCS rollback.
@@ -188,8 +188,9 @@ internal static class WriteGate
     }
 
     /// <summary>
-    /// Decides to start the server as a standby if this node merely found its name in the leader key and cannot prove
-    /// that it has the most WAL. The server is promoted afterwards, which starts a new timeline.
+    /// Decides to start the server as a standby if the lock is inherited (the leader key already had this node's name)
+    /// and this node cannot prove that it has the most WAL. The server is promoted afterwards, which starts a new
+    /// timeline.
     /// </summary>
     /// <returns>The decision, or null if the server may start as primary. Always null during a pause.</returns>
     /// <remarks>

@@ -32,11 +32,12 @@ internal static class AbandonedBranch
         return isPastSwitchPoint || (name == view.Self && HasMissedPromotion(view));
     }
 
-    /// <summary>
-    /// Returns whether this replica must omit its position from REST responses during an election, because it has
-    /// diverged, has missed a promotion, or has no lease guard. Such a replica will not acquire the lock, so the other
-    /// candidates must not yield to it.
-    /// </summary>
+    /// <summary>Returns whether this replica must omit its position from REST responses during an election.</summary>
+    /// <remarks>
+    /// It must do so if it has diverged or, except in a standby cluster, if it has missed a promotion or its lease
+    /// guard has failed to start. Such a replica will not acquire the lock, so the other candidates must not yield to
+    /// it.
+    /// </remarks>
     public static bool MustWithholdPosition(NodeView view)
     {
         if (!view.IsLeaderless() || !view.IsReplica())
@@ -49,13 +50,13 @@ internal static class AbandonedBranch
     }
 
     /// <summary>
-    /// Returns whether this node appears to have missed a promotion that <c>/history</c> does not show, because the
-    /// promoted leader stopped before it could update <c>/history</c>. The evidence is a peer on a newer timeline with
-    /// a lower LSN than this node's.
+    /// Returns whether this node appears to have missed a promotion that <c>/history</c> does not show. The evidence is
+    /// a peer on a newer timeline with a lower LSN than this node's.
     /// </summary>
     /// <remarks>
-    /// The result is true for at most one <c>ttl</c> after the loss of the leader, because the peer may have been
-    /// promoted by hand and may be waiting for this node.
+    /// A promotion is missing from <c>/history</c> if the new leader stopped before it could update that key. The
+    /// result is true for at most one <c>ttl</c> after the loss of the leader, because the peer might instead have been
+    /// promoted by hand and be waiting for this node.
     /// </remarks>
     private static bool HasMissedPromotion(NodeView view)
     {
@@ -79,8 +80,8 @@ internal static class AbandonedBranch
 
     /// <summary>
     /// Returns whether this node could have missed a promotion. That applies to a former primary that has not streamed
-    /// yet, to a server whose divergence check is still due, and to every replica if the last leader was never seen as
-    /// primary.
+    /// yet, to a server whose divergence check is still due, and to every replica if the last leader's lock expired
+    /// before that leader published the primary role.
     /// </summary>
     private static bool MayHaveMissedPromotion(NodeView view) =>
         view.State.Divergence.LastPrimaryTimeline.IsKnown

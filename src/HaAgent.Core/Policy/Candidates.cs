@@ -40,8 +40,8 @@ internal static class Candidates
     }
 
     /// <summary>
-    /// Returns the other candidates except those that synchronous mode excludes. An election waits only for the
-    /// responses of these members.
+    /// Returns the other candidates except those that synchronous mode excludes. An election waits for responses only
+    /// from the returned members.
     /// </summary>
     public static ImmutableArray<PeerAddress> GetElectable(NodeView view) =>
         GetOthers(view).RemoveAll(peer => SyncElection.MayLackCommits(view, peer.Name));
@@ -80,7 +80,7 @@ internal static class Candidates
     /// </summary>
     /// <param name="view">The current view.</param>
     /// <param name="peers">The members to poll.</param>
-    /// <param name="since">Responses to polls before this instant are ignored.</param>
+    /// <param name="since">Polls from before this instant are ignored.</param>
     /// <param name="reason">The reason for the returned decision.</param>
     /// <returns>The decision, or null if there is no poll to wait for and every member has a recent result.</returns>
     public static Decision? PollIfStale(NodeView view, ImmutableArray<PeerAddress> peers, Instant since, Reason reason)
@@ -128,7 +128,7 @@ internal static class Candidates
             );
     }
 
-    /// <summary>Returns when to check a poll in progress again.</summary>
+    /// <summary>Returns the next time at which to check on the poll in progress.</summary>
     public static Instant GetNextCheckTime(NodeView view)
     {
         var pollStart = view.State.Peers.PollingSince ?? view.At;
@@ -146,8 +146,9 @@ internal static class Candidates
         view.State.Peers.Readings.GetValueOrDefault(name);
 
     /// <summary>
-    /// Returns the <paramref name="peers"/> that can take over: they are healthy and, if <paramref name="target"/> is
-    /// known, have reached that LSN.
+    /// Returns the <paramref name="peers"/> that can take over. Such a peer is a healthy replica that passes
+    /// <c>check_timeline</c> and has reached <paramref name="target"/>. If the target is unknown,
+    /// <c>maximum_lag_on_failover</c> applies instead.
     /// </summary>
     public static ImmutableArray<NodeName> GetPeersAbleToTakeOver(
         NodeView view,

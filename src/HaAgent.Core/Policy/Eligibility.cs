@@ -19,8 +19,8 @@ namespace HaAgent.Core.Policy;
 internal static class Eligibility
 {
     /// <summary>
-    /// A primary to which this replica is still connected is presumed dead once no WAL has arrived for this long, or
-    /// for a quarter of <c>ttl</c> if that is shorter.
+    /// If no WAL arrives for this long, the primary is presumed dead even though this replica is still connected to it.
+    /// A quarter of <c>ttl</c> is used instead if that is shorter.
     /// </summary>
     private static readonly TimeSpan MaxWalIdleTime = TimeSpan.FromSeconds(5);
 
@@ -34,8 +34,9 @@ internal static class Eligibility
         || (view.Cluster?.Members.Any(member => member.ReportsDcsRollback && member.Name != view.Self) ?? false);
 
     /// <summary>
-    /// Checks whether this node may try to acquire the lock now. These checks also apply to the candidate that a
-    /// switchover or failover request names, except that this candidate never has to abstain.
+    /// Checks whether this node is allowed to try to acquire the lock now. These checks also apply to the candidate
+    /// that a switchover or failover request names, except that this candidate ignores
+    /// <see cref="LeadershipState.AbstainUntil"/>.
     /// </summary>
     public static Reason? CheckCandidacy(NodeView view)
     {
@@ -107,8 +108,9 @@ internal static class Eligibility
     }
 
     /// <summary>
-    /// Checks that the local data has not been restored to an older state, and that no timeline exists that is newer
-    /// than both the local timeline and those recorded in the DCS. A standby cluster always passes.
+    /// Checks that the local data has not been restored to an older state. Also fails if there is evidence of a
+    /// timeline that is newer than the local one and than every timeline recorded in the DCS. A standby cluster always
+    /// passes.
     /// </summary>
     public static Reason? CheckData(NodeView view)
     {
@@ -135,10 +137,10 @@ internal static class Eligibility
             : null;
     }
 
-    /// <summary>
-    /// Returns whether this node must omit its position from REST responses, so that the other members neither wait for
-    /// this node nor count it toward a quorum.
-    /// </summary>
+    /// <summary>Returns whether this node must omit its position from REST responses.</summary>
+    /// <remarks>
+    /// If the position is omitted, the other members neither wait for this node nor count it toward a quorum.
+    /// </remarks>
     public static bool MustWithholdPosition(NodeView view) =>
         !IsManualFailoverCandidate(view)
         && CheckData(view) is { } reason
@@ -244,7 +246,8 @@ internal static class Eligibility
     /// Returns whether the last leader is this node, is in recovery, or has released the lock and stopped its server.
     /// </summary>
     /// <remarks>
-    /// The release is not sufficient evidence, because a leader key that was deleted by hand also looks like a release.
+    /// A release alone is not sufficient evidence, because a leader key that was deleted by hand also looks like a
+    /// release.
     /// </remarks>
     private static bool HasSteppedDown(NodeView view)
     {
@@ -262,10 +265,10 @@ internal static class Eligibility
             || (loss.ByExpiry == false && isDown);
     }
 
-    /// <summary>Returns whether the member key shows a primary that may accept writes.</summary>
+    /// <summary>Returns whether the member key shows a primary that might be accepting writes.</summary>
     /// <remarks>
     /// A <c>stopping</c> primary is harmless in a switchover, because it stops before the lock is released. But a
-    /// primary that was running when it lost the lock may still accept writes while it is being fenced.
+    /// primary that was running when it lost the lock might still accept writes while it is being fenced.
     /// </remarks>
     private static bool MayAcceptWrites(NodeView view, Member member)
     {
@@ -278,8 +281,8 @@ internal static class Eligibility
     }
 
     /// <summary>
-    /// Checks that no other member has more WAL on a timeline that this server wrote as primary. Otherwise this server
-    /// has lost WAL.
+    /// Checks that no other member has more WAL on a timeline that this server wrote as primary. If a member does, this
+    /// server has lost WAL.
     /// </summary>
     private static Reason? CheckOwnTimeline(NodeView view)
     {

@@ -24,10 +24,8 @@ internal static class FailsafePolicy
     public static FailsafePromise? GetFailsafePromise(this NodeView view) =>
         view.State.Failsafe.Promise is { } promise && view.At < promise.Until ? promise : null;
 
-    /// <summary>
-    /// Returns whether WAL positions must come from the failsafe requests instead of the DCS. That is the case when
-    /// this node or the leader cannot reach the DCS, because the positions in the DCS are then stale.
-    /// </summary>
+    /// <summary>Returns whether slot positions must come from the failsafe requests instead of the DCS.</summary>
+    /// <remarks>The positions in the DCS are stale while this node or the leader cannot reach the DCS.</remarks>
     public static bool UsesPositionsFromMembers(NodeView view) =>
         view.IsDcsUnavailable() || (view.IsLeaderless() && view.GetFailsafePromise() is not null);
 
@@ -92,8 +90,8 @@ internal static class FailsafePolicy
         ];
 
     /// <summary>
-    /// Returns the timeout of a failsafe request. The timeout is at most a quarter of the time for which this node may
-    /// still accept writes.
+    /// Returns the timeout of a failsafe request. It is at most a quarter of the time until the write authority
+    /// expires.
     /// </summary>
     public static TimeSpan GetRequestTimeout(NodeView view)
     {

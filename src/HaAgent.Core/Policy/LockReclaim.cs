@@ -20,7 +20,7 @@ internal static class LockReclaim
 
     /// <summary>
     /// Makes this node wait for one <c>ttl</c> after a DCS rollback. The DCS has lost the primary's lease, but the
-    /// primary may rely on that lease for up to one <c>ttl</c>.
+    /// primary might still rely on that lease for up to one <c>ttl</c>.
     /// </summary>
     /// <returns>
     /// The decision to wait, or null if there was no rollback or it was noticed at least one <c>ttl</c> ago.
@@ -36,7 +36,7 @@ internal static class LockReclaim
         return new Decision.Wait(reason, Instant.Min(until, view.At + Candidates.MaxResponseAge));
     }
 
-    /// <summary>Returns whether the member in the leader key may have been promoted later than this server.</summary>
+    /// <summary>Returns whether the member in the leader key might have been promoted later than this server.</summary>
     private static bool HasSuccessor(NodeView view)
     {
         if (

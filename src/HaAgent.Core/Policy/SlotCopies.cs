@@ -61,7 +61,7 @@ internal static class SlotCopies
     /// <summary>Finds a candidate that ties with this node in the election but has more slot copies.</summary>
     /// <returns>
     /// The candidate and the time until which this node yields to it. Null if there is no such candidate, if that time
-    /// has passed, or if an operator has named this node.
+    /// has passed, or if an operator has named this node as the candidate.
     /// </returns>
     /// <remarks>
     /// Slot copies rank below the WAL position, so preferring them never loses a commit. They also rank below

@@ -9,15 +9,23 @@ namespace HaAgent.Core.Policy;
 /// <summary>
 /// Applies the <c>/sync</c> key to an election, so that the new leader has every acknowledged commit.
 /// </summary>
+/// <remarks>
+/// If <c>/sync</c> has a quorum of 0, every listed standby has every acknowledged commit, and only listed members can
+/// be elected. With a higher quorum, a commit may have reached only some of the listed standbys, so a candidate needs
+/// votes from enough listed members.
+/// <para>
+/// No vote is sent. The candidate compares timelines and LSNs, and counts a peer as a vote if the candidate has all
+/// acknowledged commits that the peer has.
+/// </para>
+/// </remarks>
 internal static class SyncElection
 {
     /// <summary>
-    /// Returns whether an election can rely on <c>/sync</c>, because the standbys that <c>/sync</c> requires are
-    /// guaranteed to have every acknowledged commit.
+    /// Returns whether an election can rely on <c>/sync</c> to show which standbys have the acknowledged commits.
     /// </summary>
     /// <remarks>
-    /// The guarantee also holds in a cluster that has just become a standby cluster, until its leader clears
-    /// <c>/sync</c>.
+    /// An election can still rely on the key in a cluster that has just become a standby cluster, until its leader
+    /// clears <c>/sync</c>.
     /// </remarks>
     public static bool IsSyncKeyBinding(NodeView view) =>
         view.MustRespectSyncKey()
@@ -35,10 +43,13 @@ internal static class SyncElection
         IsSyncKeyBinding(view) && view.Cluster is { Sync: { Quorum: 0 } sync } && !sync.Lists(name);
 
     /// <summary>
-    /// Returns whether the peer is the leader that wrote <c>/sync</c> and has not followed a later leader. If the peer
-    /// has followed a later leader, its additional WAL may contain acknowledged commits, so the election must not
-    /// ignore the peer.
+    /// Returns whether the peer is the leader that wrote <c>/sync</c> and has not followed a later leader.
     /// </summary>
+    /// <remarks>
+    /// The election can ignore such a peer even if it has more WAL, because that WAL contains no acknowledged commit.
+    /// If the peer has followed a later leader, its additional WAL may contain acknowledged commits, so the election
+    /// must not ignore the peer.
+    /// </remarks>
     public static bool IsFormerSyncLeader(NodeView view, PeerReading peer)
     {
         var peerTimeline = (peer.Response as PeerResponse.Answered)?.Timeline;
@@ -56,8 +67,8 @@ internal static class SyncElection
     /// timeline of the last elected leader. Applies only in quorum mode.
     /// </summary>
     /// <remarks>
-    /// This node never counts toward the quorum of such a peer, so yielding to the peer could leave the cluster without
-    /// a leader. A manual promotion reserves no timeline ID in the DCS, so its timeline does not count as that of an
+    /// Such a peer can never count this node as a vote, so yielding to the peer could leave the cluster without a
+    /// leader. A manual promotion reserves no timeline ID in the DCS, so its timeline does not count as that of an
     /// elected leader.
     /// </remarks>
     public static bool HasMissedLastLeader(NodeView view, PeerReading peer)
@@ -114,7 +125,8 @@ internal static class SyncElection
     }
 
     /// <summary>
-    /// Returns how many more votes this node needs after a DCS rollback, when all members are candidates.
+    /// Returns how many more votes this node needs after a DCS rollback. In that situation, a member can be a candidate
+    /// even if <c>/sync</c> does not list it.
     /// </summary>
     /// <remarks>
     /// Only the last leader knows whether the <c>/sync</c> that it remembers is newer than the one in the DCS, so every

@@ -152,7 +152,8 @@ internal static class SyncPolicy
         view.State.Replication.ParsedNames.Names.FirstOrDefault(view.State.Replication.HasStalled);
 
     /// <summary>
-    /// Returns whether commits are blocked because strict mode has no standby; null if this cannot be determined now.
+    /// Returns whether commits are blocked because strict mode is on and no standby is available; null if this cannot
+    /// be determined now.
     /// </summary>
     public static bool? AreCommitsBlocked(NodeView view)
     {
@@ -167,10 +168,11 @@ internal static class SyncPolicy
     }
 
     /// <summary>
-    /// Returns whether the server can be promoted without skipping a required wait for synchronous standbys. The result
-    /// is false only briefly after synchronous mode is turned on, until the checkpointer has reloaded the
-    /// configuration.
+    /// Returns whether the server can be promoted without skipping a required wait for synchronous standbys.
     /// </summary>
+    /// <remarks>
+    /// After synchronous mode is turned on, the result is false until the checkpointer has reloaded the configuration.
+    /// </remarks>
     public static bool IsReadyForSyncCommits(NodeView view) =>
         view.State.Replication.CommitsWaitForStandbys || string.IsNullOrEmpty(GetInitialStandbyNames(view));
 
@@ -201,14 +203,14 @@ internal static class SyncPolicy
     }
 
     /// <summary>
-    /// Returns whether all listed standbys have caught up with the WAL that was written before they were listed.
+    /// Returns whether all listed standbys have confirmed the WAL that was written before the current list took effect.
     /// </summary>
     private static bool IsSettled(NodeView view) =>
         view.State.Replication is { CatchUpLsn.IsKnown: true } state
         && state.ParsedNames.Names.All(state.CaughtUp.Contains);
 
     /// <summary>
-    /// Returns the <c>synchronous_standby_names</c> with which this node may start to accept writes, or null if
+    /// Returns the <c>synchronous_standby_names</c> to set before this node starts to accept writes, or null if
     /// synchronous mode is off or the DCS is unavailable. With this value, every member that can win an election under
     /// the current <c>/sync</c> has every commit.
     /// </summary>
@@ -233,8 +235,8 @@ internal static class SyncPolicy
     }
 
     /// <summary>
-    /// Like <see cref="GetInitialStandbyNames"/>, but returns null to keep the current value while a write of
-    /// <c>/sync</c> is in progress and its outcome is unknown.
+    /// Like <see cref="GetInitialStandbyNames"/>, but returns null (keep the current value) while a step of the plan is
+    /// in progress, because that step might change <c>/sync</c>.
     /// </summary>
     public static string? GetStandbyNamesForRestart(NodeView view) =>
         view.State.Replication.IsStepInProgress ? null : GetInitialStandbyNames(view);
@@ -326,7 +328,7 @@ internal static class SyncPolicy
         }
 
         /// <summary>
-        /// Returns the members that may be elected after this node according to <c>/sync</c>. This node's own entry is
+        /// Returns the members that may succeed this node as leader according to <c>/sync</c>. This node's own entry is
         /// ignored, because this node has every commit.
         /// </summary>
         public SyncElectionQuorum ToElectionQuorum(SyncState sync) =>

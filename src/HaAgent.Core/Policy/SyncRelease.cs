@@ -46,8 +46,8 @@ internal static class SyncRelease
 
     /// <summary>
     /// Returns the settings to publish in the member key. In synchronous mode, the <c>nosync</c> tag is added if the
-    /// server is about to stop. The tag is also added if the local data may lack acknowledged commits, so that the
-    /// leader lists this node in <c>/sync</c> again only after the node has caught up.
+    /// server is about to stop or the local data might lack acknowledged commits. In the latter case, the tag keeps
+    /// this node out of <c>/sync</c> until it has caught up.
     /// </summary>
     public static HaSettings GetPublishedSettings(HaSettings settings, NodeState state)
     {

@@ -28,7 +28,7 @@ public readonly record struct Facts
     /// <summary>The WAL position that the local one was compared with, or that a candidate must reach.</summary>
     public Lsn OtherLsn { get; init; }
 
-    /// <summary>The timeline of the local server.</summary>
+    /// <summary>The timeline of the local server, or the timeline that it reserves for a promotion.</summary>
     public Timeline LocalTimeline { get; init; }
 
     /// <summary>The timeline that the local one was compared with.</summary>

@@ -39,6 +39,7 @@ public static class ReasonText
     private static string? RenderAuthority(NodeName self, Reason reason, Instant now) =>
         (reason.Id, reason.Facts) switch
         {
+            // The deadline is negative if this node has no write authority at all.
             (ReasonId.WriteAuthorityExpired, { Deadline.Ticks: < 0 }) =>
                 "fencing: this node has no lease that allows it to accept writes",
             (ReasonId.WriteAuthorityExpired, var facts) => $"fencing: the lease {DescribeExpiry(facts.Deadline, now)}",
@@ -65,6 +66,7 @@ public static class ReasonText
             (ReasonId.RenewalDue, _) => $"renewing the leader lock of {self}",
             (ReasonId.RequestingFailsafe, var facts) =>
                 $"the leader lock could not be renewed and {DescribeExpiry(facts.Deadline, now)}: requesting failsafe acknowledgements from all members",
+            // The deadline is set only if the last failsafe request failed.
             (ReasonId.FailsafeActive, { Deadline.Ticks: > 0 } facts) =>
                 $"not all members acknowledged the last failsafe request: this node stays primary on their earlier acknowledgement, which {DescribeExpiry(facts.Deadline, now)}",
             (ReasonId.FailsafeActive, _) =>

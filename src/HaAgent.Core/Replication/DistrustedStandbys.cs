@@ -22,8 +22,8 @@ public sealed record DistrustedStandbys
     public string? Problem { get; private init; }
 
     /// <summary>
-    /// When a connection was first seen streaming under a member's name although the member key shows that the member
-    /// is not streaming, by member name.
+    /// The members whose key shows that they are not streaming, although a connection streams under their name. Each
+    /// value is the time when this was first seen.
     /// </summary>
     private ImmutableDictionary<string, Instant> ContradictedSince { get; init; } =
         ImmutableDictionary.Create<string, Instant>(Comparer);

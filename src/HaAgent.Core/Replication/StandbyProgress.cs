@@ -16,8 +16,8 @@ namespace HaAgent.Core.Replication;
 public sealed record StandbyProgress
 {
     /// <summary>
-    /// How long all backends and WAL senders are assumed to need to process a configuration reload. Until this delay
-    /// has passed, a commit may complete under the old <c>synchronous_standby_names</c>.
+    /// The time within which all backends and WAL senders are assumed to process a configuration reload. Until this
+    /// time has passed, a commit might complete under the old <c>synchronous_standby_names</c>.
     /// </summary>
     public static readonly TimeSpan ReloadPropagationDelay = TimeSpan.FromMilliseconds(100);
 
@@ -46,9 +46,9 @@ public sealed record StandbyProgress
     public bool IsReloadComplete { get; private init; }
 
     /// <summary>
-    /// Whether commits wait for standbys at all. Commits start to wait only after the checkpointer has reloaded a
-    /// non-empty <c>synchronous_standby_names</c>, which a checkpoint can delay for minutes. They keep waiting until
-    /// the value becomes empty.
+    /// Whether commits wait for standbys at all. This becomes true only after the checkpointer has reloaded a non-empty
+    /// <c>synchronous_standby_names</c>, which a checkpoint can delay for minutes. It stays true until that parameter
+    /// becomes empty.
     /// </summary>
     public bool CommitsWaitForStandbys { get; private init; }
 
@@ -100,15 +100,13 @@ public sealed record StandbyProgress
     private ImmutableDictionary<string, (Lsn At, Instant Since)> ConfirmedPositions { get; init; } =
         ImmutableDictionary<string, (Lsn At, Instant Since)>.Empty.WithComparers(StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>
-    /// Returns whether a connected standby has stopped confirming WAL although it is behind. The likely cause is that
-    /// the standby hangs or its host is down.
-    /// </summary>
+    /// <summary>Returns whether a connected standby is behind and has stopped confirming WAL.</summary>
+    /// <remarks>The likely cause is that the standby hangs or its host is down.</remarks>
     public bool HasStalled(string name) =>
         ConfirmedPositions.TryGetValue(name, out var position) && ProbedAt >= position.Since + StallTimeout;
 
     /// <summary>
-    /// How long a standby may confirm no WAL before it counts as stalled. This is shorter than
+    /// A standby that is behind counts as stalled if it confirms no WAL for this long. This is shorter than
     /// <c>wal_sender_timeout</c> (60 s by default), so that commits do not wait until PostgreSQL drops the connection.
     /// </summary>
     private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(10);

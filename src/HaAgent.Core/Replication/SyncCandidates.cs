@@ -83,8 +83,8 @@ internal static class SyncCandidates
     }
 
     /// <summary>
-    /// Returns whether the member is about to switch to cascading replication, because its <c>replicatefrom</c> chain
-    /// leads to a standby that streams from this server.
+    /// Returns whether the member is about to switch to cascading replication: its <c>replicatefrom</c> chain leads to
+    /// a standby that streams from this server.
     /// </summary>
     private static bool WillCascade(List<WalSender> streaming, ClusterState cluster, Member member, NodeName self)
     {
@@ -119,7 +119,7 @@ internal static class SyncCandidates
             return all;
         }
 
-        // Measure the lag from the most advanced standby. A single standby is compared with the primary instead.
+        // Measure the lag relative to the most advanced standby. A single standby is compared with the primary instead.
         var referenceLsn = all.Count > 1 ? all.Max(candidate => candidate.ConfirmedLsn.Value) : primaryLsn.Value;
         return all.Where(candidate => new Lsn(referenceLsn).AheadOf(candidate.ConfirmedLsn) <= limit);
     }

@@ -92,8 +92,8 @@ public static class SyncPlan
             };
 
     /// <summary>
-    /// Returns the weakest commit quorum that is safe with the given <c>/sync</c>. Used for a promotion, a start as
-    /// primary, and strict mode without standbys.
+    /// Returns the weakest commit quorum that is safe with the given <c>/sync</c>. Used for a promotion and for a start
+    /// as primary.
     /// </summary>
     public static SyncCommitQuorum GetWeakestSafeQuorum(SyncElectionQuorum election, bool isQuorum) =>
         new(election.Voters, election.Voters.Count - election.Quorum, isQuorum && !election.Voters.IsEmpty);
@@ -127,8 +127,8 @@ public static class SyncPlan
             ? PlanElectionForModeOn(state, duringReload)
             : PlanElectionForModeQuorum(state, needed, duringReload);
 
-        // In mode "on", other members may assume that every standby in /sync has every commit. A quorum left over
-        // from mode "quorum" must therefore be removed first.
+        // In mode "on", other members assume that every standby in /sync has every commit. If /sync still has a nonzero
+        // quorum from mode "quorum", it must therefore be reset to 0 first.
         var mustClearQuorumFirst = state.RequiresAllStandbys && state.Election.Quorum > 0;
         if (commit != state.Commit && !mustClearQuorumFirst && QuorumsOverlap(state.Election, duringReload))
         {
@@ -160,7 +160,7 @@ public static class SyncPlan
     }
 
     /// <summary>
-    /// Returns the members that have every commit made before <see cref="SyncSituation.Commit"/> took effect.
+    /// Returns the members that have all transactions committed before the current commit quorum took effect.
     /// </summary>
     private static MemberSet GetCaughtUpMembers(in SyncSituation state) =>
         state.Election.Quorum == 0 ? state.Election.Voters | state.CaughtUp : state.CaughtUp;
@@ -187,15 +187,15 @@ public static class SyncPlan
             return SyncElectionQuorum.OnlyThisNode;
         }
 
-        // Prefer to drop all departed voters. If the remaining set is too small to elect a leader, add departed voters
-        // back one by one.
+        // Prefer to drop all voters that are no longer selected. If the remaining set is too small to elect a leader,
+        // add them back one by one.
         var voters = state.Selected;
         for (var departed = state.Election.Voters - state.Selected; ; departed -= departed.First)
         {
             // The election quorum must cover new commits, under both the current and the next
-            // synchronous_standby_names. It must also cover old commits. Those are covered if no more voters than the
-            // quorum lack them, or if every set that can elect a leader under the new /sync could also do so under the
-            // old one.
+            // synchronous_standby_names. It must also cover old commits. Those are covered if the quorum is at least
+            // the number of voters that might lack them, or if every set that can elect a leader under the new /sync
+            // could also do so under the old one.
             var quorumForNewCommits = Math.Max(
                 (voters | state.Commit.Standbys).Count - state.Commit.Confirmations,
                 (voters | duringReload.Standbys).Count - duringReload.Confirmations

@@ -29,8 +29,8 @@ public static partial class SyncStandbyNamesSyntax
     public const string Placeholder = "__patroni_strict_sync_replica_placeholder__";
 
     /// <summary>
-    /// Matches a quoted name, <c>*</c>, a number or an identifier. The keywords <c>any</c> and <c>first</c> must be
-    /// quoted.
+    /// Matches a quoted name, <c>*</c>, a number or an identifier. The keywords <c>any</c> and <c>first</c> match only
+    /// if they are quoted.
     /// </summary>
     private const string NamePattern =
         @"(?<name>""(?:[^""]|"""")*""|\*|[0-9]+|(?!(?:any|first)(?![\w$]))[a-z_\u0080-\uffff][a-z0-9_$\u0080-\uffff]*)";
@@ -41,8 +41,8 @@ public static partial class SyncStandbyNamesSyntax
     /// Parses forms such as <c>a</c>, <c>a, b</c>, <c>2 (a, b)</c>, <c>FIRST 2 (a, b)</c> and <c>ANY 1 (a, b)</c>.
     /// </summary>
     /// <returns>
-    /// The parsed list, or null if PostgreSQL would reject the text. A list with <c>*</c> yields no required standbys,
-    /// because any client can then confirm a commit.
+    /// The parsed list, or null if PostgreSQL would reject the text. If the text lists <c>*</c>, the result is empty
+    /// and requires no confirmation, because any client can then confirm a commit.
     /// </returns>
     public static SyncStandbyList? Parse(string text)
     {

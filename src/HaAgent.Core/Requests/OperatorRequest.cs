@@ -111,7 +111,7 @@ public sealed class PendingRequest(long id, OperatorRequest request, Instant rec
     /// <returns>False if the request has been withdrawn and must not be carried out.</returns>
     internal bool Admit() => _evaluated.TrySetResult(new RequestStatus.Admitted());
 
-    /// <summary>Withdraws the request because the client no longer waits.</summary>
+    /// <summary>Withdraws the request because the client has stopped waiting.</summary>
     /// <returns>False if the HA loop has already admitted or rejected the request.</returns>
     public bool Withdraw()
     {

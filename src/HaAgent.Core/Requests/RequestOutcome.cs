@@ -14,7 +14,7 @@ public enum RequestOutcome
     /// </summary>
     Invalid,
 
-    /// <summary>The action that the request cancels does not exist.</summary>
+    /// <summary>There is no scheduled action to cancel.</summary>
     NotFound,
 
     /// <summary>An action of the same kind is already scheduled.</summary>

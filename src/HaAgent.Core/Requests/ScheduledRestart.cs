@@ -15,7 +15,7 @@ public readonly record struct RestartFilter(PostgresRole? Role, int OlderThan, b
 /// </summary>
 /// <param name="At">When to restart.</param>
 /// <param name="Filter">The conditions for the restart.</param>
-/// <param name="Timeout">How long the start may take; null means <c>primary_start_timeout</c>.</param>
+/// <param name="Timeout">How long PostgreSQL may take to start again; null means <c>primary_start_timeout</c>.</param>
 /// <param name="Json">
 /// The JSON object for the member key and the REST status, with the fields of the request in their original order.
 /// </param>

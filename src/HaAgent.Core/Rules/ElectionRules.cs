@@ -141,7 +141,7 @@ internal static class ElectionRules
 
     private static Decision? WaitWhileWalArrives(NodeView view)
     {
-        // A primary that still sends WAL has not failed. It may only have missed one renewal of its lease.
+        // A primary that still sends WAL has not failed. It might merely have missed one renewal of its lease.
         if (GetBackoffDeadline(view) is not { } deadline)
         {
             return null;
@@ -465,8 +465,8 @@ internal static class ElectionRules
     }
 
     /// <summary>
-    /// Returns how the last leader was lost, if that leader released the lock at an LSN that this node has not reached;
-    /// otherwise null.
+    /// Returns the <see cref="LeaderLoss"/> if the last leader released the lock at an LSN that this node has not
+    /// reached; otherwise null.
     /// </summary>
     private static LeaderLoss? FindReleaseAheadOfThisNode(NodeView view)
     {

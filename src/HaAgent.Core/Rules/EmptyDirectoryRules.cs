@@ -115,10 +115,11 @@ internal static class EmptyDirectoryRules
     private static bool MayBeBootstrapping(Member member) =>
         member.State is { } state && BootstrapStates.Contains(state);
 
-    /// <summary>
-    /// Returns whether this node has seen the cluster before or sees another member running. The node must then not
-    /// bootstrap a second cluster: the initialize key may be missing only because the DCS lost its data.
-    /// </summary>
+    /// <summary>Returns whether this node has seen the cluster before, or sees another member running.</summary>
+    /// <remarks>
+    /// The node must then not bootstrap a second cluster: the initialize key might be missing merely because the DCS
+    /// lost its data.
+    /// </remarks>
     private static bool IsClusterKnownToExist(NodeView view) =>
         view.State.Dcs.HasJoined
         || view.Cluster?.Members.Any(member => member.Name != view.Self && HasRunningServer(member)) == true;

@@ -111,7 +111,7 @@ internal static class FencingRules
             return null;
         }
 
-        // A leader that is cut off from the DCS may still be accepting writes. That is possible if this node promised
+        // A leader that is cut off from the DCS might still be accepting writes. That is possible if this node promised
         // that leader not to take over, or if this node is not listed in /failsafe and so was never asked to promise.
         return FailsafePolicy.CheckRestrictions(view) is { } reason ? new Fence(view.At, reason) : null;
     }
@@ -158,10 +158,8 @@ internal static class FencingRules
         return view.CheckGuard() is { } reason ? new Fence(view.Authority.GuardAt, reason) : null;
     }
 
-    /// <summary>
-    /// Returns whether the server may be accepting writes and is not bootstrapping. A bootstrapping server is exempt,
-    /// because no other member can have a copy of its data yet.
-    /// </summary>
+    /// <summary>Returns whether the server might be accepting writes and is not bootstrapping.</summary>
+    /// <remarks>A bootstrapping server is exempt because no other member can have a copy of its data yet.</remarks>
     private static bool IsSubjectToFencing(NodeView view) =>
         view.MayBeWritable() && view.Authority is not WriteAuthority.Bootstrap;
 }

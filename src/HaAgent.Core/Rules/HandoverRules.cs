@@ -30,8 +30,8 @@ internal static class HandoverRules
     private static readonly TimeSpan PollIntervalWhileArchiving = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// How long WAL senders may keep sending after the shutdown checkpoint. This is the default
-    /// <c>wal_sender_timeout</c>, after which PostgreSQL disconnects an unresponsive replica.
+    /// How long to wait for WAL senders after the shutdown checkpoint. This is the default <c>wal_sender_timeout</c>,
+    /// after which PostgreSQL disconnects an unresponsive replica.
     /// </summary>
     private static readonly TimeSpan WalSenderTimeout = TimeSpan.FromSeconds(60);
 
@@ -191,10 +191,13 @@ internal static class HandoverRules
             : null;
 
     /// <summary>
-    /// Returns whether the agent will exit after the handover. The agent's shutdown has either caused the handover or
-    /// been requested in the middle of it. The second case does not count during a pause, because a paused agent must
-    /// not leave the cluster without a running primary when it exits.
+    /// Returns whether the agent will exit after the handover: either its shutdown caused the handover, or a shutdown
+    /// was requested during the handover.
     /// </summary>
+    /// <remarks>
+    /// The second case does not count during a pause, because a paused agent must not leave the cluster without a
+    /// running primary when it exits.
+    /// </remarks>
     private static bool IsAgentExiting(NodeView view, Switchover handover) =>
         handover.ForShutdown || (view.State.IsShutdownRequested && !view.IsPaused());
 
@@ -234,10 +237,11 @@ internal static class HandoverRules
     private static bool MayStillSendWal(NodeView view, Switchover handover) =>
         view.IsRunning() && !handover.StreamingMembers.IsEmpty && view.At < handover.ShutDownAt + WalSenderTimeout;
 
-    /// <summary>
-    /// Returns whether a pause prevents the switchover. During a pause only a named candidate takes the lock, so
-    /// releasing the lock without a named candidate would leave the cluster without a primary.
-    /// </summary>
+    /// <summary>Returns whether a pause prevents the switchover.</summary>
+    /// <remarks>
+    /// During a pause only a named candidate takes the lock, so releasing the lock without a named candidate would
+    /// leave the cluster without a primary.
+    /// </remarks>
     private static bool IsCanceledByPause(NodeView view, Switchover handover) =>
         view.IsPaused() && !handover.ForShutdown && handover.Candidate.IsNone;
 

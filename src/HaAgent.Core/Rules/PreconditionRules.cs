@@ -142,7 +142,7 @@ internal static class PreconditionRules
             return null;
         }
 
-        // If the directory is empty, there is no point in confirming the lease before releasing the lock.
+        // If the directory is empty, release the lock even if the lease has not been confirmed yet.
         var directory = view.Postgres.Directory;
         var holdsLock = view.HasLease() || (view.HasLeaderKey() && directory is DataDirectory.Empty);
         if (!holdsLock || FindDirectoryProblem(view) is not { } reason)
@@ -258,9 +258,9 @@ internal static class PreconditionRules
             return null;
         }
 
-        // During a pause no leader is elected, and an operator cannot end a pause that is missing from /config. Any
-        // member may therefore restore /config, but only after one ttl without a leader. A leader must get the chance
-        // to write first, because it may know that the pause has already ended.
+        // During a pause no leader is elected, and an operator cannot end the pause while /config is missing. Any
+        // member is therefore allowed to restore /config, but only after one ttl without a leader. A leader must get
+        // the chance to write first, because it might know that the pause has already ended.
         var isPausedWithoutLeader = view.IsLeaderlessForTtl() && view.IsPaused();
         var mayRestoreWithoutLock = isPausedWithoutLeader && view.State.Dcs.HasJoined && cluster.Initialize != "";
         return view.HoldsLock() || mayRestoreWithoutLock
@@ -302,10 +302,10 @@ internal static class PreconditionRules
         return isKeyLost && (view.HoldsLock() || view.IsLeaderlessForTtl());
     }
 
-    /// <summary>
-    /// Returns whether this agent has seen no sign of the cluster in the DCS. An unreadable initialize key counts as
-    /// such a sign; the next leader rewrites that key.
-    /// </summary>
+    /// <summary>Returns whether this agent has seen no sign of the cluster in the DCS.</summary>
+    /// <remarks>
+    /// An unreadable initialize key shows that the cluster exists. The next leader rewrites that key.
+    /// </remarks>
     private static bool IsFirstContactWithDcs(NodeView view) =>
         view.IsLeaderless() && !view.State.Dcs.HasJoined && view.Cluster?.IsUnreadable(DcsRecord.Initialize) != true;
 

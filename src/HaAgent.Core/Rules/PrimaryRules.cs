@@ -95,7 +95,8 @@ internal static class PrimaryRules
 
     private static Decision? AcquireFreeLock(NodeView view)
     {
-        // Only create a missing leader key. If the key already has this node's name, rule L30 renews it.
+        // This rule creates the leader key only if it is missing. If the key already has this node's name, rule L30
+        // renews it.
         return view.IsLeaderless() && view.IsRenewalDue() ? new AcquireLock(ReasonId.AcquiringAsPrimary) : null;
     }
 

@@ -56,7 +56,7 @@ internal static class PromotionRules
     ];
 
     /// <summary>
-    /// Returns whether a running <c>pre_promote</c> script can be canceled because no promotion will follow.
+    /// Returns whether a running <c>pre_promote</c> script is obsolete, that is, no promotion will follow it.
     /// </summary>
     /// <remarks>
     /// The result must be false for every view in which rule R20 starts the script. Otherwise the script would be
@@ -213,10 +213,8 @@ internal static class PromotionRules
             : new ReleaseLock(Lsn.Unknown, view.Settings.LoopWait, ReasonId.PauseReleaseNotPrimary);
     }
 
-    /// <summary>
-    /// Returns whether this node may promote its server. Only the holder of the leader lock may do so (invariant S3 of
-    /// docs/invariants.md).
-    /// </summary>
+    /// <summary>Returns whether this node is allowed to promote its server.</summary>
+    /// <remarks>Only the holder of the leader lock may promote (invariant S3 of docs/invariants.md).</remarks>
     private static bool MayPromote(NodeView view)
     {
         if (!view.HoldsLock())
@@ -235,10 +233,10 @@ internal static class PromotionRules
         return Disqualification.Find(view) is null && (view.IsRequestedCandidate() || isAlreadyApproved);
     }
 
-    /// <summary>
-    /// Returns whether another member reports a running primary. That can happen during a pause, when a primary that an
-    /// operator starts by hand is not fenced.
-    /// </summary>
+    /// <summary>Returns whether another member reports a running primary.</summary>
+    /// <remarks>
+    /// That can happen during a pause, because a primary that an operator starts by hand is then not fenced.
+    /// </remarks>
     private static bool IsAnotherMemberPrimary(NodeView view) =>
         view.Cluster is { } cluster
         && cluster.Members.Any(member =>

@@ -110,8 +110,9 @@ internal static class RenewalRules
             return null;
         }
 
-        // The lease is unconfirmed, but not known to be lost. Because this agent has never confirmed the lease, it may
-        // create the leader key again. An agent that has lost a confirmed lease must not do that.
+        // The lease is unconfirmed, but not known to be lost. If the last DCS reading showed this node's leader key and
+        // the key has disappeared since, the renewal creates it again. That is allowed only for an unconfirmed lease:
+        // an agent that has lost a confirmed lease must not recreate the key.
         var reason = new Reason(ReasonId.ConfirmingLock, new Facts { Deadline = view.Authority.Until });
         return new RenewLease(MayCreate: view.HasLeaderKey(), reason);
     }

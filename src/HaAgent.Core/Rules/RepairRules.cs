@@ -73,8 +73,8 @@ internal static class RepairRules
     /// </summary>
     /// <remarks>
     /// The comparison must come first if both timelines have the same ID. PostgreSQL requests WAL from the start of a
-    /// segment, so streaming would overwrite the records that show a divergence. If the comparison fails, the replica
-    /// may connect without a result.
+    /// segment, so streaming would overwrite the records that show a divergence. If the comparison cannot be completed,
+    /// the replica is allowed to connect anyway.
     /// </remarks>
     public static bool MustCompareFirst(NodeView view)
     {
@@ -275,7 +275,7 @@ internal static class RepairRules
 
     /// <summary>
     /// Returns whether the local WAL ends before the point at which the cluster switched from the local timeline to a
-    /// newer one. A server that has less WAL than this node once had is treated the same way.
+    /// newer one. Also returns true if the server has less WAL than this node once had.
     /// </summary>
     /// <remarks>
     /// Such a server must recover as a standby. Crash recovery would append a checkpoint record that the leader does
@@ -316,18 +316,17 @@ internal static class RepairRules
         view.Directory()
             is { State: ControlState.ShutDown or ControlState.ShutDownInRecovery or ControlState.InArchiveRecovery };
 
-    /// <summary>
-    /// Returns whether the server was a primary with the same timeline ID as the leader. Two servers that were promoted
-    /// independently may have chosen the same ID.
-    /// </summary>
+    /// <summary>Returns whether the server was a primary with the same timeline ID as the leader.</summary>
+    /// <remarks>Two servers that were promoted independently might have chosen the same ID.</remarks>
     private static bool WasPrimaryOnLeadersTimeline(NodeView view) =>
         view.Directory() is { HasStandbySignal: false } directory
         && directory.Checkpoint.Timeline == view.Cluster?.LeaderMember?.Timeline;
 
-    /// <summary>
-    /// Returns whether the local timeline has the same ID as the leader's. PostgreSQL then streams even if the
-    /// histories differ. Timeline 1 is exempt because no promotion creates it.
-    /// </summary>
+    /// <summary>Returns whether the local timeline has the same ID as the leader's, and that ID is not 1.</summary>
+    /// <remarks>
+    /// With equal IDs, PostgreSQL streams even if the histories differ. Timeline 1 cannot differ, because no promotion
+    /// creates it.
+    /// </remarks>
     private static bool HasLeadersTimelineId(NodeView view) =>
         (view.Sql()?.Timeline ?? view.Directory()?.Checkpoint.Timeline) is { Value: > 1 } localTimeline
         && localTimeline == view.Cluster?.LeaderMember?.Timeline;
@@ -347,10 +346,11 @@ internal static class RepairRules
         return retriesSlowly && view.At < failedAt + SlowRetryInterval;
     }
 
-    /// <summary>
-    /// Returns whether a diverged data directory may be removed. Always false in a standby cluster: when the remote
-    /// primary changes, all members may diverge at once, and every copy of the data would be removed.
-    /// </summary>
+    /// <summary>Returns whether the agent is allowed to remove a diverged data directory.</summary>
+    /// <remarks>
+    /// Always false in a standby cluster: when the remote primary changes, all members might diverge at once, and every
+    /// copy of the data would be removed.
+    /// </remarks>
     private static bool MayRemoveDivergedData(NodeView view) =>
         view.Settings.RemoveDataDirectoryOnDivergedTimelines
         && view.Settings.Standby is null

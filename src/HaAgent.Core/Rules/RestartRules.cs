@@ -67,7 +67,7 @@ internal static class RestartRules
         }
 
         // A primary that has lost its lease starts as a standby. That is safe, and the server can be promoted later.
-        // While the DCS is unavailable, do not start the server yet, because the lease may still be confirmed.
+        // While the DCS is unavailable, do not start the server yet, because the lease might turn out to be valid.
         if (restart.AsPrimary && view.IsDcsUnavailable())
         {
             return null;

@@ -110,11 +110,12 @@ internal static class RunningJobRules
     private static bool IsBootstrapSuperseded(NodeView view) =>
         view.State.Operation is Bootstrap && (view.HasOtherLeader() || view.Cluster is { HasValidInitialize: true });
 
-    /// <summary>
-    /// Returns whether the job may change the data directory. Another member must be the running primary, and the
-    /// cluster must have the same system identifier as the local data (invariant S5 of docs/invariants.md). Data that
-    /// may be newer than the leader's is removed only at an operator's request.
-    /// </summary>
+    /// <summary>Returns whether the job is allowed to change the data directory.</summary>
+    /// <remarks>
+    /// Another member must be the running primary, and the cluster must have the same system identifier as the local
+    /// data (invariant S5 of docs/invariants.md). Data that might be newer than the leader's is removed only at an
+    /// operator's request.
+    /// </remarks>
     private static bool MayChangeDataDirectory(NodeView view, JobView job)
     {
         if (view.Cluster is not { } cluster || view.GetRunningPrimary() is not { } primary)

@@ -71,8 +71,8 @@ internal static class ScheduledRestartRules
 
     private static bool MayRestart(NodeView view)
     {
-        // Scheduled actions do not start during a pause. They also wait while the cluster has no leader, because this
-        // node may be needed in the election.
+        // Scheduled actions do not start during a pause. Nor do they start while the cluster has no leader, because
+        // this node might be needed in the election.
         if (view.IsPaused() || view.LeaderName().IsNone)
         {
             return false;

@@ -49,7 +49,7 @@ internal static class StartingServerRules
         }
 
         // A standby leader gets its WAL from the remote primary and does not depend on the other members, so it keeps
-        // the lock until primary_start_timeout.
+        // the lock until primary_start_timeout expires.
         if (view.Settings.Standby is not null && view.At < GetStartDeadline(view))
         {
             return null;

@@ -14,8 +14,8 @@ namespace HaAgent.Core.Rules;
 internal static class StoppedServerRules
 {
     /// <summary>
-    /// How many times the primary must crash shortly after starting before the leader fails over. One crash is not
-    /// enough, because a client or an operator may have caused it.
+    /// The leader fails over once its server has crashed this many times shortly after a start. One crash is not
+    /// enough, because a client or an operator might have caused it.
     /// </summary>
     private const int CrashLoopThreshold = 2;
 

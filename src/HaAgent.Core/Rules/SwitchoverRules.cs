@@ -20,7 +20,7 @@ namespace HaAgent.Core.Rules;
 internal static class SwitchoverRules
 {
     /// <summary>
-    /// How long replicas may take to reconnect after the primary starts: twice the default
+    /// How long to wait for replicas to reconnect after the primary starts: twice the default
     /// <c>wal_retrieve_retry_interval</c>.
     /// </summary>
     private static readonly TimeSpan ReconnectTimeout = TimeSpan.FromSeconds(10);
@@ -166,8 +166,8 @@ internal static class SwitchoverRules
             return null;
         }
 
-        // Name the candidate, because a member without the slots could win an open election. All members, including
-        // those that run Patroni, respect a named candidate.
+        // Name the candidate, because otherwise a member without the slots could win the election. All members,
+        // including those that run Patroni, respect a named candidate.
         return new SetSwitchoverCandidate(best, new Reason(ReasonId.RequestCandidateChosen, new Facts { Node = best }));
     }
 
@@ -266,9 +266,10 @@ internal static class SwitchoverRules
         (PeerResponse.Answered)Candidates.GetReading(view, healthyCandidate)!.Response;
 
     /// <summary>
-    /// Returns whether the candidate streams from this server or reports the same timeline. LSNs are comparable only
-    /// within one timeline. Also returns true if the local server cannot be queried.
+    /// Returns whether the candidate streams from this server or reports the same timeline. Also returns true if the
+    /// local server cannot be queried.
     /// </summary>
+    /// <remarks>LSNs are comparable only within one timeline.</remarks>
     private static bool IsOnLocalTimeline(NodeView view, NodeName candidate)
     {
         if (view.Sql() is not { } sql || IsStreaming(sql, candidate))

@@ -4,7 +4,7 @@ namespace HaAgent.Core.Server;
 /// <param name="Follow">The server that a standby streams from; null for none.</param>
 /// <param name="SettingsVersion">A counter that increases with each change of the effective settings.</param>
 /// <param name="WasStarting">
-/// Whether the server was not yet accepting connections. In that case, it is unknown which parameters require a
+/// Whether the server was still starting up. It could not be queried then, so it is unknown which parameters require a
 /// restart.
 /// </param>
 public sealed record AppliedConfiguration(

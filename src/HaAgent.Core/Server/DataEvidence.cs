@@ -39,15 +39,15 @@ public sealed record DataEvidence
             return this;
         }
 
-        // If the old data was newer than the leader's, the operator has chosen to discard it. The new data then need
-        // not reach the recorded position.
+        // If the old data was newer than the leader's, replacing it was the operator's decision. The new data is then
+        // not required to reach the recorded position.
         var kept = Record.HasNewerHistory
             ? WithRecord(Record with { ClusterTimeline = default }).WithoutPosition()
             : this;
         return kept.WithRecord(kept.Record with { CopyId = copyId, IsUnverified = true, HasNewerHistory = false });
     }
 
-    /// <summary>Records a position that the leader has seen this node flush.</summary>
+    /// <summary>Records a position up to which, according to the leader, this node has flushed WAL.</summary>
     internal DataEvidence WithReportedPosition(WalPosition flushed, Instant at)
     {
         var reached = WalPosition.Max(Record.Reached, flushed);
@@ -64,10 +64,10 @@ public sealed record DataEvidence
     /// that WAL is missing.
     /// </summary>
     /// <param name="measuredAt">
-    /// When <paramref name="end"/> was read; null if the server may have more WAL than that.
+    /// When <paramref name="end"/> was read; null if the server might have WAL beyond <paramref name="end"/>.
     /// </param>
     /// <param name="durable">
-    /// The LSN up to which the local WAL survives a power loss; unknown if no such LSN is certain.
+    /// The LSN up to which the local WAL is certain to survive a power loss; can be unknown.
     /// </param>
     internal DataEvidence WithWalEnd(WalPosition end, Instant? measuredAt, Lsn durable)
     {

@@ -9,12 +9,14 @@ internal static class DivergenceDetector
 {
     /// <summary>
     /// Returns whether the local server and the leader have independently started a timeline with the same ID.
-    /// pg_rewind would find nothing to do, so the replica must be reinitialized. HaAgent never reuses an ID (S7 in
-    /// docs/invariants.md), but another tool or a manual promotion can.
     /// </summary>
     /// <param name="lastPrimaryTimeline">
     /// For a standby, the timeline on which it was last primary; unknown if it has since streamed from another server.
     /// </param>
+    /// <remarks>
+    /// After such a collision, pg_rewind would find nothing to do, so the replica must be reinitialized. HaAgent never
+    /// reuses an ID (S7 in docs/invariants.md), but another tool or a manual promotion can.
+    /// </remarks>
     public static bool HasTimelineCollision(DivergenceFacts facts, Timeline lastPrimaryTimeline) =>
         !facts.LeaderInRecovery
         && facts.LeaderTimeline.IsKnown

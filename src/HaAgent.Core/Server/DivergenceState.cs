@@ -28,8 +28,8 @@ public sealed record DivergenceState
     public bool HasTimelineCollision { get; private init; }
 
     /// <summary>
-    /// Whether a check has proven the divergence. A failed rewind is not sufficient proof, because it also fails if
-    /// pg_rewind is not installed.
+    /// Whether a check has proven the divergence. A failed rewind is no proof, because a rewind can fail for other
+    /// reasons, such as a missing pg_rewind.
     /// </summary>
     private bool IsProven => State == RewindState.Needed || (State == RewindState.Failed && WasProven);
 
@@ -46,8 +46,8 @@ public sealed record DivergenceState
     public bool MayHaveUnreplicatedWal { get; private init; }
 
     /// <summary>
-    /// When this replica began to fail to stream from a running primary; null if it is not failing. The time is reset
-    /// whenever the streaming failure causes a divergence check to be scheduled.
+    /// Since when this replica has been unable to stream from a running primary; null if there is no such failure. The
+    /// time restarts whenever the failure schedules a divergence check.
     /// </summary>
     public Instant? NotStreamingSince { get; private init; }
 
@@ -64,7 +64,9 @@ public sealed record DivergenceState
     internal DivergenceState WithCheckDueUnlessDiverged() =>
         State is RewindState.Idle or RewindState.Done ? WithCheckDue() : this;
 
-    /// <summary>Records that the data directory is unusable, because a rewind failed or was interrupted.</summary>
+    /// <summary>
+    /// Records that the data directory is unusable: a rewind failed, was interrupted, or is impossible.
+    /// </summary>
     internal DivergenceState WithRepairFailed() =>
         this with
         {
@@ -94,8 +96,8 @@ public sealed record DivergenceState
         };
 
     /// <summary>
-    /// Records that the server is streaming. Streaming suggests that the server has not diverged after all, so the
-    /// divergence check may be repeated, for example after a failed rewind.
+    /// Records that the server is streaming. Streaming suggests that the server has not diverged after all, so a new
+    /// divergence check can be scheduled, for example after a failed rewind.
     /// </summary>
     /// <param name="reachedTimeline">
     /// The leader and its timeline if the server has reached that timeline; otherwise null.
@@ -159,8 +161,8 @@ public sealed record DivergenceState
         var isChecked =
             LastCheck.Leader == leader && (LastCheck.Reported == published || LastCheck.Published == published);
         var check = LastCheck;
-        // If the leader reported a timeline other than the local one in the last check, a published timeline that
-        // equals the local one is outdated.
+        // If the leader's server reported a timeline other than the local one in the last check, then the DCS is out of
+        // date if it shows the leader on the local timeline.
         var isPublishedStale = isChecked && LastCheck.Reported != local;
         if (published == local && !isPublishedStale)
         {
@@ -220,6 +222,6 @@ public enum RewindState
     /// <summary>pg_rewind has finished. The server can start and follow the leader.</summary>
     Done,
 
-    /// <summary>The rewind failed although the leader was healthy, or it is impossible.</summary>
+    /// <summary>The rewind is impossible, or it failed although the leader was healthy.</summary>
     Failed,
 }

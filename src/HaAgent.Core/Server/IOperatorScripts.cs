@@ -13,10 +13,10 @@ public interface IOperatorScripts
     /// Queues a callback and returns immediately. Callbacks run in the order in which they were queued.
     /// </summary>
     /// <param name="command">
-    /// The executable and its arguments. If the command is empty, nothing runs, but queued callbacks that this callback
-    /// supersedes are still dropped.
+    /// The executable and its arguments. If the command is empty, nothing runs, but the call still drops the queued
+    /// callbacks that it supersedes.
     /// </param>
-    /// <param name="timeout">How long the callback may run.</param>
+    /// <param name="timeout">How long the callback is allowed to run.</param>
     void EnqueueCallback(Callback callback, ImmutableArray<string> command, TimeSpan timeout);
 
     /// <summary>

@@ -19,8 +19,8 @@ public interface IPostgresServer : IAsyncDisposable
     PostgresReading Latest { get; }
 
     /// <summary>
-    /// Raised on an arbitrary thread when a reading changes in more than its timestamp, for example when the postmaster
-    /// exits or the role changes.
+    /// Raised on an arbitrary thread when anything but the timestamp of the reading changes, for example when the
+    /// postmaster exits or the role changes.
     /// </summary>
     event Action? Changed;
 
@@ -73,12 +73,12 @@ public interface IPostgresServer : IAsyncDisposable
     bool Signal(StopMode mode);
 
     /// <summary>
-    /// Suspends the postmaster, sends SIGKILL to every other process of the data directory, and then kills the
-    /// postmaster. This is the last step of fencing.
+    /// Suspends the postmaster, sends SIGKILL to all other processes of this server, and then kills the postmaster.
+    /// This is the last step of fencing.
     /// </summary>
     void Kill();
 
-    /// <summary>Waits until the data directory has no postmaster.</summary>
+    /// <summary>Waits until no postmaster is running in the data directory.</summary>
     /// <returns>False if the deadline passes first.</returns>
     Task<bool> WaitForExitAsync(Instant deadline, CancellationToken cancellationToken);
 
@@ -140,7 +140,7 @@ public interface IPostgresServer : IAsyncDisposable
     Task<DivergenceFacts> CollectDivergenceFactsAsync(Upstream leader, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Queries every host of the cluster that a standby cluster replicates from, then reads the end of the local WAL.
+    /// In a standby cluster, queries every host of the source cluster, then reads the end of the local WAL.
     /// </summary>
     Task<SourceSurvey> SurveySourceAsync(Upstream source, CancellationToken cancellationToken);
 
@@ -166,8 +166,9 @@ public interface IPostgresServer : IAsyncDisposable
     Task<RewindResult> RewindAsync(Upstream leader, CancellationToken cancellationToken);
 
     /// <summary>
-    /// Removes the data directory. If the server has ever accepted connections with this directory, the directory is
-    /// renamed with the suffix <c>.failed</c> instead.
+    /// Removes the data directory. With <see cref="DiscardReason.CreationFailed"/>, the directory is renamed with the
+    /// suffix <c>.failed</c> instead if a server might have accepted connections with it. With any other reason, the
+    /// files are kept if the first replica creation method reuses them.
     /// </summary>
     Task<StepResult> DiscardDataDirectoryAsync(DiscardReason reason, CancellationToken cancellationToken);
 
@@ -178,13 +179,13 @@ public interface IPostgresServer : IAsyncDisposable
 
     /// <summary>
     /// Sets <c>synchronous_standby_names</c> on the running server and waits until the value is in effect. The value
-    /// overrides the operator's setting and persists across restarts as primary. Once synchronous mode is off,
+    /// overrides the operator's setting and is kept when the server restarts as primary. Once synchronous mode is off,
     /// <see cref="ApplyAsync"/> restores the operator's setting.
     /// </summary>
     /// <param name="names">The parameter value; empty for asynchronous commits.</param>
     /// <returns>
-    /// Failure if the value is not in effect. It may take effect later, or <c>ALTER SYSTEM</c> may override it; the
-    /// next probe shows the actual value.
+    /// Failure if the value is not in effect. The value might take effect later, or <c>ALTER SYSTEM</c> might override
+    /// it; the next probe shows the actual value.
     /// </returns>
     /// <remarks>
     /// A standby starts with a placeholder name and gets the real names just before its promotion, so even its first
@@ -305,7 +306,7 @@ public sealed record StartPlan(
 /// <param name="Follow">The server that a standby streams from; null for none. Ignored on a primary.</param>
 /// <param name="Force">Whether to rewrite the files and reload even if nothing changed, as after SIGHUP.</param>
 /// <param name="IsStarting">
-/// Whether the server does not accept connections yet. If so, the server is reloaded but not queried.
+/// Whether the server is still starting up. If so, it is signaled to reload but is not queried.
 /// </param>
 public sealed record ApplyPlan(bool IsPrimary, Upstream? Follow, bool Force, bool IsStarting = false);
 

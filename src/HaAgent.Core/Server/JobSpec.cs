@@ -24,7 +24,7 @@ public abstract record JobSpec
     public abstract string Label { get; }
 
     /// <summary>
-    /// Whether the job may be canceled. Only jobs that can safely be repeated qualify. In particular, promoting,
+    /// Whether the job can be canceled. Only jobs that can safely be repeated qualify. In particular, promoting,
     /// starting as primary and rewinding must run to completion, because an interruption leaves the server in a worse
     /// state.
     /// </summary>
@@ -55,7 +55,7 @@ public abstract record JobSpec
 
     /// <summary>Creates a replica with one of the configured methods and starts it.</summary>
     /// <param name="Source">
-    /// The server to copy; null if there is no leader and a method without a source server is used.
+    /// The server to copy; null if there is no leader and the method needs no source server.
     /// </param>
     /// <param name="IsRequested">Whether an operator requested a reinitialization.</param>
     /// <param name="ForceBaseBackup">Whether to use pg_basebackup regardless of the configured methods.</param>
@@ -82,7 +82,8 @@ public abstract record JobSpec
 
     /// <summary>Starts the server as primary, unless <see cref="Deadline"/> has passed.</summary>
     /// <param name="Directory">
-    /// The data directory that must still be in place, because the decision to start was based on its contents.
+    /// The identity that the data directory must still have, because the decision to start was based on the directory's
+    /// contents.
     /// </param>
     /// <param name="SyncStandbyNames">
     /// The initial <c>synchronous_standby_names</c>; null keeps the current value.
@@ -100,8 +101,8 @@ public abstract record JobSpec
 
     /// <summary>Starts the server as a standby.</summary>
     /// <param name="Directory">
-    /// The data directory that must still be in place, because a later promotion may rely on the WAL that was found in
-    /// that directory. The default accepts any directory.
+    /// The identity that the data directory must still have, because a later promotion may rely on the WAL that was
+    /// found in that directory. The default accepts any directory.
     /// </param>
     public sealed record StartReplica(
         Upstream? Follow,
@@ -195,7 +196,7 @@ public abstract record JobSpec
     }
 
     /// <summary>Stops a server that accepts no writes.</summary>
-    /// <param name="Immediate">Whether to use an immediate shutdown, because a clean one has no benefit.</param>
+    /// <param name="Immediate">Whether to use an immediate shutdown without trying a fast shutdown first.</param>
     /// <param name="IsCheckpointComplete">
     /// Whether the shutdown checkpoint is complete and only the archiver or WAL senders remain.
     /// </param>
@@ -245,15 +246,15 @@ public abstract record JobSpec
 }
 
 /// <summary>
-/// The destructive steps for which a job needs permission. The HA loop decides on each permission from the current
-/// state of the cluster (S5 and S6 in docs/invariants.md).
+/// The destructive steps for which a job needs permission. The HA loop grants or denies each permission based on the
+/// current state of the cluster (S5 and S6 in docs/invariants.md).
 /// </summary>
 public enum PermissionKind
 {
     /// <summary>Run pg_rewind on the data directory.</summary>
     RewindDataDirectory,
 
-    /// <summary>Remove a data directory that has served this cluster.</summary>
+    /// <summary>Remove a data directory that has been in use in this cluster.</summary>
     DiscardDataDirectory,
 }
 

@@ -36,14 +36,12 @@ public sealed record NodeRecord
     /// <summary>The timeline of the last leader that this node knows of.</summary>
     public Timeline ClusterTimeline { get; init; }
 
-    /// <summary>
-    /// The DCS's high-water mark, as last seen. The mark of a DCS that was rolled back is not saved here.
-    /// </summary>
+    /// <summary>The DCS's high-water mark, as last seen. It is not updated from a DCS that was rolled back.</summary>
     public DcsMark Dcs { get; init; }
 
     /// <summary>
-    /// The content of the <c>/sync</c> key as last seen, without the key's version. A value from a DCS that was rolled
-    /// back is not saved here.
+    /// The content of the <c>/sync</c> key as last seen, without the key's version. It is not updated from a DCS that
+    /// was rolled back.
     /// </summary>
     public SyncState Sync { get; init; } = SyncState.Off;
 }

@@ -50,7 +50,9 @@ public abstract record DataDirectory
     /// <param name="SystemIdentifier">The system identifier in decimal.</param>
     /// <param name="State">The cluster state in <c>global/pg_control</c>.</param>
     /// <param name="Checkpoint">The position of the latest checkpoint record.</param>
-    /// <param name="HasStandbySignal">Whether the server will start in recovery.</param>
+    /// <param name="HasStandbySignal">
+    /// Whether <c>standby.signal</c> exists, so that the server will start as a standby.
+    /// </param>
     /// <param name="HasBackupLabel">Whether the directory is a base backup that was never started.</param>
     /// <param name="IsUnfinished">Whether the agent's marker file shows that the directory is incomplete.</param>
     /// <param name="Identity">The device and inode of the directory; the default if unknown.</param>
@@ -64,7 +66,7 @@ public abstract record DataDirectory
         FileIdentity Identity = default
     ) : DataDirectory
     {
-        /// <summary>Whether a rewind was interrupted. No server may be started from such a directory.</summary>
+        /// <summary>Whether a rewind was interrupted. A server must not be started from such a directory.</summary>
         public bool IsDamaged { get; init; }
 
         /// <summary>
@@ -139,8 +141,8 @@ public abstract record SqlReading
         public required bool InRecovery { get; init; }
 
         /// <summary>
-        /// On a primary, the timeline of the current WAL file. On a standby, the timeline of the WAL receiver or, if
-        /// there is no receiver, the timeline of the last checkpoint.
+        /// On a primary, the timeline of the current WAL file. On a standby, the timeline of the WAL receiver. If there
+        /// is no receiver, the timeline of the last checkpoint or of the minimum recovery point, whichever is higher.
         /// </summary>
         public Timeline Timeline { get; init; }
 
@@ -148,7 +150,8 @@ public abstract record SqlReading
         public Lsn Flushed { get; init; }
 
         /// <summary>
-        /// The highest LSN that a standby has received or written; unknown until a WAL receiver has run.
+        /// The greater of the flush LSN and the write LSN of a standby's WAL receiver; unknown until a WAL receiver has
+        /// run.
         /// </summary>
         public Lsn Received { get; init; }
         public Lsn Replayed { get; init; }
@@ -173,8 +176,8 @@ public abstract record SqlReading
         public DateTimeOffset? PostmasterStartTime { get; init; }
 
         /// <summary>
-        /// Whether <c>pg_control</c> has the current timeline, which means that the checkpoint after a promotion is
-        /// complete.
+        /// Whether the server is a primary whose latest checkpoint is on the current timeline. After a promotion, this
+        /// becomes true when the first checkpoint is complete.
         /// </summary>
         public bool CheckpointOnCurrentTimeline { get; init; }
 
@@ -189,10 +192,10 @@ public abstract record SqlReading
         public string SynchronousStandbyNames { get; init; } = "";
 
         /// <summary>
-        /// Whether the checkpointer is idle or sleeping between pages, which shows that it has processed the last
+        /// Whether the checkpointer is idle or sleeping between page writes, which shows that it has processed the last
         /// configuration reload. No commit waits for a standby until the checkpointer has seen the new
-        /// <c>synchronous_standby_names</c> and set a flag in shared memory. Known only if
-        /// <see cref="SynchronousStandbyNames"/> is not empty.
+        /// <c>synchronous_standby_names</c> and set a flag in shared memory. Always false if
+        /// <see cref="SynchronousStandbyNames"/> is empty.
         /// </summary>
         /// <remarks>See <c>SyncRepUpdateSyncStandbysDefined</c> in PostgreSQL's <c>syncrep.c</c>.</remarks>
         public bool IsCheckpointerIdle { get; init; }
@@ -299,7 +302,7 @@ public sealed record SlotReading(
             && Plugin == wanted.Plugin;
     }
 
-    /// <summary>Whether the slot matches a pattern of slots that must not be dropped.</summary>
+    /// <summary>Whether the slot matches the pattern. A slot that matches must not be dropped.</summary>
     public bool MatchesPattern(IgnoredSlot pattern)
     {
         ArgumentNullException.ThrowIfNull(pattern);

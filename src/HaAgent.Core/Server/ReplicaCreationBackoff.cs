@@ -5,14 +5,14 @@ namespace HaAgent.Core.Server;
 /// <summary>The backoff after consecutive failed attempts to create a replica.</summary>
 /// <param name="Count">The number of consecutive failures under the same leader.</param>
 /// <param name="Leader">The leader at the time of the last failure.</param>
-/// <param name="Backoff">The longest delay reached so far.</param>
+/// <param name="Backoff">The longest delay so far.</param>
 /// <param name="Delay">
-/// The delay after the last failure. It is zero after the first failure, and can be shorter than <see cref="Backoff"/>
-/// if the last attempt failed quickly.
+/// The delay after the last failure, before <see cref="GetDelay"/> raises it to at least <c>loop_wait</c>. It is zero
+/// after the first failure, and can be shorter than <see cref="Backoff"/> if the last attempt failed quickly.
 /// </param>
 /// <remarks>
 /// Each attempt may cost the source server a full base backup, so the delay doubles, up to ten minutes. An attempt that
-/// fails quickly costs little, so it is retried soon and does not increase the backoff.
+/// fails quickly costs little, so it is retried soon and does not increase <see cref="Backoff"/>.
 /// </remarks>
 public readonly record struct ReplicaCreationBackoff(int Count, NodeName Leader, TimeSpan Backoff, TimeSpan Delay)
 {

@@ -2,7 +2,7 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Server;
 
-/// <summary>Records that a replica is behind the leader, and since when the replica has received no WAL.</summary>
+/// <summary>A period during which a replica is behind the leader and receives no WAL.</summary>
 /// <param name="Position">The replica's LSN, which has not changed since <see cref="Since"/>.</param>
 public sealed record ReplicationStall(Instant Since, Lsn Position)
 {

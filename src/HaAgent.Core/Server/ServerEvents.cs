@@ -25,8 +25,8 @@ public sealed record FenceStarted(bool IsStartTimeout, Instant At) : NodeEvent;
 /// <summary>Fencing has finished, and the server can no longer accept writes.</summary>
 /// <param name="DuringDcsOutage">Whether the DCS was unavailable.</param>
 /// <param name="MayKeepLease">
-/// Whether the server was fenced only because the lease was about to expire. If so, and if the lease was renewed
-/// during the fencing, this node keeps the lease.
+/// Whether this node is allowed to keep its lease, provided that the lease has not expired. True only if the server was
+/// fenced because its start timed out or the lease was about to expire.
 /// </param>
 public sealed record FenceEnded(bool DuringDcsOutage, bool MayKeepLease, Instant At) : NodeEvent;
 
@@ -38,7 +38,8 @@ public sealed record ConfigurationStarted : NodeEvent;
 
 /// <summary>An attempt to apply the PostgreSQL configuration has ended, whether or not it succeeded.</summary>
 /// <param name="ReloadCount">
-/// The number of reload requests from operators that the attempt covers. Used only if the attempt reloaded the server.
+/// The value of <see cref="HaSettings.ReloadCount"/> in the settings that the attempt used. Ignored unless the attempt
+/// reloaded the server.
 /// </param>
 public sealed record ConfigurationApplied(
     AppliedConfiguration Configuration,

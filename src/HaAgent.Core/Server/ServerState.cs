@@ -71,7 +71,8 @@ public sealed record ServerState
     public bool HasResponded { get; private init; }
 
     /// <summary>
-    /// Since when the running server has been rejecting connections; null if it is not in that state.
+    /// When the running server was first seen rejecting connections (SQLSTATE 57P03); null once it answers a probe or
+    /// exits.
     /// </summary>
     public Instant? StartingSince { get; private init; }
 
@@ -87,8 +88,8 @@ public sealed record ServerState
     public Instant? UpstreamChangedAt { get; private init; }
 
     /// <summary>
-    /// How many of the operator's reload requests the running server has applied. Starting the server applies all
-    /// earlier requests. Null if the agent found the server already running and has not reloaded it yet.
+    /// The value of <see cref="Settings.HaSettings.ReloadCount"/> when the running server was last started or reloaded.
+    /// Null if the agent found the server already running and has not reloaded it yet.
     /// </summary>
     public long? AppliedReloadCount { get; private init; }
 
@@ -121,7 +122,7 @@ public sealed record ServerState
 
     /// <summary>
     /// Records that the server is down and that its data directory was replaced. The new identity is stored, so that
-    /// each replacement is handled once.
+    /// the same replacement is not handled twice.
     /// </summary>
     internal ServerState WithReplacedDirectory(FileIdentity newDirectory, bool isReplacedByAgent) =>
         this with
@@ -241,7 +242,7 @@ public sealed record ServerState
         };
 
     /// <summary>
-    /// Records that this node holds the leader lock, so that an earlier fencing during a DCS outage no longer matters.
+    /// Records that this node holds the leader lock. An earlier fencing during a DCS outage then no longer matters.
     /// </summary>
     internal ServerState WithLockHeld() => this with { WasFencedDuringDcsOutage = false };
 

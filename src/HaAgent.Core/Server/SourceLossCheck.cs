@@ -3,12 +3,13 @@ using HaAgent.Core.Model;
 namespace HaAgent.Core.Server;
 
 /// <summary>
-/// Decides whether promoting a standby cluster could lose commits of its source, the cluster that it replicates from.
+/// Decides whether promoting a standby cluster could lose commits made on its source, the cluster that it replicates
+/// from.
 /// </summary>
 /// <remarks>
-/// It is not enough that the local server has caught up with a standby of the source, because the source's primary may
-/// only be idle for a moment. Only a shutdown checkpoint at the end of the local WAL shows that this primary has
-/// stopped.
+/// It is not enough that the local server has caught up with a standby in the source cluster, because the source's
+/// primary may still be running and merely idle. Only a shutdown checkpoint at the end of the local WAL shows that this
+/// primary has stopped.
 /// </remarks>
 internal static class SourceLossCheck
 {

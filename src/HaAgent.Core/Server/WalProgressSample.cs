@@ -19,8 +19,8 @@ public sealed record WalProgressSample(Instant At, Lsn Position, bool HasAdvance
     /// <summary>Updates the sample from a new probe.</summary>
     /// <param name="at">When the server was queried. Two iterations that see the same probe yield one sample.</param>
     /// <returns>
-    /// A new sample, or <paramref name="previous"/> (which may be null) if the probe has no LSN or follows that sample
-    /// too soon.
+    /// A new sample, or <paramref name="previous"/> (which may be null) if the probe has no LSN or was taken too soon
+    /// after the previous sample.
     /// </returns>
     internal static WalProgressSample? Update(WalProgressSample? previous, Instant at, Lsn position, TimeSpan loopWait)
     {

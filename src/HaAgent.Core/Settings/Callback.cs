@@ -38,7 +38,9 @@ public sealed record Callback(CallbackKind Kind, PostgresRole Role)
             _ => throw new System.Diagnostics.UnreachableException(),
         };
 
-    /// <summary>Returns the arguments that are appended to the configured command: action, role and scope.</summary>
+    /// <summary>
+    /// Returns the arguments that are appended to the configured command: the callback's name, the role and the scope.
+    /// </summary>
     public IEnumerable<string> BuildArguments(string scope) => [GetName(Kind), WireFormat.RoleText(Role), scope];
 
     public override string ToString() => $"{GetName(Kind)} {WireFormat.RoleText(Role)}";

@@ -19,7 +19,7 @@ public sealed class ConfigurationException : Exception
         Value = value;
     }
 
-    /// <summary>Creates an error with a fixed message, such as one that Patroni defines.</summary>
+    /// <summary>Creates an error with exactly the given message, such as one that Patroni defines.</summary>
     public ConfigurationException(string text)
         : base(text) { }
 
@@ -33,7 +33,7 @@ public sealed class ConfigurationException : Exception
     public string? Setting { get; }
     public string? Value { get; }
 
-    /// <summary>Creates an error with a fixed message about a known setting.</summary>
+    /// <summary>Creates an error about one setting, with exactly the given message.</summary>
     public static ConfigurationException WithMessage(string setting, string? value, string text) =>
         new(setting, value, text, _: true);
 

@@ -22,8 +22,9 @@ public sealed record HaSettings
     public TimeSpan RetryTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// The short timing settings, if any configured value is below Patroni's minimum; otherwise null. These values
-    /// replace <see cref="Timing"/> only while every member supports values below Patroni's minimums.
+    /// The values of <c>ttl</c>, <c>loop_wait</c> and <c>retry_timeout</c> without Patroni's minimums applied; null
+    /// unless one of them is below Patroni's minimum. They replace <see cref="Timing"/> only while every member
+    /// supports such values.
     /// </summary>
     public Timing? ShortTiming { get; init; }
     public ByteCount MaximumLagOnFailover { get; init; } = ByteCount.FromMebibytes(1);
@@ -53,8 +54,8 @@ public sealed record HaSettings
     public bool Failsafe { get; init; }
 
     /// <summary>
-    /// How long a replica abstains from an election while the replica still receives WAL from a leader whose lock has
-    /// expired. Zero disables the delay. Always zero in a standby cluster.
+    /// How long a replica stays out of an election if it is still receiving WAL after the leader lock has expired. Zero
+    /// disables the delay. Always zero in a standby cluster.
     /// </summary>
     public TimeSpan PrimaryRaceBackoff { get; init; }
 
@@ -137,6 +138,8 @@ public sealed record HaSettings
 }
 
 /// <summary>A setting that this node cannot honor.</summary>
-/// <param name="Name">The full path, for example <c>postgresql.pre_promote</c>.</param>
+/// <param name="Name">
+/// The setting as messages name it, usually its full path, such as <c>postgresql.pre_promote</c>.
+/// </param>
 /// <param name="EndangersCommits">Whether ignoring the setting could lose acknowledged commits.</param>
 public sealed record UnsupportedSetting(string Name, string Value, bool EndangersCommits);

@@ -21,14 +21,14 @@ public sealed record InvalidSetting(ImmutableArray<string> Path, string? Value, 
     public string Key => string.Join('.', Path.Select(ToPrintable));
 
     /// <summary>
-    /// The error message, on one line and without secrets. For example: <c>wal_level = 'foo': must be replica or
-    /// logical.</c>
+    /// The error message, on one line and without secrets. For example: <c>synchronous_mode = 'foo': must be a boolean
+    /// or quorum.</c>
     /// </summary>
     public string Message => ToException().Message;
 
     /// <summary>Converts the problem to an exception.</summary>
     /// <param name="prefix">
-    /// The path of the section that contains the dynamic configuration, with a trailing dot; empty if there is no such
+    /// The text to put before <see cref="Key"/>, such as <c>bootstrap.dcs.</c> if the configuration was read from that
     /// section.
     /// </param>
     public ConfigurationException ToException(string prefix = "") => new(prefix + Key, Value, Requirement + ".");

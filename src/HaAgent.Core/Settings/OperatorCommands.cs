@@ -28,7 +28,7 @@ public sealed record OperatorCommands
     public ImmutableArray<string> GetCallback(CallbackKind kind) => Callbacks.GetValueOrDefault(kind, []);
 
     /// <summary>
-    /// Whether <c>pre_promote</c> is configured but malformed. A malformed script vetoes every promotion.
+    /// Whether the <c>pre_promote</c> command is configured but malformed. If so, every promotion is refused.
     /// </summary>
     public bool IsPrePromoteInvalid { get; private init; }
 

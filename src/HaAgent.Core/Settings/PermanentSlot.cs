@@ -22,8 +22,8 @@ public sealed partial record PermanentSlot(string Name, string? Database = null,
     /// <summary>Reads the permanent slots that apply to this cluster.</summary>
     /// <param name="document">The dynamic configuration.</param>
     /// <param name="ignored">
-    /// Receives a pattern for the configured slots that the agent will not create. If such a slot already exists, it
-    /// must not be dropped.
+    /// Receives patterns that match the configured slots that the agent will not create, so that such a slot is not
+    /// dropped if it already exists.
     /// </param>
     /// <param name="notices">Receives messages about invalid entries.</param>
     public static ImmutableArray<PermanentSlot> Read(
@@ -63,6 +63,7 @@ public sealed partial record PermanentSlot(string Name, string? Database = null,
             else if (Read(name, value) is not { } slot)
             {
                 ignored.Add(new IgnoredSlot(name));
+                // The wording is Patroni's.
                 notices.Add($"Bad value for slot '{name}' in {setting}: {TextualForm.Format(value)}");
             }
             else if (IsForOtherClusterType(value, isStandby))

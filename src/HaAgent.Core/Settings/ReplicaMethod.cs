@@ -101,6 +101,7 @@ public sealed record ReplicaMethod
             Invocation = MethodCommand.Read(
                 section,
                 defaultCommand: name,
+                // As in Patroni, the flags are passed to the command as options unless no_params is set.
                 reservedKeys: hasNoParams ? FlagKeys : GeneratedKeys,
                 "postgresql." + name
             ),

@@ -41,8 +41,8 @@ public sealed record StandbyCluster(string Address, string? Slot)
         FindSection(document) is { } section ? new StandbyCluster(ReadAddress(section), ReadSlot(section)) : null;
 
     /// <summary>
-    /// Reads the slot name. As in Patroni, the name is converted in the same way as a member name is converted to a
-    /// slot name, so <c>DC-2</c> becomes <c>dc_2</c>.
+    /// Reads the slot name. As in Patroni, the value is normalized like a member's slot name, so <c>DC-2</c> becomes
+    /// <c>dc_2</c>.
     /// </summary>
     private static string? ReadSlot(JsonObject section) =>
         section["primary_slot_name"] is var name && PythonTruth.IsTruthy(name) && ValueParsers.GetText(name) is { } text

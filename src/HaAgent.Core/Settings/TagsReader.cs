@@ -22,7 +22,7 @@ public static class TagsReader
             };
 
     /// <summary>
-    /// Reads the tags in a member record or a REST response. In the result, <see cref="Tags.Json"/> holds the original
+    /// Reads the tags in a member key or a REST response. In the result, <see cref="Tags.Json"/> holds the original
     /// text.
     /// </summary>
     /// <param name="tags">
@@ -77,7 +77,7 @@ public static class TagsReader
         return [.. conflicts.OfType<string>()];
     }
 
-    /// <summary>Returns the tags to publish in the member record, in their configured order.</summary>
+    /// <summary>Returns the tags to publish in the member key, in their configured order.</summary>
     public static JsonObject SelectPublished(JsonObject tags)
     {
         var published = new JsonObject();
@@ -127,6 +127,7 @@ public static class TagsReader
         }
 
         var text = TextualForm.Format(tags[flagName]);
+        // The wording is Patroni's.
         return $"Conflicting configuration between {flagName}: {text} and {priorityName}: {value}. "
             + $"Defaulting to {flagName}: {text}";
     }

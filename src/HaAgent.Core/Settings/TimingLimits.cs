@@ -38,8 +38,8 @@ public static class TimingLimits
 
     /// <summary>Reads and adjusts the timing settings.</summary>
     /// <returns>
-    /// The values that Patroni would use, and the shorter values if any are configured below Patroni's minimums. Null
-    /// if a value is invalid; <see cref="DescribeProblem"/> then returns the error message.
+    /// The values with Patroni's minimums applied and, if any value is below those, also the values with HaAgent's
+    /// minimums applied. Null if a value is invalid; <see cref="DescribeProblem"/> then returns the error message.
     /// </returns>
     internal static (Timing Patroni, Timing? Short)? Read(JsonObject document, ImmutableArray<string>.Builder notices)
     {
@@ -82,6 +82,7 @@ public static class TimingLimits
         {
             if (values[i] < smallest[i])
             {
+                // The wording is Patroni's.
                 notices?.Add(
                     FormattableString.Invariant(
                         $"{SettingNames[i]}={values[i]} can't be smaller than {smallest[i]}, adjusting..."
@@ -96,6 +97,7 @@ public static class TimingLimits
     private static Timing FitIntoTtl(long[] values, ImmutableArray<string>.Builder notices)
     {
         var (ttl, loopWait, retryTimeout) = (values[0], values[1], values[2]);
+        // The first words of the message are Patroni's.
         var violated =
             $"Violated the rule \"loop_wait + 2*retry_timeout <= ttl\", "
             + $"where ttl={ttl}, loop_wait={loopWait} and retry_timeout={retryTimeout}.";

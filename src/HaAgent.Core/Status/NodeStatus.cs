@@ -57,7 +57,7 @@ public sealed record NodeStatus
     public Timeline ClusterTimeline { get; init; }
 
     /// <summary>
-    /// Whether replica health checks return 503 because this former primary may have rows that the new leader lacks.
+    /// Whether this former primary might have rows that the new leader lacks. If so, replica health checks return 503.
     /// </summary>
     public bool IsUnsafeForReads { get; init; }
 
@@ -117,7 +117,7 @@ public sealed record NodeStatus
     /// </summary>
     public DelayHistogram RenewalDelays { get; init; } = DelayHistogram.Empty;
 
-    /// <summary>The time from sending each lease renewal until the loop had its result.</summary>
+    /// <summary>The time from sending each lease renewal until the HA loop received the result.</summary>
     public DelayHistogram RenewalLatencies { get; init; } = DelayHistogram.Empty;
 
     /// <summary>The state of the lease guard, the watchdog that fences the primary if the lease expires.</summary>

@@ -99,14 +99,14 @@ public static class PublishedState
     internal static bool MayHaveUnreplicatedRows(NodeView view) =>
         IsUncheckedFormerPrimary(view) && view.IsLeaderRunningPrimary();
 
-    /// <summary>
-    /// Returns whether the local server is a former primary that must not serve reads, because it may have rows that
-    /// the new leader lacks. The restriction begins as soon as another member holds the leader lock, because a new
-    /// primary accepts writes before it publishes its role.
-    /// </summary>
+    /// <summary>Returns whether the local server is a former primary that must not serve reads.</summary>
     /// <remarks>
-    /// Until the new leader publishes its role, this server's state stays <c>running</c>, because the new leader may
-    /// still fail and this server must then be a candidate.
+    /// Such a server may have rows that the new leader lacks. Reads are unsafe as soon as another member holds the
+    /// leader lock, because a new primary accepts writes before it publishes its role.
+    /// <para>
+    /// This server is still reported as <c>running</c> until the new leader publishes its role, because the new leader
+    /// may yet fail and this server must then be a failover candidate.
+    /// </para>
     /// </remarks>
     internal static bool IsUnsafeForReads(NodeView view) =>
         IsUncheckedFormerPrimary(view) && view.HasOtherLeader() && view.GetRemotePrimary() is null;
@@ -127,7 +127,7 @@ public static class PublishedState
     }
 
     /// <summary>
-    /// Returns whether the control file shows a clean shutdown, whether or not the agent stopped the server.
+    /// Returns whether the control file shows a clean shutdown. It does not matter who stopped the server.
     /// </summary>
     private static bool HasShutDownCleanly(NodeView view) =>
         view.Directory() is { State: ControlState.ShutDown or ControlState.ShutDownInRecovery };

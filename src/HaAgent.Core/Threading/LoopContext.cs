@@ -6,8 +6,8 @@ namespace HaAgent.Core.Threading;
 /// <remarks>The simulator drives the same event loop in virtual time through <see cref="RunOne"/>.</remarks>
 public class LoopContext : SynchronizationContext, IDisposable
 {
-    // The queue uses a monitor, which blocks immediately. The other wait primitives of .NET spin first, and that
-    // spinning dominated the CPU time of an idle loop.
+    // The queue uses a monitor, which blocks without spinning. The other .NET wait primitives spin first, and the
+    // spinning used most of the CPU time of an idle loop.
     private readonly Queue<(SendOrPostCallback Callback, object? State)> _queue = new();
     private volatile bool _isDisposed;
 

@@ -3,13 +3,13 @@ using HaAgent.Core.Model;
 namespace HaAgent.Core.Threading;
 
 /// <summary>
-/// An auto-reset signal that wakes the HA loop. Any thread may set the signal. Setting it several times before the loop
+/// An auto-reset signal that wakes the HA loop. Any thread can set the signal. Setting it several times before the loop
 /// wakes has the same effect as setting it once.
 /// </summary>
 /// <remarks>
-/// The thread that sets the signal, or the timer thread, posts the sleeper's continuation directly to the event loop.
-/// This class avoids <c>Task.WhenAny</c> and <c>Task.Delay</c>, because they depend on the thread pool, which may be
-/// exhausted.
+/// The thread that sets the signal, or the timer thread, posts the continuation of <see cref="SleepAsync"/> directly to
+/// the event loop. This class avoids <c>Task.WhenAny</c> and <c>Task.Delay</c>, because they depend on the thread pool,
+/// which may be exhausted.
 /// </remarks>
 internal sealed class WakeUp
 {
@@ -64,6 +64,7 @@ internal sealed class WakeUp
     // Timers have a maximum due time, so each sleep is capped. Waking the loop early is harmless.
     private static readonly TimeSpan MaxSleep = TimeSpan.FromHours(1);
 
-    // The continuation must not run inside Set, because the caller of Set may not have finished its update.
+    // The continuation must not run inside Set, because the caller of Set may still be updating state that the loop
+    // reads.
     private static TaskCompletionSource CreateSource() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 }

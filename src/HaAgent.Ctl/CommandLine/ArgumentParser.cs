@@ -178,7 +178,7 @@ internal sealed class ArgumentParser
         double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
         && double.IsFinite(number);
 
-    /// <summary>Distributes the positional values over the command's arguments.</summary>
+    /// <summary>Assigns the positional values to the arguments that the command declares.</summary>
     private Dictionary<ArgumentSpec, string[]> AssignArguments()
     {
         var assigned = new Dictionary<ArgumentSpec, string[]>();

@@ -61,9 +61,9 @@ internal sealed record CommandSpec(string Name, string Help, ArgumentSpec[] Argu
     public CommandExample[] Examples { get; init; } = [];
 }
 
-/// <summary>An example in the help of a command.</summary>
+/// <summary>An example in a command's help.</summary>
 /// <param name="CommandText">
-/// The command line. If the text starts with the subcommand's name, the help prepends the program name.
+/// The command line. If it starts with the command name, the help prepends the program name.
 /// </param>
 internal sealed record CommandExample(string CommandText, string Description);
 

@@ -7,7 +7,8 @@ using HaAgent.Ctl.Rest;
 namespace HaAgent.Ctl.Commands;
 
 /// <summary>
-/// Prints one result line for each member of a multi-member command, and tracks the members that were unreachable.
+/// Prints one result line per member for a command that acts on several members, and tracks the members that were
+/// unreachable or timed out.
 /// </summary>
 internal sealed class ActionReport(CtlContext context)
 {

@@ -63,7 +63,8 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
             throw new CtlException($"Aborted cluster {Noun}");
         }
 
-        // Check for missing commits only after the prompt, because the operator may take a long time to answer.
+        // Check for missing commits after the prompt, so that the result cannot become stale while the operator
+        // decides.
         if (!IsDemotion && !args.Has(PromoteClusterCommand.AcceptDataLoss))
         {
             await PromotionLossCheck.RequireNoLossAsync(context, dcs, leader, cancellationToken);
@@ -114,10 +115,12 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
     }
 
     /// <summary>
-    /// Returns whether the member refused only because its REST API requires no authentication. Such an API rejects
-    /// settings that can run commands, so the caller writes to the DCS instead. Other refusals, such as by an
-    /// allowlist, are deliberate and must not be bypassed through the DCS.
+    /// Returns whether the member refused the change because its REST API is not protected by authentication.
     /// </summary>
+    /// <remarks>
+    /// Such an API rejects settings that can run commands, so the caller writes to the DCS instead. Other refusals,
+    /// such as by an allowlist, are deliberate and must not be bypassed through the DCS.
+    /// </remarks>
     private static bool IsRefusalByUnprotectedApi(MemberApiResult.Responded response) =>
         response.StatusCode == 403
         && response.Body.Contains(CommandPolicy.AllowUnauthenticatedKey, StringComparison.Ordinal);
@@ -171,6 +174,7 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
 
     private static string DescribeProgress(Member? leader, Member? previousLeader)
     {
+        // The message uses patronictl's wording. "Unlocked" means that the cluster has no leader.
         var role = leader?.Role is { } known ? WireFormat.RoleText(known) : leader?.RoleText ?? "None";
         var progress =
             $"cluster is unlocked: {leader is null}, leader role: {role}, leader state: {leader?.StateText ?? "None"}";

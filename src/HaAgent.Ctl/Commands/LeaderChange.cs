@@ -75,8 +75,8 @@ internal sealed class LeaderChange : IAsyncDisposable
     }
 
     /// <summary>
-    /// Returns the name of the candidate, and prompts for it if necessary. Returns null if the operator named no
-    /// candidate.
+    /// Returns the given candidate name. If there is none and <paramref name="force"/> is false, prompts for one.
+    /// Returns null if the operator named no candidate.
     /// </summary>
     /// <exception cref="CtlException">No member is eligible.</exception>
     public async Task<string?> GetCandidateAsync(string? given, bool force, CancellationToken cancellationToken)
@@ -112,7 +112,8 @@ internal sealed class LeaderChange : IAsyncDisposable
 
     /// <summary>
     /// Verifies that no permanent logical slot would be lost, unless <see cref="AllowSlotLoss"/> is set or the dynamic
-    /// configuration is unusable. The check runs here because a leader that runs Patroni does not perform it.
+    /// configuration is invalid. The client performs this check because Patroni, which the leader may be running, does
+    /// not.
     /// </summary>
     /// <param name="candidate">Null if the operator named no candidate.</param>
     /// <exception cref="CtlException">A permanent logical slot would be lost.</exception>
@@ -261,6 +262,7 @@ internal sealed class LeaderChange : IAsyncDisposable
         CancellationToken cancellationToken
     )
     {
+        // The message uses patronictl's wording.
         var timestamp = Context.FormatCurrentTime(TimestampDigits);
         Context.Terminal.WriteLine($"{timestamp} Could not {_action} using Patroni api, falling back to DCS");
         var request = FailoverRecordWriter.Write(

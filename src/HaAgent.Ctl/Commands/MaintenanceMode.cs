@@ -57,7 +57,7 @@ internal static class MaintenanceMode
     }
 
     /// <summary>
-    /// Sends the change to each member in turn, and returns the first response. Any member can write the <c>pause</c>
+    /// Tries the members in turn until one responds, and returns its response. Any member can write the <c>pause</c>
     /// setting.
     /// </summary>
     private static async Task<MemberApiResult.Responded> SendAsync(
@@ -92,6 +92,7 @@ internal static class MaintenanceMode
             }
         }
 
+        // The message uses patronictl's wording.
         throw new CtlException("Can not find accessible cluster member");
     }
 
@@ -129,6 +130,7 @@ internal static class MaintenanceMode
             await Task.Delay(PollInterval, context.Clock, cancellationToken);
         }
 
+        // The message uses patronictl's wording, including the grammatical error.
         context.Terminal.WriteLine(
             string.Create(
                 CultureInfo.InvariantCulture,

@@ -21,8 +21,8 @@ internal static class PromotionLossCheck
         CancellationToken cancellationToken
     )
     {
-        // This request can take a long time: the standby leader first fetches missing WAL, for as long as WAL keeps
-        // arriving.
+        // This request can take a long time: the standby leader first fetches the missing WAL, and keeps waiting while
+        // more WAL arrives.
         var response = await context.Api.SendAsync(
             HttpMethod.Post,
             leader,

@@ -116,6 +116,7 @@ internal sealed class QueryCommand : CtlCommand
                 OutputFormats.ParseLeniently(args.GetText(Format)),
                 args.GetText(Delimiter) ?? "\t"
             );
+            // The failure messages use patronictl's wording, which says "SQLSTATE" even for a connection error.
             var text = result switch
             {
                 QueryOutcome.Rows rows => output.Render(rows),
@@ -176,8 +177,8 @@ internal sealed class QueryCommand : CtlCommand
     }
 
     /// <summary>
-    /// Returns the result that <c>pg_is_in_recovery()</c> must have for the role, or null if either result is
-    /// acceptable. The role is verified on the server because the member's key in the DCS may be out of date.
+    /// Returns the value that <c>pg_is_in_recovery()</c> must return for the role, or null if either value is
+    /// acceptable. The role is verified on the server because the member key in the DCS may be out of date.
     /// </summary>
     private static bool? GetExpectedRecoveryState(string? role) =>
         role switch

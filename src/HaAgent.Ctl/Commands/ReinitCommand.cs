@@ -118,6 +118,7 @@ internal sealed class ReinitCommand : CtlCommand
             defaultValue: "",
             cancellationToken
         );
+        // The error message uses patronictl's wording.
         return Array.Find(members, member => member.Name.Value == response)
             ?? throw new CtlException($"{response} is not a member of cluster");
     }
@@ -175,6 +176,7 @@ internal sealed class ReinitCommand : CtlCommand
         CancellationToken cancellationToken
     )
     {
+        // Both progress messages use patronictl's wording.
         var printedCount = 0;
         while (waitingFor.Count > 0)
         {

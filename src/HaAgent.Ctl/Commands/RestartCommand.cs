@@ -178,6 +178,7 @@ internal sealed class RestartCommand : CtlCommand
         var version = args.GetText(PgVersion);
         if (version is null && !args.Has(CommonOptions.Force))
         {
+            // The prompt uses patronictl's wording.
             version = await context.Prompts.AskAsync(
                 "Restart if the PostgreSQL version is less than provided (e.g. 9.5.2) ",
                 defaultValue: "",

@@ -17,7 +17,8 @@ internal static class ChangeValidator
     private static readonly TimeSpan MemberTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Rejects invalid values in the change. Invalid settings that the change does not touch only cause a warning.
+    /// Rejects invalid values in the change. An invalid setting that the change does not touch causes a warning, not an
+    /// error.
     /// </summary>
     /// <exception cref="CtlException">The change sets an invalid value.</exception>
     public static async Task ValidateAsync(
@@ -73,7 +74,7 @@ internal static class ChangeValidator
 
     /// <summary>
     /// Asks a member to validate the settings against its server's parameter catalog (<c>pg_settings</c>). The client
-    /// cannot do that itself, because PostgreSQL may not be installed on this host. If no member can validate the
+    /// cannot do that itself, because PostgreSQL might not be installed on this host. If no member can validate the
     /// settings, they are accepted.
     /// </summary>
     private static async Task ValidateOnMemberAsync(

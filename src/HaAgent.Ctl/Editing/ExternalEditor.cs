@@ -54,6 +54,7 @@ internal static class ExternalEditor
     /// Finds the editor. <c>$EDITOR</c> is treated as a single path; it is not split into arguments or passed to a
     /// shell.
     /// </summary>
+    /// <remarks>The error message uses the wording of <c>patronictl</c>.</remarks>
     private static string FindEditor(Func<string, string?> getVariable) =>
         (
             getVariable("EDITOR") is { Length: > 0 } configured

@@ -11,7 +11,7 @@ internal static partial class UnifiedDiff
     /// <summary>Returns the diff without file names in its header, or an empty string if the texts are equal.</summary>
     public static string Create(string before, string after)
     {
-        // Trim the final newlines, because DiffPlex would treat one as the start of another, empty line.
+        // Trim the trailing newlines, because DiffPlex would report an extra empty line after a final newline.
         var diff = UnidiffRenderer.GenerateUnidiff(
             before.TrimEnd('\n'),
             after.TrimEnd('\n'),

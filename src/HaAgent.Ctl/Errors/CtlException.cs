@@ -6,7 +6,6 @@ namespace HaAgent.Ctl.Errors;
 internal sealed class CtlException(string message) : Exception(message);
 
 /// <summary>
-/// Stdin ended while a prompt was waiting for input. The program prints <c>Aborted!</c> to stderr and exits with code
-/// 1.
+/// A prompt reached the end of stdin. The program prints <c>Aborted!</c> to stderr and exits with code 1.
 /// </summary>
 internal sealed class AbortedException : Exception;

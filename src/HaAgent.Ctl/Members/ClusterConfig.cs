@@ -57,7 +57,7 @@ internal sealed class ClusterConfig
             ? _cluster.LeaderMember?.Role == PostgresRole.StandbyLeader
             : StandbyCluster.FindSection(_config) is not null;
 
-    /// <summary>The settings as an agent reads them; null if an agent would reject them.</summary>
+    /// <summary>The settings as an agent would parse them; null if an agent would reject them.</summary>
     public HaSettings? Settings =>
         (
             HaSettingsReader.Read(_config, new LocalSettings(Postgresql: null, Tags: null, HasBootstrap: false))

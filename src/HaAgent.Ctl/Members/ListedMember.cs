@@ -29,8 +29,8 @@ internal sealed record ListedMember
     public bool PendingRestart { get; init; }
 
     /// <summary>
-    /// Maps each parameter that awaits a restart to its <c>old_value</c> and <c>new_value</c>. Empty if the member
-    /// published no such parameter.
+    /// Maps each parameter whose change requires a restart to its <c>old_value</c> and <c>new_value</c>. Empty if the
+    /// member published no such parameter.
     /// </summary>
     public JsonObject PendingRestartReason { get; init; } = [];
     public JsonObject ScheduledRestart { get; init; } = [];

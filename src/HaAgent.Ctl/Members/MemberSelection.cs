@@ -49,6 +49,7 @@ internal static class MemberSelection
         var membersWithRole = WithRole(cluster, filter.Role);
         if (membersWithRole.Length == 0 && filter.Names.Length == 0)
         {
+            // patronictl prints this message even if the cluster has members with other roles.
             throw new CtlException($"{clusterName} cluster doesn't have any members");
         }
 

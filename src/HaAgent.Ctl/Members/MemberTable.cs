@@ -169,8 +169,8 @@ internal sealed class MemberTable
     }
 
     /// <summary>
-    /// Returns the lag in MiB (rounded half to even) behind the leader's last published LSN. The cell is empty for the
-    /// leader and for an unknown LSN.
+    /// Returns how far <paramref name="lsn"/> is behind the leader's last published LSN, in MiB (rounded half to even).
+    /// The cell is empty for the leader and for an unknown LSN.
     /// </summary>
     private JsonNode FormatLag(ListedMember member, Lsn lsn)
     {

@@ -29,7 +29,7 @@ internal sealed class MemberApi(CtlOptions settings, TimeProvider clock) : IDisp
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Retries failed connection attempts, so that a command still succeeds if the member's agent is just restarting.
+    /// Retries failed connection attempts, so that a command can succeed while the member's agent is restarting.
     /// Retrying is safe because no request has been sent yet.
     /// </summary>
     private readonly ResiliencePipeline _connectRetry = new ResiliencePipelineBuilder { TimeProvider = clock }

@@ -9,8 +9,8 @@ internal abstract record MemberApiResult
     public sealed record Responded(int StatusCode, string Body) : MemberApiResult;
 
     /// <summary>
-    /// The request was not sent, or the connection was lost. If the connection was lost, the member may still have
-    /// received the request.
+    /// The request was not sent, or the connection was lost. In the latter case, the member may have received the
+    /// request.
     /// </summary>
     /// <param name="Reason">The error message for the operator.</param>
     public sealed record Unreachable(string Reason) : MemberApiResult;

@@ -8,8 +8,8 @@ namespace HaAgent.Ctl.Settings;
 
 /// <summary>The parts of the configuration that <c>haagentctl</c> uses.</summary>
 /// <remarks>
-/// Each password file is read only when a request needs that password, because the operator may lack permission to read
-/// the other password files.
+/// A password file is not read until its password is needed, because the operator may lack permission to read some of
+/// the files.
 /// </remarks>
 internal sealed record CtlSettings
 {
@@ -62,8 +62,8 @@ internal sealed record CtlSettings
     }
 
     /// <summary>
-    /// Returns a copy of the configuration in which the password <paramref name="setting"/> is filled in from its
-    /// password file, if such a file is configured.
+    /// Returns a copy of the configuration in which <paramref name="setting"/> holds the password from its password
+    /// file, if such a file is configured.
     /// </summary>
     /// <exception cref="HaAgent.Core.Settings.ConfigurationException">The file cannot be read.</exception>
     public JsonObject WithSecret(string setting) => SecretFiles.Resolve(Configuration, [setting], Environment);

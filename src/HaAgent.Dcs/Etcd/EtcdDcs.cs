@@ -66,8 +66,8 @@ public sealed class EtcdDcs : IDcs, INameConflictDcs
     public string LastFailure => _client.LastFailure;
 
     /// <summary>
-    /// The configuration error if etcd last rejected the credentials, or requires credentials and none are configured;
-    /// otherwise null.
+    /// The configuration error if etcd has rejected the credentials, or requires credentials and none are configured;
+    /// otherwise null. A successful call clears it.
     /// </summary>
     public ConfigurationException? LoginError => _connection.Login.Error;
 
@@ -129,7 +129,8 @@ public sealed class EtcdDcs : IDcs, INameConflictDcs
     /// <summary>Checks whether the cluster has keys in etcd's v2 key space, which v3 clients cannot see.</summary>
     /// <param name="timeout">The timeout for each step: listing the members, and querying them.</param>
     /// <remarks>
-    /// All members are queried, not only the configured hosts, because only some members may serve the v2 API.
+    /// All etcd members are queried, not only the configured hosts, because the v2 API can be enabled on some members
+    /// and disabled on others.
     /// </remarks>
     public async Task<V2KeysResult> CheckV2KeysAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {

@@ -8,9 +8,10 @@ namespace HaAgent.Dcs.Grpc;
 internal static class GrpcFailure
 {
     /// <summary>
-    /// Returns whether the server or the network can cause this exception. Any other exception is a bug and must
-    /// propagate.
+    /// Returns whether the exception is a normal failure of a call: a server error, a network error or a closed
+    /// channel.
     /// </summary>
+    /// <remarks>Any other exception is a bug and must propagate.</remarks>
     public static bool IsExpected(Exception e) =>
         e is RpcException or HttpRequestException or IOException or ObjectDisposedException;
 

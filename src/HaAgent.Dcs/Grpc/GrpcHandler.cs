@@ -25,8 +25,8 @@ internal sealed class GrpcHandler(HttpMessageHandler inner) : DelegatingHandler(
     {
         if (request.Headers.TryGetValues(TimeoutKey, out var timeout))
         {
-            // With this header, the server gives up when the client does, so a call is less likely to take effect after
-            // its timeout.
+            // With grpc-timeout, the server gives up when the client does, so a call is less likely to take effect
+            // after its timeout.
             request.Headers.TryAddWithoutValidation("grpc-timeout", timeout);
             request.Headers.Remove(TimeoutKey);
         }

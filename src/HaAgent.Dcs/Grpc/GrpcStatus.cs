@@ -35,8 +35,8 @@ internal readonly record struct GrpcStatus(StatusCode Code, string Message, Grpc
     public bool IsTlsFailure { get; init; }
 
     /// <summary>
-    /// Whether the client caused the failure, by closing the connection or by leaving almost no time for the call. Such
-    /// a status must not hide the real cause in a log message.
+    /// Whether the client caused the failure, by closing the connection or by leaving almost no time for the call. If
+    /// an earlier failure has another cause, that failure is reported instead.
     /// </summary>
     public bool IsCausedByClient { get; init; }
 

@@ -28,8 +28,7 @@ public sealed class DcsKeys
     internal const string RecreatedSlots = "haagent/recreated_slots";
 
     /// <summary>
-    /// The key to which Patroni wrote the leader's LSN before version 2.1. It is read only if the <c>status</c> key is
-    /// missing.
+    /// The key that held the leader's LSN before Patroni 2.1. It is read only if the <c>status</c> key is missing.
     /// </summary>
     internal const string LegacyOptime = "optime/leader";
 

@@ -20,7 +20,7 @@ internal static class FailoverRecord
 
     /// <summary>Parses the key. An unreadable value is treated as no request.</summary>
     /// <remarks>
-    /// An invalid <c>leader</c>, <c>member</c> or <c>scheduled_at</c> field discards the whole request. Ignoring only
+    /// The whole request is discarded if <c>leader</c>, <c>member</c> or <c>scheduled_at</c> is invalid. Ignoring only
     /// that field could turn a scheduled switchover into an immediate one, or a switchover into a forced failover.
     /// </remarks>
     public static FailoverRequest Read(StoredKey key, RecordProblems problems)

@@ -30,8 +30,9 @@ internal static class MemberRecord
     /// <param name="last">The previous result for this member, or null.</param>
     /// <remarks>
     /// If the value is unreadable, the previous addresses and tags are kept, so that replicas keep following the member
-    /// and elections still poll it. The role and state are not kept. A key that was overwritten manually has no lease
-    /// and never expires, so a kept role could show a running primary forever and block every election.
+    /// and other members still poll it during an election. The role and state are not kept, because a key that was
+    /// overwritten manually has no lease and never expires. The member could then appear to be a running primary
+    /// forever, which would block every election.
     /// </remarks>
     public static Member Read(NodeName name, StoredKey key, Member? last, RecordProblems problems)
     {

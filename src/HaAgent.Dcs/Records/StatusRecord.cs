@@ -16,7 +16,8 @@ internal static class StatusRecord
     private static readonly FieldRule Optime = FieldRule.Lsn("optime");
 
     /// <summary>
-    /// Parses the key. If the value is unreadable, the last valid LSNs are kept, because they are still lower bounds.
+    /// Parses the key. If the value is unreadable, the last valid LSNs are kept, because they are still lower bounds
+    /// for the current LSNs.
     /// </summary>
     public static ClusterStatus Read(
         StoredKey? status,

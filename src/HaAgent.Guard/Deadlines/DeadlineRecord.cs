@@ -8,7 +8,7 @@ using Microsoft.Win32.SafeHandles;
 namespace HaAgent.Guard.Deadlines;
 
 /// <summary>
-/// A small memory-mapped file that records a deadline, after which one PostgreSQL server must not accept
+/// A small memory-mapped file that records the deadline after which one PostgreSQL server must not accept
 /// writes. The agent extends the deadline. If the deadline passes, the lease guard process fires: it terminates
 /// the server.
 /// </summary>
@@ -30,7 +30,7 @@ namespace HaAgent.Guard.Deadlines;
 ///    116      4  protocol version of the guard
 ///    120      8  time of the guard's last check, in nanoseconds
 ///    128      8  deadline field
-///    136      8  PID of the agent, if that agent sends wake-ups
+///    136      8  PID of the last agent that supports wake-ups
 ///    144      8  lease ID of the member key
 ///    512      4  length of the data directory's path, followed by the path
 /// </code>
@@ -42,7 +42,7 @@ namespace HaAgent.Guard.Deadlines;
 /// </para>
 /// <para>
 /// The file needs no flushing: it stays in the page cache when a process is killed, and after a reboot the new boot ID
-/// invalidates it. All members are thread-safe. The members that the guard uses do not allocate after
+/// invalidates it. This class is thread-safe. The methods and properties that the guard uses do not allocate after
 /// <see cref="OpenForGuard"/> has returned.
 /// </para>
 /// </remarks>
@@ -211,7 +211,8 @@ public sealed unsafe class DeadlineRecord : IDisposable
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(deadline);
         if (State == DeadlineState.Fired)
         {
-            // Do not overwrite the margin and the lease ID: the guard uses the values with which it fired.
+            // Do not overwrite the margin and the lease ID. They belong to the missed deadline, and the guard still
+            // needs the margin.
             return false;
         }
 
@@ -232,8 +233,8 @@ public sealed unsafe class DeadlineRecord : IDisposable
     }
 
     /// <summary>
-    /// Removes the deadline. Call this only when no PostgreSQL client backend exists or can start, or when the cluster
-    /// is paused.
+    /// Removes the deadline. Call this only if the cluster is paused, or if there is no PostgreSQL client backend and
+    /// none can start.
     /// </summary>
     /// <returns>False if the guard has fired, in which case the record stays fired.</returns>
     public bool TryDisarm() => DeadlineTransitions.TrySet(ref FieldAt(DeadlineOffset), DeadlineTransitions.Disarmed);
@@ -328,7 +329,8 @@ public sealed unsafe class DeadlineRecord : IDisposable
     }
 
     /// <summary>
-    /// Keeps the contents of the file if they belong to this boot and data directory, and resets them otherwise.
+    /// Keeps the contents of the file if they belong to this boot and data directory, and initializes the file
+    /// otherwise.
     /// </summary>
     private void AdoptOrInitialize(Guid bootId, ReadOnlySpan<byte> pathHash, string dataDirectory)
     {

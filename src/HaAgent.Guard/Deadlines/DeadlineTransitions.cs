@@ -9,7 +9,7 @@ public enum DeadlineState
     /// </summary>
     Disarmed,
 
-    /// <summary>The server may accept writes until the deadline.</summary>
+    /// <summary>The server is allowed to accept writes until the deadline.</summary>
     Armed,
 
     /// <summary>

@@ -11,7 +11,7 @@ namespace HaAgent.Guard.Enforcement;
 /// <param name="descriptor">The file descriptor to write to. Only tests override it.</param>
 internal sealed unsafe class GuardLogWriter(int descriptor = GuardLogWriter.StandardError)
 {
-    /// <summary>How long an unbuffered message waits for the log to become writable.</summary>
+    /// <summary>The timeout for the log to become writable, for a message that must be written immediately.</summary>
     public const int WriteTimeoutMs = 1000;
 
     private const int MaxLineLength = 1024;
@@ -56,8 +56,8 @@ internal sealed unsafe class GuardLogWriter(int descriptor = GuardLogWriter.Stan
 
     /// <summary>Logs that all processes of the server have exited.</summary>
     /// <param name="delayAfterDeadline">
-    /// Nanoseconds from the deadline to the start of the termination. Null if the deadline record was already marked as
-    /// fired when the server started, or when this guard process started.
+    /// Nanoseconds from the deadline to the start of the termination. Null if the guard had fired earlier, that is,
+    /// before this server or this guard process was started.
     /// </param>
     /// <param name="elapsed">Nanoseconds since the start of the termination.</param>
     public void LogTerminated(

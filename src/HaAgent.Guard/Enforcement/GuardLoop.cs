@@ -21,7 +21,9 @@ internal sealed class GuardLoop(
     GuardLogWriter log
 )
 {
-    /// <summary>The interval between checks after firing, or if wake-ups are unavailable, in nanoseconds.</summary>
+    /// <summary>
+    /// The interval between checks while the record is fired or wake-ups are unavailable, in nanoseconds.
+    /// </summary>
     private const long ShortCheckInterval = 250_000_000;
 
     /// <summary>
@@ -35,10 +37,7 @@ internal sealed class GuardLoop(
     private int _postmasterPid;
     private long _postmasterStartTicks;
 
-    /// <summary>
-    /// The interval at which the guard records the time of its check and tests whether the agent is running, in
-    /// nanoseconds.
-    /// </summary>
+    /// <summary>The interval between checks while the record is not fired, in nanoseconds.</summary>
     private long CheckInterval =>
         wakeUps.IsAvailable && record.AgentSendsWakeUps ? DeadlineRecord.GuardCheckInterval : ShortCheckInterval;
 
@@ -169,9 +168,9 @@ internal sealed class GuardLoop(
             return;
         }
 
-        // The tracked postmaster is gone. Keep its directory's device and inode only while its orphaned children are
-        // the only processes left. After that, the inode may be reused, or another server may be started in a directory
-        // that was moved away.
+        // The tracked postmaster is gone. Keep its directory's device and inode while its orphaned children remain, and
+        // clear them once no process is left or a new postmaster has started. From then on they could match an
+        // unrelated server: the inode may be reused, or that server may run in the old directory after it was moved.
         if (server.Identity != default && (server.FindPostmaster() != 0 || server.IsEmpty()))
         {
             server.Identity = default;

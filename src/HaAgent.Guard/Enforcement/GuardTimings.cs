@@ -9,8 +9,8 @@ namespace HaAgent.Guard.Enforcement;
 public static class GuardTimings
 {
     /// <summary>
-    /// The guard waits for an immediate shutdown before it kills the server. The timeout of that wait is the margin
-    /// divided by this number. The margin is the time between the guard's deadline and the expiry of the lease.
+    /// The margin divided by this number is the time that the guard allows for an immediate shutdown before it sends
+    /// SIGKILL. The margin is the time between the guard's deadline and the expiry of the lease.
     /// </summary>
     public const int ShutdownTimeoutDivisor = 4;
 

@@ -35,7 +35,7 @@ internal sealed class ServerTerminator(DeadlineRecord record, ServerProcesses se
     private static long Now => LinuxClock.Nanoseconds(LinuxClock.Boottime);
 
     /// <summary>
-    /// Records the missed deadline and makes a scan due. Call this immediately after marking the record as fired.
+    /// Records the missed deadline and schedules an immediate scan. Call this right after marking the record as fired.
     /// </summary>
     public void Begin(long deadline, long now) =>
         (_deadline, _nextScanAt, _delayAfterDeadline) = (deadline, 0, now - deadline);

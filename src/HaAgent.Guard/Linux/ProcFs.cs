@@ -5,7 +5,7 @@ namespace HaAgent.Guard.Linux;
 
 /// <summary>Reads information about a process from <c>/proc</c>, without allocating.</summary>
 /// <remarks>
-/// Everything except the command line comes from kernel memory, so it can be read while a disk hangs.
+/// All of this information except the command line comes from kernel memory, so it can be read even while a disk hangs.
 /// </remarks>
 internal static unsafe class ProcFs
 {
@@ -18,7 +18,8 @@ internal static unsafe class ProcFs
     private const int StartTimeField = 22;
 
     /// <summary>
-    /// Reads the link <c>/proc/PID/name</c>. The result is empty if the process has exited or belongs to another user.
+    /// Reads the link <paramref name="name"/> in <c>/proc/PID</c>. The result is empty if the process has exited or
+    /// belongs to another user.
     /// </summary>
     public static ReadOnlySpan<byte> ReadLinkTarget(int pid, ReadOnlySpan<byte> name, Span<byte> buffer)
     {
@@ -42,8 +43,8 @@ internal static unsafe class ProcFs
     }
 
     /// <summary>
-    /// Reads the start of the file <c>/proc/PID/name</c>. The result is empty if the process has exited or access is
-    /// denied.
+    /// Reads the start of the file <paramref name="name"/> in <c>/proc/PID</c>. The result is empty if the process has
+    /// exited or access is denied.
     /// </summary>
     public static ReadOnlySpan<byte> ReadFile(int pid, ReadOnlySpan<byte> name, Span<byte> buffer)
     {
@@ -164,7 +165,10 @@ internal static unsafe class ProcFs
         return number;
     }
 
-    /// <summary>Writes <c>/proc/PID/name</c> to <paramref name="path"/> as a NUL-terminated string.</summary>
+    /// <summary>
+    /// Writes the path of the entry <paramref name="name"/> in <c>/proc/PID</c> to <paramref name="path"/> as a
+    /// NUL-terminated string.
+    /// </summary>
     private static void FormatPath(int pid, ReadOnlySpan<byte> name, byte* path)
     {
         var prefix = "/proc/"u8;

@@ -93,7 +93,10 @@ public sealed class GuardProcess : IDisposable
     public void Dispose() => _handle.Dispose();
 
     /// <summary>Returns whether the process's command line is that of a guard for a matching record.</summary>
-    /// <remarks>A process that was just started may still show its parent's command line for a moment.</remarks>
+    /// <remarks>
+    /// The result can be false for a guard that was just started, because a new process briefly has its parent's
+    /// command line.
+    /// </remarks>
     private static bool IsGuard(int pid, Predicate<string> matchesRecord)
     {
         Span<byte> buffer = stackalloc byte[8192];

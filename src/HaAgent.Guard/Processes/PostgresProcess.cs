@@ -43,8 +43,8 @@ internal static class PostgresProcess
     /// orphaned children are left.
     /// </summary>
     /// <remarks>
-    /// A new child looks like the postmaster until it sets its process title, and an orphan has no parent in the list.
-    /// The postmaster is therefore the process that has neither a child's title nor a parent in the list.
+    /// The postmaster is the process that has neither a child's title nor a parent in the list. Both tests are needed:
+    /// a new child has not set its title yet, and an orphaned child has no parent in the list.
     /// </remarks>
     public static int FindPostmaster(ReadOnlySpan<int> serverPids)
     {

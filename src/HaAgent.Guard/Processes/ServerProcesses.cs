@@ -19,6 +19,10 @@ namespace HaAgent.Guard.Processes;
 /// </remarks>
 public sealed unsafe class ServerProcesses : IDisposable
 {
+    /// <summary>
+    /// The maximum number of iterations of each loop in <see cref="Kill"/>: the wait for SIGSTOP to take effect, and
+    /// the scans for processes to kill.
+    /// </summary>
     internal const int MaxPasses = 50;
     internal const int PollIntervalMs = 1;
 
@@ -43,7 +47,7 @@ public sealed unsafe class ServerProcesses : IDisposable
     private int _previousCount;
 
     /// <summary>Opens <c>/proc</c> for scanning.</summary>
-    /// <param name="directories">The canonical paths of the data directory, as the kernel may report them.</param>
+    /// <param name="directories">Every canonical path that the kernel might report for the data directory.</param>
     /// <exception cref="IOException"><c>/proc</c> cannot be opened.</exception>
     public ServerProcesses(params IEnumerable<string> directories)
         : this([.. directories.Select(Encoding.UTF8.GetBytes)]) { }
@@ -51,8 +55,8 @@ public sealed unsafe class ServerProcesses : IDisposable
     /// <summary>Opens <c>/proc</c> for scanning, with a condition for sending signals.</summary>
     /// <param name="directories">The canonical paths of the data directory in UTF-8.</param>
     /// <param name="mayKill">
-    /// Returns whether signals may still be sent. Null allows every signal. The callback runs for each process after
-    /// the pidfd of that process is open. So a server that starts after the callback has begun to return false is never
+    /// Returns whether signals are still allowed. Null allows every signal. The callback runs for each process after
+    /// the pidfd of that process is open. A server that starts after signals have been disallowed is therefore never
     /// signaled, even if this code was delayed between the callback and the signal.
     /// </param>
     internal ServerProcesses(byte[][] directories, Func<bool>? mayKill = null)
@@ -101,8 +105,7 @@ public sealed unsafe class ServerProcesses : IDisposable
     public int FindPostmaster() => PostgresProcess.FindPostmaster(Scan());
 
     /// <summary>
-    /// The device and inode of the data directory, which identify it even after a move. Both are zero until a server
-    /// has been seen.
+    /// The device and inode of the data directory, which identify it even after a move, or zeros if they are unknown.
     /// </summary>
     public (long Device, long Inode) Identity { get; set; }
 

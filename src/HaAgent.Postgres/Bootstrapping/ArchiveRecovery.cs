@@ -21,7 +21,8 @@ namespace HaAgent.Postgres.Bootstrapping;
 internal sealed class ArchiveRecovery(ServerContext context)
 {
     /// <summary>
-    /// Effectively unlimited, because the amount of WAL is unknown. Canceling the bootstrap stops the recovery.
+    /// The timeout of the recovery. It is effectively unlimited, because the amount of WAL is unknown. Canceling the
+    /// bootstrap stops the recovery.
     /// </summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromDays(7);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);

@@ -14,7 +14,7 @@ namespace HaAgent.Postgres.Bootstrapping;
 
 /// <summary>
 /// Bootstraps a new cluster in two steps. The first step creates the data directory with initdb or a custom method. The
-/// second step, which needs the started server, creates the roles and runs <c>post_bootstrap</c>.
+/// second step needs a running server; it creates the roles and runs <c>post_bootstrap</c>.
 /// </summary>
 internal sealed class ClusterBootstrapper(
     ServerContext context,
@@ -62,8 +62,8 @@ internal sealed class ClusterBootstrapper(
         context.Backups.RestoreMissing(context.Configuration);
         context.Files.AppendBootstrapHba(context.Configuration);
 
-        // Keep the creation marker, the file that flags the data directory as incomplete. The second step removes the
-        // marker once the roles exist.
+        // Keep the creation marker, the file that flags the data directory as incomplete. CompleteBootstrapAsync
+        // removes the marker after it has created the roles.
         return null;
     }
 

@@ -9,13 +9,13 @@ using HaAgent.Postgres.Runtime;
 namespace HaAgent.Postgres.Bootstrapping;
 
 /// <summary>
-/// Creates the data directory of a new cluster with the command of <c>bootstrap.method</c>, for example a command that
-/// restores a backup.
+/// Creates the data directory of a new cluster by running the custom command that <c>bootstrap.method</c> selects, for
+/// example a command that restores a backup.
 /// </summary>
 /// <remarks>
-/// The result is equivalent to that of initdb: a cleanly shut down primary to which no client has connected, and in
-/// which the configured superuser can log in. If the backup needs archive recovery, WAL has been replayed to the
-/// recovery target, and a new timeline has begun.
+/// As with initdb, the result is a cleanly shut down primary. No client has connected to it, and the configured
+/// superuser can log in. If the backup needed archive recovery, WAL has been replayed to the recovery target, and a new
+/// timeline has begun.
 /// </remarks>
 internal sealed class CustomBootstrap(
     ServerContext context,

@@ -25,9 +25,9 @@ internal static class RecoveryTarget
     ];
 
     /// <summary>
-    /// Returns why the method's <c>recovery_conf</c> cannot be used, or null if it is valid. The restore may take
-    /// hours, so this check runs before the restore.
+    /// Returns an error message if the method's <c>recovery_conf</c> cannot be used, or null if it is valid.
     /// </summary>
+    /// <remarks>This check runs before the restore, which can take hours.</remarks>
     public static string? Validate(BootstrapMethod method) =>
         Validate(PostgresEffectiveConfiguration.ReadMap(method.RecoveryConf), $"bootstrap.{method.Name}.recovery_conf");
 

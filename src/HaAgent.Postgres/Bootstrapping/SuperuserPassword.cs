@@ -10,9 +10,9 @@ namespace HaAgent.Postgres.Bootstrapping;
 /// backup.
 /// </summary>
 /// <remarks>
-/// The password is set through a single-user backend, which requires no authentication and accepts no clients. The
-/// agent therefore does not have to relax <c>pg_hba.conf</c> temporarily, as Patroni does. The backend also performs
-/// crash recovery for a backup that needed no archive recovery.
+/// The password is set through a single-user backend, which requires no authentication and accepts no clients. Unlike
+/// Patroni, the agent therefore does not have to relax <c>pg_hba.conf</c> temporarily. The backend also performs crash
+/// recovery for a backup that needed no archive recovery.
 /// </remarks>
 internal static class SuperuserPassword
 {
@@ -21,7 +21,7 @@ internal static class SuperuserPassword
     /// <summary>Runs the single-user backend and sets the password, if one is configured.</summary>
     /// <param name="isWalReplayed">
     /// Whether WAL has already been replayed. If not, the backend runs even without a configured password, in order to
-    /// replay the WAL. Otherwise the first regular start would replay the WAL and could exceed the start timeout.
+    /// replay the WAL. Leaving the replay to the first regular start could exceed the start timeout.
     /// </param>
     /// <returns>An error message, or null on success.</returns>
     public static async Task<string?> SetAsync(

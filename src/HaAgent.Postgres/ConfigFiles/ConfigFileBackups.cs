@@ -14,7 +14,7 @@ internal sealed class ConfigFileBackups(PostgresOptions options)
 {
     private string AutoConfPath => PostgresConfFile.GetAutoConfPath(options.DataDirectory);
 
-    /// <summary>Writes the backups.</summary>
+    /// <summary>Writes the <c>.backup</c> files.</summary>
     /// <param name="contents">The result of <see cref="ReadCurrentFiles"/>.</param>
     public void Save(Dictionary<string, string> contents)
     {
@@ -181,8 +181,8 @@ internal sealed class ConfigFileBackups(PostgresOptions options)
 
     /// <summary>
     /// Creates missing <c>include_dir</c> directories below <c>config_dir</c>, such as Debian's <c>conf.d</c>. A base
-    /// backup does not contain them. Without the directory, the include directive would be commented out, and files
-    /// added later would have no effect.
+    /// backup does not contain them. Without the directory, the agent would comment out the include directive, and
+    /// files added later would have no effect.
     /// </summary>
     private void CreateIncludedDirectories(List<ConfSetting> copied, Action<string> warn)
     {

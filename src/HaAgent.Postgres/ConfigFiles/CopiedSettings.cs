@@ -19,7 +19,7 @@ internal static class CopiedSettings
 
     private const string CommentPrefix = "# (host-specific setting of the source member) ";
 
-    /// <summary>Addresses and file locations, which the agent sets itself.</summary>
+    /// <summary>Addresses and file locations that are never taken over from another member.</summary>
     private static readonly string[] HostSpecificParameters =
     [
         "data_directory",
@@ -31,13 +31,15 @@ internal static class CopiedSettings
         "port",
     ];
 
-    /// <summary>Whether the setting is an address or a path, which may differ between hosts.</summary>
+    /// <summary>
+    /// Whether the setting is one of <see cref="HostSpecificParameters"/> or <c>unix_socket_directories</c>.
+    /// </summary>
     public static bool IsPathOrAddress(ConfSetting setting) =>
         Array.IndexOf(HostSpecificParameters, setting.Name) >= 0 || setting.Name == SocketDirectories.Parameter;
 
     /// <summary>
-    /// Whether a copied setting must not be used on this host. That applies to an address or file location that the
-    /// agent sets itself, an include of a missing path, and a socket directory that is not writable.
+    /// Whether a copied setting must not be used on this host. That applies to <see cref="HostSpecificParameters"/>, an
+    /// include of a missing path, and a socket directory that is not writable.
     /// </summary>
     /// <param name="dataDirectory">The base for relative socket directories.</param>
     public static bool IsHostSpecific(ConfSetting setting, string dataDirectory) =>

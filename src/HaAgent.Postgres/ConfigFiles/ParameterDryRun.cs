@@ -29,9 +29,9 @@ internal sealed partial class ParameterDryRun(
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
     /// <summary>
-    /// If the file has an unknown parameter name, PostgreSQL reports only that name and not the invalid values. The
-    /// first run therefore finds unknown names, the second finds invalid values, and the third confirms that the
-    /// remaining parameters are valid.
+    /// The maximum number of runs per check. If the file has an unknown parameter name, PostgreSQL reports that name
+    /// but no invalid values. The first run therefore finds unknown names, the second finds invalid values, and the
+    /// third confirms that the remaining parameters are valid.
     /// </summary>
     private const int MaxRuns = 3;
 

@@ -75,7 +75,7 @@ internal sealed class ServerFiles(
 
     /// <summary>Returns the arguments for starting a postmaster with the files of <paramref name="plan"/>.</summary>
     /// <remarks>
-    /// <c>-D</c> only locates the configuration file, which could set another <c>data_directory</c>.
+    /// <c>-D</c> is not enough, because the configuration file could set another <c>data_directory</c>.
     /// <c>--data-directory</c> overrides every file, so not even a concurrent edit can select another server's data.
     /// </remarks>
     public List<string> BuildCommandLine(FilePlan plan) =>
@@ -139,14 +139,15 @@ internal sealed class ServerFiles(
         return changed | RemoveRecoverySettingsFromAutoConf();
     }
 
-    /// <summary>
-    /// Returns whether the operator's included file sets <c>data_directory</c>. That file may spell the path
-    /// differently from the command line, for example through a symbolic link. PostgreSQL would then report a pending
-    /// restart, so the generated file must override the value with the command line's spelling.
-    /// </summary>
+    /// <summary>Returns whether the operator's included file sets <c>data_directory</c>.</summary>
     /// <remarks>
+    /// If it does, the generated file must override the value with the path from the command line. The included file
+    /// might spell the path differently, for example through a symbolic link, and PostgreSQL would then report a
+    /// pending restart.
+    /// <para>
     /// The generated file omits <c>data_directory</c> where possible. If the generated file set it, a server started
     /// from a manual copy of the data directory would use the original directory.
+    /// </para>
     /// </remarks>
     private bool SetsDataDirectory(string include) =>
         ConfReader.Read(Path.GetFullPath(include, options.ConfigDirectory)).FindEffective("data_directory") is not null;
@@ -189,8 +190,8 @@ internal sealed class ServerFiles(
 
     /// <summary>
     /// Returns the name of the base file, which the generated <c>postgresql.conf</c> includes. Unless
-    /// <c>custom_conf</c> is set, a missing base file is created: by renaming the original <c>postgresql.conf</c>, or
-    /// else from the backup.
+    /// <c>custom_conf</c> is set, a missing base file is created by renaming the original <c>postgresql.conf</c>. If
+    /// there is no original, the base file is restored from its backup or created empty.
     /// </summary>
     private string PrepareBaseFile(PostgresEffectiveConfiguration configuration, Action<string> warn)
     {

@@ -47,7 +47,7 @@ internal static class StatsTempDirectory
         {
             warn(
                 $"{setting.Location} sets {Parameter} = '{setting.Value}'. PostgreSQL needs that directory to start, and it cannot be created ({e.Message}). "
-                    + "Create it and change its owner to the user of PostgreSQL, or remove the line"
+                    + "Create it and change its owner to the OS user that runs PostgreSQL, or remove the line"
             );
         }
     }

@@ -11,19 +11,19 @@ internal static class HungWalSenders
 
     /// <summary>
     /// Returns the walsenders that lag behind the most advanced walsender. The most advanced one is left out, because
-    /// it may have sent all WAL, and then it does not block the shutdown. A single walsender cannot be compared with
-    /// another, so it is returned.
+    /// it may have sent all WAL, and then it does not block the shutdown. If there is only one walsender, there is
+    /// nothing to compare it with, so it is returned.
     /// </summary>
-    /// <remarks>
-    /// With <c>update_process_title = off</c>, titles contain no LSN. A slow walsender is then indistinguishable from a
-    /// hung one, so none is returned.
-    /// </remarks>
     /// <param name="children">The postmaster's child processes.</param>
     /// <param name="clusterName">The server's <c>cluster_name</c>.</param>
     /// <returns>
     /// The walsenders that may be hung. The array is empty while a client backend exists, because the shutdown is then
     /// waiting for the client.
     /// </returns>
+    /// <remarks>
+    /// With <c>update_process_title = off</c>, titles contain no LSN. A slow walsender is then indistinguishable from a
+    /// hung one, so none is returned.
+    /// </remarks>
     public static ImmutableArray<ProcEntry> FindCandidates(IReadOnlyList<ProcEntry> children, string clusterName)
     {
         if (children.Any(child => BackendTitle.IsClient(child.Title, clusterName)))

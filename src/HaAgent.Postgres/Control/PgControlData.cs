@@ -19,7 +19,9 @@ internal sealed class PgControlData(
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>Returns the output of <c>pg_controldata</c> by label. The result is empty if the tool fails.</summary>
+    /// <summary>
+    /// Returns the values that <c>pg_controldata</c> prints, keyed by label. The result is empty if the tool fails.
+    /// </summary>
     public async Task<IReadOnlyDictionary<string, string>> ReadAsync(CancellationToken cancellationToken)
     {
         var command = new Command(configuration().GetToolPath("pg_controldata"), ["--pgdata", dataDirectory]);

@@ -86,10 +86,11 @@ internal sealed class Postmaster : IDisposable
     /// commit after another node has become the leader (S1 in docs/invariants.md), and they prevent a new server from
     /// starting.
     /// </summary>
-    /// <returns>
-    /// The number of processes found. The method returns after <see cref="OrphanKillTimeout"/> even if a process is
-    /// stuck in the kernel, because a killed process can no longer acknowledge anything.
-    /// </returns>
+    /// <returns>The largest number of processes found in one scan.</returns>
+    /// <remarks>
+    /// Stops waiting after <see cref="OrphanKillTimeout"/> even if a process is stuck in the kernel, because a killed
+    /// process can no longer acknowledge anything.
+    /// </remarks>
     public async Task<int> KillOrphanedBackendsAsync()
     {
         var (maxCount, deadline) = (0, Instant.Now(_clock) + OrphanKillTimeout);
@@ -125,12 +126,12 @@ internal sealed class Postmaster : IDisposable
             || (_state.Process is ServerProcess.Running running && running.Pid == tracked.Pid);
     }
 
-    /// <summary>The PID of the last postmaster that exited, or 0 if none has.</summary>
+    /// <summary>The PID of the last postmaster or single-user backend that exited, or 0 if none has.</summary>
     public int LastPid { get; private set; }
 
     /// <summary>
-    /// Whether the PID belongs to a process that is not a server of this directory: either an unrelated process, or a
-    /// dead postmaster that init has not reaped yet.
+    /// Whether the PID is in use, but not by a server process of this data directory. The PID then belongs to an
+    /// unrelated process, or to a dead postmaster that init has not reaped yet.
     /// </summary>
     public bool IsPidUsedByOtherProcess(int pid)
     {
@@ -215,8 +216,7 @@ internal sealed class Postmaster : IDisposable
     /// found after the directory is renamed.
     /// </summary>
     /// <remarks>
-    /// A newly spawned postmaster has not entered the data directory yet. In that case, a later call records the
-    /// identity.
+    /// If a newly spawned postmaster has not entered the data directory yet, a later call records the identity.
     /// </remarks>
     private void RecordDirectoryIdentity()
     {

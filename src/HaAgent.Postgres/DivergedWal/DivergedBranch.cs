@@ -18,7 +18,7 @@ internal readonly record struct WalRange(Timeline Timeline, Lsn Start, Lsn End)
 /// The LSN at which the histories diverge. If this LSN is unknown, all local WAL counts as diverged.
 /// </param>
 /// <param name="Timelines">
-/// One range for each local timeline after the fork point, oldest first. The last range has no upper bound.
+/// One range for each local timeline that extends past the fork point, oldest first. The last range has no upper bound.
 /// </param>
 internal sealed record DivergedBranch(Lsn Fork, ImmutableArray<WalRange> Timelines)
 {
@@ -64,7 +64,7 @@ internal sealed record DivergedBranch(Lsn Fork, ImmutableArray<WalRange> Timelin
 
     public bool Contains(WalSegment segment) => Timelines.Any(range => range.Overlaps(segment));
 
-    /// <summary>Joins adjacent segments into the ranges that one <c>pg_waldump</c> command can read.</summary>
+    /// <summary>Joins adjacent segments into ranges. Each range can be read by one <c>pg_waldump</c> command.</summary>
     /// <param name="segments">Segments of this branch, ordered by timeline and LSN.</param>
     public List<WalRange> GetRanges(IEnumerable<WalSegment> segments)
     {

@@ -38,8 +38,8 @@ internal sealed partial class DivergedWalArchive(string root)
             return new DivergedWalArchive(Path.Combine(configured, memberDirectoryName));
         }
 
-        // Prefer a sibling of the data directory. Even if the agent cannot write to their parent, an administrator may
-        // have created the sibling for the agent.
+        // Prefer a sibling of the data directory. Even if the agent cannot write to the parent directory, an
+        // administrator may have created the sibling for the agent.
         var sibling = options.DataDirectory + ".haagent-diverged-wal";
         if (options.IsParentDirectoryWritable || UnixFileSystem.IsDirectoryWritable(sibling))
         {
@@ -54,7 +54,8 @@ internal sealed partial class DivergedWalArchive(string root)
     }
 
     /// <summary>
-    /// Returns the bytes of WAL in a save. History files and the README do not count against the size limit.
+    /// Returns the size of a save's WAL segments in bytes. History files and the README do not count against the size
+    /// limit.
     /// </summary>
     public static long GetSize(DirectoryInfo save) =>
         save.EnumerateFiles().Where(file => WalSegment.IsSegmentName(file.Name)).Sum(file => file.Length);

@@ -72,8 +72,8 @@ internal sealed class DivergedWalSaver : IDisposable
     /// <returns>An error message, or null on success.</returns>
     private async Task<string?> TrySaveAsync(DivergenceFacts facts, CancellationToken cancellationToken)
     {
-        // The rewind marker shows an interrupted rewind or removal of the data directory. In that case pg_wal no longer
-        // holds the local history, and the WAL was already saved before that operation began.
+        // If the rewind marker exists, a rewind or removal of the data directory was interrupted. In that case pg_wal
+        // no longer holds the local history, and the WAL was already saved before that operation began.
         if (Options.MaxSize == 0 || _context.RewindMarker.Exists || !Directory.Exists(WalDirectory))
         {
             return null;
@@ -217,10 +217,8 @@ internal sealed class DivergedWalSaver : IDisposable
         }
     }
 
-    /// <summary>
-    /// Returns whether the path is inside the data directory or <c>pg_wal</c>. This check resolves symbolic links,
-    /// which the validation of <c>haagent.diverged_wal.dir</c> does not do.
-    /// </summary>
+    /// <summary>Returns whether the path is inside the data directory or <c>pg_wal</c>.</summary>
+    /// <remarks>Unlike the validation of <c>haagent.diverged_wal.dir</c>, this check resolves symbolic links.</remarks>
     private bool IsInsideDataDirectory(string path)
     {
         var resolved = UnixFileSystem.GetRealPath(UnixFileSystem.FindNearestExistingDirectory(path)) ?? path;

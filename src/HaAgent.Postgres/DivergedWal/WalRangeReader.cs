@@ -20,7 +20,7 @@ internal sealed partial class WalRangeReader(ProcessRunner runner, string waldum
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(10);
 
     /// <summary>
-    /// Returns the LSN after a record of <paramref name="length"/> bytes, allowing for page headers and padding.
+    /// Returns the LSN after a record of <paramref name="length"/> bytes, taking page headers and padding into account.
     /// </summary>
     public static Lsn GetEndOfRecord(Lsn start, ulong length, long segmentSize)
     {

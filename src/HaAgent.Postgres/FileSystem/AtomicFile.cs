@@ -14,12 +14,14 @@ internal static class AtomicFile
     /// <summary>
     /// Writes and fsyncs a temporary file, renames it to <paramref name="path"/>, and fsyncs the directory.
     /// </summary>
-    /// <remarks>A symbolic link or FIFO at the path is replaced, not followed.</remarks>
     /// <param name="mode">
     /// The exact permission bits, regardless of the umask. They are set before any content is written.
     /// </param>
-    /// <exception cref="IOException">The file could not be written. The old file is unchanged.</exception>
+    /// <exception cref="IOException">
+    /// The file could not be written. The old file is unchanged, unless the fsync of the directory failed.
+    /// </exception>
     /// <exception cref="UnauthorizedAccessException">Permission to write the file was denied.</exception>
+    /// <remarks>A symbolic link or FIFO at the path is replaced, not followed.</remarks>
     public static void Write(string path, string content, UnixFileMode mode = OwnerOnly)
     {
         var temporary = path + TemporarySuffix;
@@ -60,13 +62,13 @@ internal static class AtomicFile
     }
 
     /// <summary>Writes a configuration file if its content or mode differs.</summary>
-    /// <remarks>
-    /// A file inside the data directory gets the default mode. A file outside gets mode 0600 if the content has a
-    /// password. Otherwise a file outside keeps its mode, because other users may need to read it. For example,
-    /// Debian's <c>psql</c> wrapper reads <c>postgresql.conf</c> as the calling user.
-    /// </remarks>
     /// <param name="modeTemplate">The file whose mode is used if <paramref name="path"/> does not exist yet.</param>
     /// <returns>True if the file was written.</returns>
+    /// <remarks>
+    /// A file inside the data directory gets the default mode. Any other file gets mode 0600 if it contains a password,
+    /// and otherwise keeps its mode, because other users may need to read it. For example, Debian's <c>psql</c> wrapper
+    /// reads <c>postgresql.conf</c> as the calling user.
+    /// </remarks>
     public static bool WriteConfiguration(
         string path,
         string content,

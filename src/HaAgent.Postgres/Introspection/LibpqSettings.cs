@@ -31,7 +31,7 @@ public static class LibpqSettings
     /// <param name="dsn">
     /// <c>key=value …</c> or <c>postgresql://user@host:port/dbname?key=value</c>. Null to use only the environment.
     /// </param>
-    /// <returns>The settings by libpq keyword, or null if <paramref name="dsn"/> is malformed.</returns>
+    /// <returns>The settings, keyed by libpq keyword, or null if <paramref name="dsn"/> is malformed.</returns>
     public static Dictionary<string, string>? Read(string? dsn, IReadOnlyDictionary<string, string> environment)
     {
         ArgumentNullException.ThrowIfNull(environment);

@@ -21,6 +21,7 @@ namespace HaAgent.Postgres.Introspection;
 /// The only replication role that is not a superuser. Null if there is none or more than one.
 /// </param>
 /// <param name="BinDirectory">The directory of the running <c>postgres</c> executable.</param>
+/// <remarks>Most error messages in this class begin with Patroni's wording.</remarks>
 public sealed record RunningServer(
     PostgresVersion Version,
     ImmutableSortedDictionary<string, string> Settings,
@@ -37,9 +38,9 @@ public sealed record RunningServer(
     /// there is none.
     /// </summary>
     /// <remarks>
-    /// Debian's default name, such as <c>15/main</c>, is ignored because it is the same on every host. With that name
-    /// as the scope, two independent servers would be treated as one cluster, and the agent that joined second would
-    /// stop its server.
+    /// A name that contains a slash is taken to be Debian's default, such as <c>15/main</c>, and is ignored because it
+    /// is the same on every host. With that name as the scope, two independent servers would be treated as one cluster,
+    /// and the agent that joined second would stop its server.
     /// </remarks>
     public string? Scope =>
         Settings["cluster_name"] is { Length: > 0 } name && !name.Contains('/', StringComparison.Ordinal) ? name : null;

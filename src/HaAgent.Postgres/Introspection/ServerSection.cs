@@ -30,10 +30,10 @@ public static class ServerSection
         "ssl_crl_dir",
     };
 
-    /// <summary>
-    /// Returns whether the parameter stays in the local configuration. This includes extension parameters, whose names
-    /// contain a dot, because any of them may hold a secret.
-    /// </summary>
+    /// <summary>Returns whether the parameter stays in the local configuration.</summary>
+    /// <remarks>
+    /// All extension parameters, whose names contain a dot, stay local, because any of them could hold a secret.
+    /// </remarks>
     private static bool IsLocal(string name) =>
         LocalParameters.Contains(name) || name.Contains('.', StringComparison.Ordinal);
 
@@ -139,10 +139,10 @@ public static class ServerSection
         }
     }
 
-    /// <summary>
-    /// Returns whether the agent would use this value. A rejected value would have no effect, so it is omitted from the
-    /// generated configuration.
-    /// </summary>
+    /// <summary>Returns whether the value is valid for a parameter in <see cref="ControlledParameters"/>.</summary>
+    /// <remarks>
+    /// The agent would ignore an invalid value, so such a value is omitted from the generated configuration.
+    /// </remarks>
     private static bool IsAccepted(string name, string value)
     {
         var accepted = true;

@@ -44,7 +44,9 @@ internal sealed record WalSource(ImmutableArray<UpstreamAddress> Hosts, StandbyC
     /// <param name="memberSlot">The slot to use if the upstream is a member of this cluster.</param>
     public string? GetSlotName(string memberSlot) => Remote is null ? memberSlot : Remote.Slot;
 
-    /// <summary>Returns the keywords for <c>primary_conninfo</c>, or null if there is no host to connect to.</summary>
+    /// <summary>
+    /// Returns the connection options for <c>primary_conninfo</c>, or null if there is no host to connect to.
+    /// </summary>
     public Dictionary<string, string>? BuildConnInfo(UserCredentials user, string database, PostgresVersion version)
     {
         if (Hosts.IsEmpty)

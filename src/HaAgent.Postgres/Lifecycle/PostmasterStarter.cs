@@ -174,8 +174,9 @@ internal sealed class PostmasterStarter(
     /// <summary>Returns the plan for another attempt after a failed start, or null if a retry would not help.</summary>
     private async Task<FilePlan?> PlanRetryAsync(FilePlan failedPlan, Func<Task<FilePlan>> buildPlan)
     {
-        // The failure may be due to an invalid pg_hba.conf, which PostgreSQL may report only in its own log files. So
-        // if the rules have changed since the last successful start, retry with the old rules.
+        // The failure may be due to an invalid pg_hba.conf. The agent cannot always detect that, because the error
+        // might appear only in PostgreSQL's own log files. So if the rules have changed since the last successful
+        // start, retry with the old rules.
         if (!failedPlan.KeepsHba && context.Backups.RestoreHba())
         {
             return failedPlan with { KeepsHba = true };
@@ -202,8 +203,8 @@ internal sealed class PostmasterStarter(
         }
 
         context.Files.Write(plan, context.Warn);
-        // The files were just written. Record that, so that the first configuration check does not log that there is
-        // nothing to reload.
+        // The files now match the configuration. Count this as the first comparison, so that the next configuration
+        // check does not log that there is nothing to reload.
         _ = context.TryRecordFirstComparison();
         StatsTempDirectory.Prepare(
             context.Files.GetConfPath(plan.Configuration),

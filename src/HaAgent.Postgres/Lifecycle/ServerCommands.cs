@@ -62,9 +62,9 @@ internal sealed class ServerCommands(ServerContext context)
     /// <summary>Requests a promotion, unless the deadline has passed.</summary>
     /// <remarks>
     /// Like <c>pg_ctl promote</c>, this method creates a file and sends a signal. The file alone can trigger the
-    /// promotion, because the postmaster checks for the file whenever a child signals. The deadline is therefore
-    /// checked immediately before the file is created, and a file that was created too late is removed before the
-    /// signal is sent.
+    /// promotion, because the postmaster checks for the file whenever one of its children sends it SIGUSR1. The
+    /// deadline is therefore checked immediately before the file is created. If the file was created too late, it is
+    /// removed and no signal is sent.
     /// </remarks>
     public Task<StepResult> PromoteAsync(
         Timeline nextTimeline,

@@ -5,7 +5,7 @@ using HaAgent.Postgres.FileSystem;
 namespace HaAgent.Postgres.Parameters;
 
 /// <summary>One assignment in a PostgreSQL configuration file, with its file name and line number.</summary>
-/// <param name="Name">The parameter name in lower case. Only <c>data_directory</c> keeps its spelling.</param>
+/// <param name="Name">The parameter name in lower case, except that <c>data_directory</c> is kept as written.</param>
 internal sealed record ConfSetting(string Name, string Value, string File, int Line)
 {
     /// <summary>The file and line, formatted to begin a message, for example <c>postgresql.conf, line 3,</c>.</summary>
@@ -70,9 +70,9 @@ internal static partial class ConfReader
             ));
 
     /// <summary>
-    /// Converts a parameter name to lower case, because names are case-insensitive. <c>data_directory</c> keeps its
-    /// spelling: PostgreSQL searches for the exact lower-case name before it processes the other parameters, so another
-    /// spelling must not match.
+    /// Converts a parameter name to lower case, because names are case-insensitive. The exception is
+    /// <c>data_directory</c>, which is kept as written: PostgreSQL looks for it before it processes the other
+    /// parameters, and that lookup matches only the lower-case name.
     /// </summary>
     private static string NormalizeName(string written) =>
         written.ToLowerInvariant() is var name && name == "data_directory" ? written : name;

@@ -46,10 +46,13 @@ internal static class ControlledParameters
         name is "listen_addresses" or "port" or "cluster_name" || Find(name) is { IsPassedOnCommandLine: true };
 
     /// <summary>
-    /// Returns the agent setting that must be used instead of a PostgreSQL parameter, or null if the operator may set
-    /// the parameter. The replaced parameters select which server is started, so setting them directly could start the
-    /// wrong server.
+    /// Returns the agent setting that must be used instead of a PostgreSQL parameter, or null if the operator can set
+    /// the parameter directly.
     /// </summary>
+    /// <remarks>
+    /// <c>data_directory</c> and <c>config_file</c> select which server is started, so setting them directly could
+    /// start the wrong server.
+    /// </remarks>
     public static string? GetReplacementSetting(string parameter) =>
         parameter.ToLowerInvariant() switch
         {
@@ -71,6 +74,7 @@ internal static class ControlledParameters
             return accepted;
         }
 
+        // The wording is Patroni's.
         warn($"postgresql parameter {controlled.Name}={value} failed validation, defaulting to {controlled.Default}");
         return controlled.Default;
     }

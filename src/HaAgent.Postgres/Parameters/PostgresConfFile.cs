@@ -87,10 +87,11 @@ internal static class PostgresConfFile
 
     public static bool IsGenerated(string content) => content.StartsWith(Header, StringComparison.Ordinal);
 
-    /// <summary>
-    /// Returns whether the configuration file parser (<c>guc-file.l</c>) accepts the name. That parser is stricter than
-    /// <c>SET</c>. An invalid name could inject another line or make the server reject the whole file.
-    /// </summary>
+    /// <summary>Returns whether the configuration file parser (<c>guc-file.l</c>) accepts the name.</summary>
+    /// <remarks>
+    /// That parser is stricter than <c>SET</c>. An invalid name could inject another line or make the server reject the
+    /// whole file.
+    /// </remarks>
     public static bool IsValidName(string name)
     {
         var parts = name.Split('.');

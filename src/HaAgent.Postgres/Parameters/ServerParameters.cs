@@ -22,7 +22,10 @@ internal sealed record ServerParameters(
     /// </summary>
     private const long MaxBackends = 262143;
 
-    /// <summary>An upper estimate of the processes that PostgreSQL reserves for itself with default settings.</summary>
+    /// <summary>
+    /// The number of processes to allow for PostgreSQL's own use. With default settings, PostgreSQL reserves no more
+    /// than this.
+    /// </summary>
     private const long InternalProcessAllowance = 32;
 
     private const long DefaultSuperuserReservedConnections = 3;
@@ -92,6 +95,7 @@ internal sealed record ServerParameters(
         {
             if (rejected.Contains(name))
             {
+                // The wording is Patroni's.
                 warn($"Removing invalid parameter `{name}` from postgresql.parameters");
             }
             else

@@ -7,8 +7,8 @@ using HaAgent.Postgres.Settings;
 namespace HaAgent.Postgres.Persistence;
 
 /// <summary>
-/// Stores the failsafe promise: this node's commitment to a leader not to take over before a given time. The promise is
-/// kept in a file next to the data directory, so that it still applies after the agent restarts.
+/// Stores the failsafe promise: this node has promised a leader that it will not take over before a given time. The
+/// promise is kept in a file next to the data directory, so that it still applies after the agent restarts.
 /// </summary>
 /// <remarks>
 /// The file has one line: the boot ID, the promise's expiry on the monotonic clock of that boot, the promise's
@@ -18,8 +18,8 @@ namespace HaAgent.Postgres.Persistence;
 public sealed class PromiseFile(PostgresOptions options, TimeProvider clock) : IPromiseFile
 {
     /// <summary>
-    /// The duration of the promise that is assumed if the file is unreadable or corrupt. This duration is longer than
-    /// any usual <c>ttl</c>.
+    /// If the file is unreadable or corrupt, a promise of this duration is assumed. It is longer than any usual
+    /// <c>ttl</c>.
     /// </summary>
     private static readonly TimeSpan FallbackDuration = TimeSpan.FromMinutes(1);
 
@@ -119,7 +119,7 @@ public sealed class PromiseFile(PostgresOptions options, TimeProvider clock) : I
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
                 // Leaving the file is harmless. At worst, this node waits one extra ttl after the next reboot before it
-                // may lead.
+                // can become the leader.
             }
         }
     }

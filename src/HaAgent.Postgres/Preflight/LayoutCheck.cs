@@ -9,8 +9,8 @@ using HaAgent.Postgres.Settings;
 namespace HaAgent.Postgres.Preflight;
 
 /// <summary>
-/// Checks at startup whether PostgreSQL's configuration files would start the server in the configured data directory.
-/// Changes nothing.
+/// Checks at startup that PostgreSQL, if started with its current configuration files, would use the configured data
+/// directory. Changes nothing.
 /// </summary>
 internal static class LayoutCheck
 {
@@ -102,7 +102,7 @@ internal static class LayoutCheck
 
     /// <summary>
     /// Returns the <c>data_directory</c> of the cluster that is configured in this directory. Returns null if the
-    /// setting is absent, or if the file is unreadable and thus belongs to another user's cluster.
+    /// setting is absent or the file is unreadable. An unreadable file is assumed to belong to another user's cluster.
     /// </summary>
     private static string? ReadDataDirectorySetting(string configDirectory)
     {

@@ -143,6 +143,8 @@ public static class PostgresPreflight
         }
         else if (IsProtectedByStickyBit(options.PassFile, directory) && IsPidFileAbsent(options))
         {
+            // This is not reported if a server might be running. Otherwise any user could create the password file in
+            // /tmp and so prevent the agent of a running primary from starting.
             problems.Add(
                 new ConfigurationException(
                     "postgresql.pgpass",
@@ -163,11 +165,6 @@ public static class PostgresPreflight
         && mode.HasFlag(UnixFileMode.StickyBit)
         && owner != UnixFileSystem.CurrentUserId;
 
-    /// <summary>
-    /// Returns true if there is no <c>postmaster.pid</c>. If there is one, a server may be running, and the caller does
-    /// not report a password file that belongs to another user. Otherwise any user could create that file in /tmp and
-    /// so prevent the agent of a running primary from starting.
-    /// </summary>
     private static bool IsPidFileAbsent(PostgresOptions options) =>
         !File.Exists(Path.Combine(options.DataDirectory, "postmaster.pid"));
 

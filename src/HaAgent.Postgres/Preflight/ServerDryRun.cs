@@ -75,6 +75,10 @@ public static class ServerDryRun
         }
     }
 
+    /// <summary>
+    /// If the path is missing and its nearest existing ancestor belongs to root and is not world-writable, returns that
+    /// ancestor. Otherwise returns null.
+    /// </summary>
     private static string? FindRootOnlyParent(string path)
     {
         var directory = UnixFileSystem.FindNearestExistingDirectory(path);

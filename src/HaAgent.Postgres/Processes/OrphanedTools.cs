@@ -11,8 +11,8 @@ namespace HaAgent.Postgres.Processes;
 /// </summary>
 /// <remarks>
 /// A killed agent may leave initdb, pg_basebackup, pg_rewind or a custom command running. Only one agent at a time can
-/// hold the lock on the data directory, so these tools cannot belong to another running agent. The agent kills them at
-/// startup, before any other work, and after each custom command.
+/// hold the lock on the data directory, so these tools cannot belong to another running agent. The agent kills them
+/// first thing at startup, and again at other points, such as after each custom command.
 /// </remarks>
 internal static class OrphanedTools
 {
@@ -29,7 +29,7 @@ internal static class OrphanedTools
     /// <summary>Kills the tools and waits for them to exit.</summary>
     /// <returns>The name and PID of each killed process, for the log.</returns>
     /// <exception cref="IOException">
-    /// A tool is stuck in the kernel and does not exit. The data directory must not be used until it does.
+    /// A tool is stuck in the kernel and cannot be killed. The data directory must not be used until the tool exits.
     /// </exception>
     public static async Task<IReadOnlyList<string>> KillAllAsync(string dataDirectory, TimeProvider clock)
     {

@@ -130,7 +130,7 @@ internal sealed class ProcessRunner(TimeProvider clock)
 
         if (command.UseCLocale)
         {
-            // Translated output could not be parsed.
+            // The agent can parse only untranslated output.
             startInfo.Environment["LC_ALL"] = "C";
             startInfo.Environment["LANG"] = "C";
         }

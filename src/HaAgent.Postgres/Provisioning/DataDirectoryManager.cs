@@ -20,7 +20,7 @@ internal sealed class DataDirectoryManager(ServerContext context)
     /// Removes the leftovers of a failed creation and writes the creation marker. Fails if a server is running, or if
     /// the directory contains anything other than such leftovers.
     /// </summary>
-    /// <param name="tablespaces">Further directories that the creation method will write to.</param>
+    /// <param name="tablespaces">The tablespace directories that the creation method will write to.</param>
     /// <returns>An error message, or null if the directory is now marked and is empty or missing.</returns>
     public string? PrepareForCreation(string method, params IEnumerable<string> tablespaces)
     {
@@ -48,7 +48,8 @@ internal sealed class DataDirectoryManager(ServerContext context)
         );
         if (Directory.Exists(directory))
         {
-            // initdb and pg_basebackup reject even hidden files, so remove them. Only lost+found is kept.
+            // A directory with only hidden files counts as empty, but initdb and pg_basebackup reject it. Remove
+            // everything except lost+found.
             ClearContents(directory);
             RestrictPermissions();
         }
@@ -58,7 +59,7 @@ internal sealed class DataDirectoryManager(ServerContext context)
 
     /// <summary>
     /// Writes the creation marker but leaves existing files in place, for a replica creation method that can reuse
-    /// them. Fails if the directory still has a control file, which <see cref="KeepFilesForReuse"/> deletes.
+    /// them. Fails if the control file still exists; <see cref="KeepFilesForReuse"/> must have deleted it.
     /// </summary>
     /// <returns>An error message, or null if no server is running and the directory is now marked.</returns>
     public string? PrepareForReuse(string method)

@@ -13,7 +13,7 @@ internal sealed class DataDirectoryMover(ILogger log)
 {
     private readonly Stack<Action> _undo = new();
 
-    /// <summary>Moves the data directory and the linked files aside. Replaces the result of an earlier move.</summary>
+    /// <summary>Moves the data directory and the linked files aside. An older <c>NAME.failed</c> is deleted.</summary>
     /// <param name="linkedDirectories">
     /// The linked directories. Only their contents are moved, so the directories keep their owner and mode.
     /// </param>
@@ -83,9 +83,9 @@ internal sealed class DataDirectoryMover(ILogger log)
 
         try
         {
-            // If an agent was killed during this move, the target already contains part of the data and must be kept.
-            // But if an entry exists in both the source and the target, the target is left over from an older move and
-            // is deleted.
+            // If an agent was killed during this move, the destination already contains part of the data and must be
+            // kept. But if an entry exists in both the source and the destination, the destination is left over from an
+            // older move and is deleted.
             if (entries.Exists(entry => Path.Exists(Path.Combine(target, entry.Name))))
             {
                 DeleteIfExists(target);

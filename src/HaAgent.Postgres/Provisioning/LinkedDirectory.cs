@@ -4,7 +4,7 @@ using HaAgent.Postgres.Versions;
 
 namespace HaAgent.Postgres.Provisioning;
 
-/// <summary>A directory outside the data directory that <c>pg_wal</c> or a tablespace links to.</summary>
+/// <summary>An external directory to which <c>pg_wal</c> or a link in <c>pg_tblspc</c> points.</summary>
 /// <remarks>
 /// The directory may contain files of other servers. Clusters of different major versions can share a tablespace
 /// directory, each with its own subdirectory such as <c>PG_15_202209061</c>. This is normal after an upgrade.

@@ -161,10 +161,10 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
         return (null, null, connectionError);
     }
 
-    /// <summary>
-    /// Returns whether a postmaster is running. If a postmaster is just being spawned, waits for the spawn to finish,
-    /// because that postmaster may have read the old files and then needs a SIGHUP.
-    /// </summary>
+    /// <summary>Returns whether a postmaster is running, after waiting for any spawn in progress.</summary>
+    /// <remarks>
+    /// A postmaster that is being spawned may already have read the old files, in which case it needs a SIGHUP.
+    /// </remarks>
     private bool HasPostmaster()
     {
         lock (context.SpawnGate)

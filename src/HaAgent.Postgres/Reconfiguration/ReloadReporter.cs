@@ -37,8 +37,8 @@ internal sealed class ReloadReporter(SqlSession session, ServerContext context)
     /// </summary>
     public async Task BackUpAcceptedFilesAsync()
     {
-        // Read the files before querying the server. While the server starts, another job may write invalid rules after
-        // the query, and those rules must not be backed up.
+        // Read the files before querying the server. Otherwise, during a server start, another job could write invalid
+        // rules between the query and the read, and those rules would be backed up.
         var files = context.Backups.ReadCurrentFiles(context.Configuration);
         if (await IsHbaValidAsync())
         {

@@ -90,7 +90,7 @@ internal sealed class ReplicaCreator(ServerContext context, DataDirectoryManager
     )
     {
         // Kill the tools that an earlier method or agent left running. The call throws if one is stuck in the kernel,
-        // so that two processes never write to the data directory.
+        // so that two tools never write to the data directory at the same time.
         await OrphanedTools.KillAllAsync(context.DataDirectory, context.Clock);
         return method.Invocation is { } invocation
             ? await RunCustomMethodAsync(method, invocation, source, systemIdentifier, cancellationToken)
@@ -156,6 +156,7 @@ internal sealed class ReplicaCreator(ServerContext context, DataDirectoryManager
 
         if (problem is not null)
         {
+            // As in Patroni, a failed method with no_params has its files removed despite keep_data.
             CleanUp(keepFiles: method is { KeepsData: true, HasNoParams: false });
             return problem;
         }

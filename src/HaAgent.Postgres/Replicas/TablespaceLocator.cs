@@ -8,9 +8,9 @@ namespace HaAgent.Postgres.Replicas;
 
 /// <summary>Determines the directories into which <c>pg_basebackup</c> will write the source's tablespaces.</summary>
 /// <remarks>
-/// <c>pg_basebackup</c> rejects a non-empty directory, yet leaves its partial output there after a failure, possibly
-/// without the links in <c>pg_tblspc</c>. The source is therefore queried before the base backup, so that the agent
-/// knows which directories to clean up.
+/// A failed <c>pg_basebackup</c> can leave files in these directories, possibly without the links in <c>pg_tblspc</c>.
+/// The next attempt would reject the directories as not empty. The source is therefore queried before the base backup,
+/// so that the agent knows which directories to clean up.
 /// </remarks>
 internal sealed partial class TablespaceLocator(ServerContext context)
 {

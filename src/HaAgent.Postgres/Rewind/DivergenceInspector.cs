@@ -79,8 +79,8 @@ internal sealed class DivergenceInspector(ServerContext context)
     }
 
     /// <summary>
-    /// Returns the WAL position of the running local server, or null if the latest probe got no response. After null,
-    /// the caller reads the control file.
+    /// Returns the WAL position of the running local server, or null if the latest probe got no response. In that case
+    /// the caller reads the control file instead.
     /// </summary>
     private async Task<DivergenceFacts?> QueryRunningServerAsync(CancellationToken cancellationToken)
     {

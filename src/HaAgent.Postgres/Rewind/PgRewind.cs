@@ -25,13 +25,13 @@ internal sealed class PgRewind(
 )
 {
     /// <summary>
-    /// The limit is generous, because <c>pg_rewind</c> reads all WAL since the fork point and copies the changed
-    /// blocks. Canceling the job kills the tool.
+    /// The timeout is long, because <c>pg_rewind</c> reads all WAL since the fork point and copies the changed blocks.
+    /// Canceling the job kills the tool.
     /// </summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromDays(1);
     private static readonly TimeSpan LeaderTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>The exit code of a PostgreSQL program that has reported its error.</summary>
+    /// <summary>The code with which a PostgreSQL program exits after printing an error message.</summary>
     private const int ReportedErrorExitCode = 1;
 
     /// <summary>
@@ -49,7 +49,7 @@ internal sealed class PgRewind(
     /// Performs the preparation that does not need the leader, such as crash recovery. Repeating the call has no
     /// further effect.
     /// </summary>
-    /// <returns>The reason why a rewind is not possible now, or null if it is.</returns>
+    /// <returns>The failure, or null if the data directory is ready for a rewind.</returns>
     public async Task<RewindResult?> PrepareAsync(CancellationToken cancellationToken) =>
         await CatchIoErrorsAsync(() => PrepareDataDirectoryAsync(cancellationToken));
 
@@ -73,8 +73,8 @@ internal sealed class PgRewind(
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The rewind marker is written before pg_rewind starts. If it does not exist, an error such as a full disk
-            // has not left the data directory partly overwritten, so the rewind can be retried.
+            // The rewind marker is written before pg_rewind starts. If there is no marker, the data directory is not
+            // partly overwritten, so the rewind can be retried after an error such as a full disk.
             return Report(context.RewindMarker.Exists ? RewindOutcome.Failed : RewindOutcome.NotStarted, e.Message);
         }
     }
@@ -220,9 +220,13 @@ internal sealed class PgRewind(
     }
 
     /// <summary>
-    /// Returns whether a full disk may have caused crash recovery to fail. Recovery needs space for new WAL segments,
-    /// so it may succeed after space has been freed.
+    /// Returns whether the data directory or <c>pg_wal</c> has room for fewer than two WAL segments of the default
+    /// size.
     /// </summary>
+    /// <remarks>
+    /// Crash recovery needs space for new WAL segments. If it failed on such a disk, it may succeed after space has
+    /// been freed.
+    /// </remarks>
     private bool IsDiskNearlyFull()
     {
         const long TwoWalSegmentsBytes = 32 << 20;

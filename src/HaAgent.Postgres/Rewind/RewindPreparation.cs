@@ -7,7 +7,7 @@ using Npgsql;
 
 namespace HaAgent.Postgres.Rewind;
 
-/// <summary>Checks for problems that would stop <c>pg_rewind</c> after it has begun to change files.</summary>
+/// <summary>Detects or fixes problems that would stop <c>pg_rewind</c> after it has begun to change files.</summary>
 /// <remarks>
 /// After such a failure the member must be reinitialized. <c>pg_rewind</c> reads every file of the leader and
 /// overwrites the local file of the same name. The tool also creates links to the leader's tablespace paths without
@@ -16,7 +16,7 @@ namespace HaAgent.Postgres.Rewind;
 internal sealed class RewindPreparation(ServerContext context)
 {
     /// <summary>
-    /// The limit is generous, because the check opens every file that <c>pg_rewind</c> copies in full from the leader.
+    /// The timeout is long, because the check opens every file that <c>pg_rewind</c> copies in full from the leader.
     /// In a test, 200,000 files took 7 s, and a cold cache takes longer.
     /// </summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
@@ -123,8 +123,8 @@ internal sealed class RewindPreparation(ServerContext context)
         }
         catch (PostgresException e)
         {
-            // The SQLSTATE can be the same as for an unreadable file, but this failure may be temporary and must not
-            // cause the data directory to be discarded.
+            // Catch the error here, because the caller could mistake its SQLSTATE for an unreadable file. This failure
+            // may be temporary and must not cause the data directory to be discarded.
             return $"the checkpoint of the remote primary failed; see its server log ({SqlErrors.Describe(e)})";
         }
     }

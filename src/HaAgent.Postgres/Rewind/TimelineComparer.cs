@@ -35,7 +35,9 @@ internal static class TimelineComparer
     /// <summary>The size of a record header, which ends with the record's checksum.</summary>
     private const int RecordHeaderSize = 24;
 
-    /// <summary>The minimum length of a comparison. Fewer bytes could be equal by chance.</summary>
+    /// <summary>
+    /// The minimum number of bytes to compare at the end of the shared WAL. Fewer bytes could be equal by chance.
+    /// </summary>
     private const int MinComparisonBytes = 256;
 
     /// <summary>Every WAL segment size is a multiple of this.</summary>
@@ -167,9 +169,10 @@ internal static class TimelineComparer
     }
 
     /// <summary>
-    /// Returns whether the page is unused space after a segment switch. That space counts as replayed even if it was
-    /// never received, and may contain old WAL. A page is unused if its header does not contain the page's own LSN.
+    /// Returns whether the page is padding, the unused space after a segment switch. Such a page does not have its own
+    /// LSN in its header.
     /// </summary>
+    /// <remarks>Padding counts as replayed even if it was never received, and may contain old WAL.</remarks>
     private static bool IsPadding(byte[] page, Lsn lsn) =>
         page.Length == PageSize
         && lsn.Value % PageSize == 0

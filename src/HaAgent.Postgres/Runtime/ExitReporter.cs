@@ -74,8 +74,8 @@ internal sealed partial class ExitReporter(ServerContext context)
 
     /// <summary>Returns the probable cause of the exit, followed by the relevant lines of the server log.</summary>
     /// <returns>
-    /// The text, or null while the data directory is being created. The server was then a temporary one, and the job
-    /// that started it reports the result.
+    /// The text, or null if the data directory is still being created. In that case the server was a temporary one, and
+    /// the job that started it reports the result.
     /// </returns>
     private string? FindCause(int pid)
     {

@@ -13,7 +13,7 @@ internal sealed class ReadingCache
     private volatile PostgresReading _latest = PostgresReading.NotProbed;
 
     /// <summary>
-    /// Raised when the reading changes, unless only its timestamps and LSNs change. Handlers run on the updating
+    /// Raised when the reading changes in anything other than its timestamps and LSNs. Handlers run on the updating
     /// thread, outside the lock.
     /// </summary>
     /// <remarks>

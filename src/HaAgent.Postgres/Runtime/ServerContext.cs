@@ -59,7 +59,7 @@ internal sealed class ServerContext : IDisposable
 
     public ILogger Log { get; }
 
-    /// <summary>The logger for starts and stops of the postmaster, whose level can be set separately.</summary>
+    /// <summary>The logger for postmaster starts and stops. Its log level can be set separately.</summary>
     public ILogger PostmasterLog { get; }
 
     public KernelEvents Events { get; }
@@ -75,8 +75,8 @@ internal sealed class ServerContext : IDisposable
 
     /// <summary>
     /// Held from the spawn of a postmaster until <see cref="Postmaster"/> tracks the new process. In that interval the
-    /// postmaster may already have read its configuration, although no process is reported. Code that holds this lock
-    /// never sees that state.
+    /// postmaster may already have read its configuration, although no process is reported. Other code takes this lock
+    /// to wait for the end of that interval.
     /// </summary>
     public Lock SpawnGate { get; } = new();
 

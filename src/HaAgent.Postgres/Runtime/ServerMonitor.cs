@@ -260,7 +260,8 @@ internal sealed class ServerMonitor : IAsyncDisposable
         {
             var process = _context.Postmaster.Process;
 
-            // The PID file is read last, so that it shows a server that was started while the WAL was being read.
+            // The PID file is read last, so that it reveals a server that started while ReadDirectory was scanning the
+            // WAL.
             var (realPath, directory, pidFile) = await _context.Disk.RunAsync(
                 () =>
                     (
@@ -311,7 +312,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
             : directory;
     }
 
-    /// <summary>Whether no server has started or exited since <paramref name="process"/> was current.</summary>
+    /// <summary>Whether no server has started or exited since the caller read <paramref name="process"/>.</summary>
     private bool IsProcessUnchanged(ServerProcess process, PostgresReading published) =>
         ReferenceEquals(process, _context.Postmaster.Process) && process == published.Process;
 

@@ -14,7 +14,7 @@ internal static class StepRunner
         RunAsync(context, step, isRoutine: false, body);
 
     /// <summary>Runs the step and logs its outcome.</summary>
-    /// <param name="isRoutine">True to log only a failure, and not a success.</param>
+    /// <param name="isRoutine">True to omit the log message for a successful step.</param>
     /// <param name="body">Returns an error message, or null on success.</param>
     public static async Task<StepResult> RunAsync(
         ServerContext context,

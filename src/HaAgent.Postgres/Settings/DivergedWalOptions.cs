@@ -9,7 +9,7 @@ namespace HaAgent.Postgres.Settings;
 /// saved before a rewind or a removal of the data directory.
 /// </summary>
 /// <param name="Directory"><c>dir</c>, an absolute path. Null selects the default location.</param>
-/// <param name="MaxSize"><c>max_size</c> in bytes, for all saved WAL of this member. Zero disables saving.</param>
+/// <param name="MaxSize"><c>max_size</c>, the limit in bytes on all saved WAL. Zero disables saving.</param>
 /// <param name="MaxAge"><c>max_age</c>, after which saved WAL is deleted.</param>
 /// <param name="IsRequired"><c>required</c>: whether a failure to save postpones the rewind or removal.</param>
 internal sealed record DivergedWalOptions(string? Directory, long MaxSize, TimeSpan MaxAge, bool IsRequired)

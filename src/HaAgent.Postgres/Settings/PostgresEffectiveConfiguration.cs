@@ -81,6 +81,7 @@ public sealed class PostgresEffectiveConfiguration
         WarnAboutSocketDirectories(warnings);
         foreach (var role in (string[])["primary", "replica", "standby_leader"])
         {
+            // The message is Patroni's.
             warnings.AddRange(
                 ReadMap(merged["parameters_" + role])
                     .Keys.Where(ControlledParameters.IsControlled)
@@ -298,7 +299,7 @@ public sealed class PostgresEffectiveConfiguration
     }
 
     /// <summary>
-    /// Applies the configured parameters to the defaults, then adds the parameters that only the agent may set.
+    /// Overrides the defaults with the configured parameters, then adds the parameters that only the agent can set.
     /// </summary>
     private SortedDictionary<string, string> ReadParameters(JsonNode? configured, List<string> warnings)
     {

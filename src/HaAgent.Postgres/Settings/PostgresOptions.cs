@@ -80,7 +80,7 @@ public sealed class PostgresOptions
             ? Path.Combine(run, "haagent-postmaster.log")
             : DataDirectory + ".haagent-postmaster.log";
 
-    /// <summary>Where, and within which limits, WAL is saved before a rewind discards it.</summary>
+    /// <summary>The location and limits for saving WAL before a rewind discards it.</summary>
     internal DivergedWalOptions DivergedWal { get; init; } = DivergedWalOptions.Default;
 
     /// <summary>The <c>postgresql</c> section as written.</summary>
@@ -217,6 +217,7 @@ public sealed class PostgresOptions
 
         if (hosts.Length > 1 && hosts.Contains("*"))
         {
+            // The words "expecting '*' alone" are Patroni's.
             throw new ConfigurationException(Setting, text, "expecting '*' alone: it stands for all addresses.");
         }
 

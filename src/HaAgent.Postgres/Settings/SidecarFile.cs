@@ -6,11 +6,11 @@ namespace HaAgent.Postgres.Settings;
 /// A small state file that describes a data directory. The file is stored next to the data directory, because the
 /// directory's contents belong to PostgreSQL and its tools.
 /// </summary>
-/// <remarks>
-/// If the parent directory is not writable, the file is stored in the agent's run directory. A reboot empties the run
-/// directory, so the content is then also stored in an extended attribute of the data directory.
-/// </remarks>
 /// <param name="name">The suffix of the file name, for example <c>creating</c>.</param>
+/// <remarks>
+/// If the parent directory is not writable, the file is stored in the agent's run directory. In that case the content
+/// is also stored in an extended attribute of the data directory, because a reboot empties the run directory.
+/// </remarks>
 internal sealed class SidecarFile(PostgresOptions options, string name)
 {
     public string Location => GetPath(options, name);
@@ -25,7 +25,9 @@ internal sealed class SidecarFile(PostgresOptions options, string name)
 
     public bool Exists => File.Exists(Location) || DirectoryAttribute.Read(options.DataDirectory, name) is not null;
 
-    /// <summary>Returns the content of the file or else of the extended attribute, or null if neither exists.</summary>
+    /// <summary>
+    /// Returns the file's content. Falls back to the extended attribute, and returns null if neither exists.
+    /// </summary>
     public string? Read() =>
         File.Exists(Location) ? File.ReadAllText(Location) : DirectoryAttribute.Read(options.DataDirectory, name);
 

@@ -11,7 +11,7 @@ namespace HaAgent.Postgres.Slots;
 
 /// <summary>
 /// Queries the leader's logical replication slots and copies them to this replica. Connects to the leader as the rewind
-/// user, who may both query the slots and read their files.
+/// user, which has the privileges to query the slots and to read their files.
 /// </summary>
 internal sealed class LogicalSlotCopier(ServerContext context)
 {
@@ -214,10 +214,10 @@ internal sealed class LogicalSlotCopier(ServerContext context)
         return null;
     }
 
-    /// <summary>
-    /// Returns why the WAL that the slot needs cannot be fetched, or null if it can. Copying a slot requires a restart
-    /// of the local server, which would be wasted without that WAL.
-    /// </summary>
+    /// <summary>Returns why the WAL that the slot needs cannot be fetched, or null if it can.</summary>
+    /// <remarks>
+    /// Without that WAL a copy of the slot is useless, and the local server would be restarted for nothing.
+    /// </remarks>
     private async Task<string?> ValidateWalAvailableAsync(
         Upstream leader,
         Lsn restart,

@@ -8,7 +8,8 @@ namespace HaAgent.Postgres.Slots;
 /// </summary>
 /// <remarks>
 /// At startup, PostgreSQL reads the slots and removes directories that end in <c>.tmp</c>, so an interrupted change
-/// leaves nothing behind. The state file has a checksum, and its format is the same within a major version.
+/// leaves nothing behind. A state file can be copied from another server of the same major version, because the format
+/// is the same. The file has a checksum.
 /// </remarks>
 internal sealed class SlotFiles(string dataDirectory)
 {

@@ -15,14 +15,15 @@ namespace HaAgent.Postgres.Slots;
 /// <summary>
 /// Fetches the WAL and snapshot files that a replica needs for decoding from a logical slot's <c>restart_lsn</c>.
 /// </summary>
-/// <remarks>
-/// The replica can lack these files for two reasons. First, if the slot's consumer lags, the replica's base backup
-/// starts after the slot's <c>restart_lsn</c>. Second, restartpoints remove old WAL until the replica has the slot. The
-/// primary still has the files, because its own slot retains them. See docs/adr/0029-usable-copies-of-logical-slots.md.
-/// </remarks>
 /// <param name="primary">A session on the primary, with the privileges that <c>pg_rewind</c> needs.</param>
 /// <param name="restart">The <c>restart_lsn</c> of the slot.</param>
 /// <param name="replayed">The replay LSN of this replica. Later WAL arrives by streaming.</param>
+/// <remarks>
+/// The replica can lack these files for two reasons. First, if the slot's consumer lags, the replica's base backup
+/// starts after the slot's <c>restart_lsn</c>. Second, as long as the replica does not have the slot, its restartpoints
+/// remove old WAL. The primary still has the files, because its own slot retains them. See
+/// docs/adr/0029-usable-copies-of-logical-slots.md.
+/// </remarks>
 internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession primary, Lsn restart, Lsn replayed)
 {
     private const string WalDirectory = "pg_wal";
@@ -72,10 +73,10 @@ internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession p
     }
 
     /// <summary>Fetches the missing files, and sets <see cref="State"/>.</summary>
-    /// <param name="budget">No further segment is started after this much time has passed.</param>
+    /// <param name="budget">No further download of a segment is started after this much time has passed.</param>
     /// <returns>
-    /// The reason why the segments cannot be fetched, or null. Null is also returned if the budget ends before all
-    /// segments are fetched.
+    /// The reason why the segments cannot be fetched, or null. Null is also returned if the time budget is used up
+    /// before all segments are fetched.
     /// </returns>
     /// <exception cref="IOException">A file could not be written, or the local server has stopped.</exception>
     public async Task<string?> FetchAsync(string slot, TimeSpan budget)
@@ -192,8 +193,8 @@ internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession p
     }
 
     /// <summary>
-    /// Marks the segment as archived, so that the replica does not archive what the primary already has. Many archive
-    /// commands fail permanently on a duplicate.
+    /// Marks the segment as archived, so that the replica does not archive a segment that the primary also archives.
+    /// Many archive commands fail permanently on a duplicate.
     /// </summary>
     private void MarkArchived(string segment)
     {

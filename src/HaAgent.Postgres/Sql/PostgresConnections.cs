@@ -79,7 +79,7 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
         return builder.ConnectionString;
     }
 
-    /// <summary>Creates a data source for a server that has no agent configuration yet.</summary>
+    /// <summary>Creates a data source from explicit settings, for use without an agent configuration.</summary>
     public static NpgsqlDataSource CreateSource(string host, int port, UserCredentials user, string database)
     {
         var builder = CreateBuilder(host, port, user, database);
@@ -149,7 +149,7 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
             return FindFirstSocketDirectory(configured);
         }
 
-        // Debian and Red Hat build libpq with this default.
+        // Debian and Red Hat build libpq with /var/run/postgresql as the default. The upstream default is /tmp.
         return Directory.Exists("/var/run/postgresql") ? "/var/run/postgresql" : "/tmp";
     }
 
@@ -233,8 +233,8 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
     }
 
     /// <summary>
-    /// Maps <c>sslmode</c> to Npgsql's enum. The verifying modes map to <c>Require</c>, because
-    /// <see cref="ServerVerification"/> checks the certificate instead of Npgsql.
+    /// Maps <c>sslmode</c> to Npgsql's enum. The verifying modes map to <c>Require</c>, because the certificate is
+    /// checked by <see cref="ServerVerification"/>, not by Npgsql.
     /// </summary>
     private static SslMode GetSslMode(UserCredentials user) =>
         user.ConnectionOptions.GetValueOrDefault("sslmode") switch

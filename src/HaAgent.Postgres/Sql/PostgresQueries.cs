@@ -61,7 +61,8 @@ internal static class PostgresQueries
     public const string VersionNumber = "SELECT current_setting('server_version_num')::int4";
 
     /// <summary>
-    /// The explicitly set parameters with their units, and the parameters that every agent configuration contains.
+    /// The names and values, with units, of the parameters that were set explicitly and of those that every agent
+    /// configuration contains.
     /// </summary>
     public const string ConfiguredSettings = """
         SELECT name::text, current_setting(name)
@@ -166,7 +167,7 @@ internal static class PostgresQueries
     /// <summary>The current content of the configuration files. The last entry for a name takes effect.</summary>
     /// <remarks>
     /// This query updates the session's <c>pending_restart</c> flags, so run <see cref="PendingRestart"/> afterwards.
-    /// An entry that only needs a restart also has a text in the <c>error</c> column. The last column is true for
+    /// The <c>error</c> column is also set for a valid entry that requires a restart. The last column is true for
     /// entries in the <c>postgresql.conf</c> that the agent generates.
     /// </remarks>
     public const string FileSettings =

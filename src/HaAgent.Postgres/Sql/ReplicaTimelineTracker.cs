@@ -23,7 +23,9 @@ internal sealed class ReplicaTimelineTracker(
     /// </summary>
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(30);
 
-    /// <summary>The query is skipped if less time than this is available, because the login could not finish.</summary>
+    /// <summary>
+    /// The query is skipped if less time than this is available, because even the login would time out.
+    /// </summary>
     private static readonly TimeSpan MinQueryTime = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _gate = new();
@@ -55,12 +57,15 @@ internal sealed class ReplicaTimelineTracker(
     }
 
     /// <summary>
-    /// Queries the server's replay timeline, and raises the reading's timeline to that value. The query is skipped if
-    /// it has already run at the current replay LSN, if it failed recently, or if too little time remains.
+    /// Queries the server's replay timeline, and raises the reading's timeline to that value. The query is skipped on a
+    /// primary. It is also skipped if it has already run at the current replay LSN, if it failed recently, or if too
+    /// little time remains.
     /// </summary>
-    /// <param name="reading">The result of <see cref="Track"/> for a standby without a WAL receiver.</param>
+    /// <param name="reading">The result of <see cref="Track"/> for a server without a WAL receiver.</param>
     /// <param name="pidFile">The PID file, which contains the server's address.</param>
-    /// <param name="deadline">The deadline of the whole probe. The query may use half of the remaining time.</param>
+    /// <param name="deadline">
+    /// The deadline of the whole probe. The query is limited to half of the remaining time.
+    /// </param>
     /// <returns>The updated reading, or the original reading if the query fails or is skipped.</returns>
     public async Task<SqlReading.Answered> AddReplayTimelineAsync(
         SqlReading.Answered reading,

@@ -5,7 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 namespace HaAgent.Postgres.Tls;
 
 /// <summary>
-/// Sends all certificates in <c>sslcert</c> to the server, as libpq does. The server may not have the intermediate CA
+/// Sends all certificates in <c>sslcert</c> to the server, as libpq does. The server might lack the intermediate CA
 /// certificates.
 /// </summary>
 internal static class ClientChain

@@ -102,7 +102,7 @@ internal sealed class RevocationList
         };
         if (hash is not { } algorithm)
         {
-            return true;
+            return true; // The algorithm is unsupported, so accept the signature unchecked. See IsIssuedBy.
         }
 
         using var rsa = issuer.GetRSAPublicKey();

@@ -94,7 +94,10 @@ internal enum PostgresCapability
     /// <summary>A reload applies a changed <c>restore_command</c>.</summary>
     ReloadableRestoreCommand,
 
-    /// <summary>A standby whose hot standby limits are too low pauses replay instead of shutting down.</summary>
+    /// <summary>
+    /// A standby pauses replay instead of shutting down if a parameter such as <c>max_connections</c> is lower than on
+    /// the primary.
+    /// </summary>
     PauseOnInsufficientParameters,
 
     /// <summary>pg_rewind supports <c>--config-file</c>.</summary>

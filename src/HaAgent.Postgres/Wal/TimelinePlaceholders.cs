@@ -25,10 +25,11 @@ internal static class TimelinePlaceholders
     private const string CommentPrefix = "# haagent: ";
 
     /// <summary>
-    /// Makes PostgreSQL choose <paramref name="next"/> at the promotion, unless it already knows a newer timeline.
+    /// Makes PostgreSQL choose <paramref name="next"/> at the promotion, unless a history file already exists for that
+    /// timeline.
     /// </summary>
     /// <param name="current">The timeline in the control file. Only higher IDs get a placeholder.</param>
-    /// <param name="next">At most <see cref="MaxSkipped"/> above <paramref name="current"/>.</param>
+    /// <param name="next">Must not exceed <paramref name="current"/> by more than <see cref="MaxSkipped"/>.</param>
     /// <returns>The number of placeholders written.</returns>
     /// <exception cref="IOException">A file could not be written.</exception>
     public static int SkipTo(string dataDirectory, Timeline current, Timeline next)

@@ -14,7 +14,7 @@ internal static class WalEndReader
     private const byte XlogResourceManager = 0;
     private const byte XlogSwitch = 0x40;
 
-    /// <summary>Bounds the search for the start of a record, which may be a gigabyte long.</summary>
+    /// <summary>Limits the backward search for the start of a record. A record can be a gigabyte long.</summary>
     private const int MaxPages = 128;
 
     /// <summary>
@@ -51,8 +51,8 @@ internal static class WalEndReader
     /// that the start of the record can be found.
     /// </summary>
     /// <remarks>
-    /// The start is needed because the continued record may be an XLOG_SWITCH, and because <c>xl_prev</c> of the next
-    /// record is checked against that LSN.
+    /// The start of the continued record is needed because that record might be an XLOG_SWITCH, and because
+    /// <c>xl_prev</c> of the next record must point to it.
     /// </remarks>
     private static List<WalPage> ReadLastPages(WalPageReader segment, WalPage last)
     {

@@ -5,7 +5,7 @@ using HaAgent.Core.Model;
 namespace HaAgent.Postgres.Wal;
 
 /// <summary>A WAL segment file that is in use, as opposed to a recycled or preallocated one.</summary>
-/// <param name="Size">In bytes: <c>wal_segment_size</c>.</param>
+/// <param name="Size">The value of <c>wal_segment_size</c>, in bytes.</param>
 internal sealed record WalSegment(string FilePath, Timeline Timeline, Lsn Start, long Size)
 {
     private const int NameLength = 24;
@@ -32,7 +32,9 @@ internal sealed record WalSegment(string FilePath, Timeline Timeline, Lsn Start,
                 .DistinctBy(segment => segment.Name),
         ];
 
-    /// <summary>Whether <paramref name="directory"/> has a file with this name and content.</summary>
+    /// <summary>
+    /// Whether <paramref name="directory"/> has a file with the same name and content as this segment.
+    /// </summary>
     public bool HasCopyIn(string directory)
     {
         var copy = new FileInfo(Path.Combine(directory, Name));

@@ -8,7 +8,7 @@ namespace HaAgent.Guarding;
 /// Starts the lease guard, a separate process that stops PostgreSQL if the agent does not renew its lease in time. Uses
 /// the small <c>haagent-guard</c> executable if it is installed beside the agent, and otherwise <c>haagent guard</c>.
 /// </summary>
-/// <param name="agentPath">The path of the agent executable; null for the running process.</param>
+/// <param name="agentPath">The path of the agent executable, or null to use that of the current process.</param>
 internal sealed class GuardLauncher(ILogger log, string? agentPath = null)
 {
     private const string GuardExecutableSuffix = "-guard";
@@ -29,7 +29,8 @@ internal sealed class GuardLauncher(ILogger log, string? agentPath = null)
 
     /// <summary>
     /// Switches between <c>haagent-guard</c> and <c>haagent guard</c> for the next start. Call this method after a
-    /// failed start, because the executable that failed may belong to another version or may not run on this host.
+    /// failed start, because the executable that failed might belong to another version or be unable to run on this
+    /// host.
     /// </summary>
     public void SwitchExecutable() => _useAgentExecutable = !_useAgentExecutable;
 

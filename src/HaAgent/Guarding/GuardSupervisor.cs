@@ -11,8 +11,8 @@ namespace HaAgent.Guarding;
 /// guard, and replaces one that has exited or hangs.
 /// </summary>
 /// <remarks>
-/// The supervisor has its own thread, because starting a process can be slow. While a deadline is armed, the guard
-/// process outlives the agent, and exits by itself when there is nothing left to guard.
+/// The supervisor has its own thread, because starting a process can be slow. If the agent exits while a deadline is
+/// armed, the guard keeps running until there is nothing left to guard.
 /// </remarks>
 internal sealed class GuardSupervisor : IDisposable
 {
@@ -24,15 +24,15 @@ internal sealed class GuardSupervisor : IDisposable
     private const int MaxMissedPolls = 5;
 
     /// <summary>
-    /// A longer gap between two checks means that the supervisor thread was delayed. The count of missed polls then
-    /// restarts.
+    /// If two checks are further apart than this, the supervisor thread was delayed, and the count of missed polls is
+    /// reset.
     /// </summary>
     private static readonly TimeSpan LateCheckThreshold = TimeSpan.FromMilliseconds(1500);
 
     /// <summary>An existing guard is adopted only if it has polled the record within this time.</summary>
     private static readonly TimeSpan MaxPollAge = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long a new guard may take until its first poll, allowing for a busy machine.</summary>
+    /// <summary>How long to wait for a new guard's first poll. The value allows for a busy machine.</summary>
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan StartRetryInterval = TimeSpan.FromMilliseconds(500);
@@ -61,7 +61,7 @@ internal sealed class GuardSupervisor : IDisposable
         _thread = new Thread(Supervise) { IsBackground = true, Name = "haagent-guard-supervisor" };
     }
 
-    /// <summary>Raised on the supervisor thread when a guard starts monitoring or is lost.</summary>
+    /// <summary>Raised on the supervisor thread when a guard starts monitoring, exits or hangs.</summary>
     public event Action? Changed;
 
     /// <summary>The time since which there has been no working guard; null while there is one.</summary>

@@ -17,9 +17,7 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
 {
     private const int NanosecondsPerTick = 100;
 
-    /// <summary>
-    /// The lower bound of the margin, which is the time that the guard gets to stop PostgreSQL after the deadline.
-    /// </summary>
+    /// <summary>The minimum time that the guard gets to stop PostgreSQL after the deadline.</summary>
     internal static readonly TimeSpan MinMargin = TimeSpan.FromMilliseconds(500);
 
     private readonly DeadlineRecord _deadlineRecord;
@@ -120,7 +118,7 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
         var guard = new LeaseGuard(deadlineRecord, options.Postgres.DataDirectory, supervisor, watchdog);
 
         // The previous agent has exited. If its server has stopped too, the inherited deadline need not be enforced, so
-        // clear it. Neither call clears the deadline while a server process exists.
+        // clear it. Reset and TryDisarm both keep the deadline while a server process exists.
         guard.Reset();
         guard.TryDisarm(requireNoServerProcesses: true);
         supervisor.Start();
@@ -152,8 +150,8 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
             return false;
         }
 
-        // Callers disarm only if no local server can accept writes, or if the cluster is paused. Under that
-        // precondition the watchdog may be released, even if the guard has fired.
+        // Callers disarm only if no local server can accept writes, or if the cluster is paused. In both cases it is
+        // safe to release the watchdog, even if the guard has fired.
         Watchdog.Release();
         var isDisarmed = _deadlineRecord.State == DeadlineState.Disarmed || _deadlineRecord.TryDisarm();
         if (isDisarmed && !requireNoServerProcesses)

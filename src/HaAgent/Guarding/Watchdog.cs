@@ -36,7 +36,7 @@ internal sealed class Watchdog : IDisposable
     private bool _mayBeLeftRunning;
 
     /// <param name="mayBeLeftRunning">Whether a previous agent may have exited without stopping the device.</param>
-    /// <param name="openDevice">Opens the device; null opens the device named in the options.</param>
+    /// <param name="openDevice">Opens the device. By default, the device named in the options is opened.</param>
     public Watchdog(
         WatchdogOptions options,
         bool mayBeLeftRunning,
@@ -190,7 +190,7 @@ internal sealed class Watchdog : IDisposable
         var seconds = WatchdogTimes.GetTimeoutSeconds(remaining, _options.SafetyMargin ?? _ttl() / 2);
         if (seconds < 1)
         {
-            return;
+            return; // It is too late for a keepalive. The previous timeout stays in effect.
         }
 
         var isNewlyOpened = _device is null;
@@ -204,7 +204,8 @@ internal sealed class Watchdog : IDisposable
         {
             if (device.TimeoutSeconds > 0 && WatchdogTimes.IsSafeTimeout(device.TimeoutSeconds, _ttl()))
             {
-                // The minimum timeout of the device exceeds the rest of this lease. Try again after the next renewal.
+                // The device's minimum timeout is too long for the remaining lease time. Try again after the next
+                // renewal.
                 StopDevice();
                 return;
             }

@@ -27,7 +27,7 @@ internal unsafe class WatchdogDevice : IDisposable
     private int? _requestedSeconds;
 
     /// <exception cref="IOException">The device cannot be opened.</exception>
-    /// <exception cref="UnauthorizedAccessException">The user may not open the device.</exception>
+    /// <exception cref="UnauthorizedAccessException">The user lacks permission to open the device.</exception>
     protected WatchdogDevice(string path) =>
         // The handle is closed on exec, so PostgreSQL does not inherit it.
         _file = File.OpenHandle(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
@@ -37,7 +37,7 @@ internal unsafe class WatchdogDevice : IDisposable
 
     /// <summary>Opens the device, which starts its timer.</summary>
     /// <exception cref="IOException">The device cannot be opened or lacks a required feature.</exception>
-    /// <exception cref="UnauthorizedAccessException">The user may not open the device.</exception>
+    /// <exception cref="UnauthorizedAccessException">The user lacks permission to open the device.</exception>
     public static WatchdogDevice Open(string path, bool isPipe)
     {
         if (isPipe)
@@ -73,7 +73,7 @@ internal unsafe class WatchdogDevice : IDisposable
     /// Requests a timeout. A device that does not support the value keeps its timeout or rounds up, so check
     /// <see cref="TimeoutSeconds"/> afterwards.
     /// </summary>
-    /// <param name="seconds">At least 1.</param>
+    /// <param name="seconds">The timeout, which must be at least 1.</param>
     public void RequestTimeout(int seconds)
     {
         if (_requestedSeconds != seconds)

@@ -11,7 +11,7 @@ namespace HaAgent.Logging;
 /// them.
 /// </summary>
 /// <remarks>
-/// If writing blocks, for example on a full journal pipe or a hung disk, only that thread stops. Once the queue is
+/// If a write hangs, for example on a full journal pipe or a hung disk, only that thread is blocked. Once the queue is
 /// full, further records are dropped and counted. The count is logged when writing resumes.
 /// </remarks>
 internal sealed class AgentLog : ILoggerFactory, ILoggerProvider

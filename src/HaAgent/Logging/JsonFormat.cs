@@ -9,9 +9,9 @@ namespace HaAgent.Logging;
 
 /// <summary>Formats each record as one JSON object.</summary>
 /// <remarks>
-/// The keys are, in order: the attributes of <c>log.format</c>, <c>log.static_fields</c>, the stack trace of an
-/// exception, the message parameters (under names such as <c>rule_id</c>) and the event id. The stack trace, the
-/// parameters and the event id never replace an earlier key.
+/// The keys are, in order: the attributes named in <c>log.format</c>, the entries of <c>log.static_fields</c>, the
+/// stack trace of an exception, the message parameters (under names such as <c>rule_id</c>) and the event id. The stack
+/// trace, the parameters and the event id never replace an earlier key.
 /// </remarks>
 internal sealed class JsonFormat : RecordFormat
 {

@@ -9,7 +9,7 @@ namespace HaAgent.Logging;
 /// </summary>
 /// <param name="sink">The main sink, which throws if it cannot write a record.</param>
 /// <param name="fallbackSink">Receives the records that the main sink could not write; null discards them.</param>
-/// <param name="waitBeforeFirstWrite">Blocks until the log pipeline from before a reload has finished writing.</param>
+/// <param name="waitBeforeFirstWrite">Blocks until the previous log pipeline, if any, has finished writing.</param>
 internal sealed class LogDelivery(
     ILogEventSink sink,
     ILogEventSink? fallbackSink,
@@ -54,7 +54,7 @@ internal sealed class LogDelivery(
             sink.Emit(logEvent);
             return null;
         }
-#pragma warning disable CA1031 // The failure is reported. A logging error must never terminate the agent of a primary.
+#pragma warning disable CA1031 // The failure is reported. A logging error must never terminate the agent.
         catch (Exception e)
 #pragma warning restore CA1031
         {

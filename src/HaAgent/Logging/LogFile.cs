@@ -163,8 +163,8 @@ internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // Keep writing to the oversized file. Each attempt may rename some of the old files, so retry only after
-            // the file has grown by another log.file_size.
+            // Keep writing to the oversized file. Even a failed attempt can renumber the old files and overwrite the
+            // oldest, so do not retry until the file has grown by another log.file_size.
             _rotationSize = _length + options.FileSize;
             if (!_hasRotationFailed)
             {

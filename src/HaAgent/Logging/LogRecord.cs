@@ -45,7 +45,9 @@ internal static class LogRecord
     {
         public string MessageText => GetOrigin(logEvent).Message;
 
-        /// <summary>The time on the agent's clock. Serilog's own timestamp always uses the system clock.</summary>
+        /// <summary>
+        /// When the event was logged, by the agent's clock. Serilog's own timestamp always uses the system clock.
+        /// </summary>
         public DateTimeOffset LoggedAt => GetOrigin(logEvent).LoggedAt;
 
         public int ThreadId => GetOrigin(logEvent).ThreadId;

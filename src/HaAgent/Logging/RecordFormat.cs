@@ -36,7 +36,7 @@ internal abstract class RecordFormat : ITextFormatter
         {
             return Render(record);
         }
-#pragma warning disable CA1031 // A value that cannot be formatted must not terminate the agent of a primary.
+#pragma warning disable CA1031 // A value that cannot be formatted must not terminate the agent.
         catch (Exception e)
 #pragma warning restore CA1031
         {

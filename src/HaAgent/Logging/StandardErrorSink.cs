@@ -12,8 +12,8 @@ namespace HaAgent.Logging;
 /// which keeps the lines of the two processes from mixing.
 /// </summary>
 /// <param name="isFallback">
-/// Whether the sink stands in for a failed log file. If so, it writes in pipe-sized pieces, and drops output instead of
-/// blocking when the pipe is full.
+/// Whether the sink receives the records that could not be written to the log file. If so, it writes at most PIPE_BUF
+/// bytes at a time, and drops output instead of blocking when the pipe is full.
 /// </param>
 internal sealed class StandardErrorSink(ITextFormatter format, bool isFallback) : ILogEventSink
 {

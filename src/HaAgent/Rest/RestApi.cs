@@ -149,7 +149,7 @@ internal sealed class RestApi : IAsyncDisposable
                 Authentication = _options.Authentication,
                 Allowlist = _options.Allowlist,
                 AllowlistIncludeMembers = _options.AllowlistIncludeMembers,
-                ListenHost = _options.ListenHost, // The new address may be safe only with the new TLS settings.
+                ListenHost = _options.ListenHost, // The new address might be unsafe with the old TLS settings.
                 ListenPort = _options.ListenPort,
                 ConnectAddress = _options.ConnectAddress,
             };

@@ -5,10 +5,12 @@ using HaAgent.Logging;
 namespace HaAgent.Rest;
 
 /// <summary>
-/// Manages the lifetime of the REST API. If PostgreSQL is already running, the API may start later than the HA loop, so
-/// a reload can change the API's settings before the API has started.
+/// Manages the lifetime of the REST API. If PostgreSQL is already running, the HA loop does not wait for the API to
+/// start, so a reload can change the API's settings before the API has started.
 /// </summary>
-/// <param name="publishApiUrl">Called with the URL for the other members whenever that URL may have changed.</param>
+/// <param name="publishApiUrl">
+/// Called with this node's API URL, to publish to the other members, whenever that URL may have changed.
+/// </param>
 internal sealed class RestService(RestDependencies dependencies, RestApiOptions options, Action<string> publishApiUrl)
     : IAsyncDisposable
 {

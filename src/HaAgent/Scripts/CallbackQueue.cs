@@ -11,9 +11,9 @@ namespace HaAgent.Scripts;
 /// </summary>
 /// <param name="kill">Kills a process tree; null uses SIGKILL.</param>
 /// <remarks>
-/// <c>on_reload</c> has its own queue. It does not start while other callbacks are running or pending, and it never
-/// delays another callback. If a script has timed out and cannot be killed, the later callbacks wait until that script
-/// exits, so they run late but are not lost.
+/// <c>on_reload</c> is queued separately. An <c>on_reload</c> script does not start while other callbacks are running
+/// or pending, and it never delays another callback. If a script has timed out and cannot be killed, the later
+/// callbacks wait until that script exits, so they run late but are not lost.
 /// </remarks>
 internal sealed class CallbackQueue(TimeProvider clock, ILogger logger, Action<Process>? kill = null)
 {
@@ -154,7 +154,7 @@ internal sealed class CallbackQueue(TimeProvider clock, ILogger logger, Action<P
                 }
             }
 
-            // There is an entry whenever there is nothing to wait for.
+            // If blocker is null, entry is not null.
             await (blocker ?? RunAsync(_reloadRunner, entry!));
         }
     }

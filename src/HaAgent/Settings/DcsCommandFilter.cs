@@ -6,8 +6,8 @@ using HaAgent.Core.Settings.Dynamic;
 namespace HaAgent.Settings;
 
 /// <summary>
-/// Enforces <c>haagent.commands_from_dcs: false</c>: removes the settings that can run commands or load code from the
-/// dynamic configuration. Not thread-safe.
+/// Enforces <c>haagent.commands_from_dcs: false</c> by filtering the dynamic configuration. Settings that can run
+/// commands or load code are removed. Not thread-safe.
 /// </summary>
 internal sealed partial class DcsCommandFilter(ILogger logger)
 {

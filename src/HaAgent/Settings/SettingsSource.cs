@@ -51,8 +51,8 @@ internal sealed class SettingsSource : ISettingsSource
     private IParameterCatalog? _catalog;
 
     /// <summary>
-    /// False while the last good values are unknown. <see cref="_dynamic"/> may then contain fallback values in place
-    /// of invalid settings.
+    /// Whether the last good values are known. While they are not, <see cref="_dynamic"/> can contain fallback values
+    /// in place of invalid settings.
     /// </summary>
     private bool _hasLastGood;
     private List<(string Problem, string Consequence)> _invalidLogged = [];
@@ -83,8 +83,8 @@ internal sealed class SettingsSource : ISettingsSource
             throw error;
         }
 
-        // If bootstrap.dcs has an error here, a cache file exists. The cluster is then already bootstrapped, so the
-        // error is only logged.
+        // Errors in bootstrap.dcs reach this point only if a cache file exists. The cluster is then already
+        // bootstrapped, so they are only logged.
         foreach (var notice in options.Bootstrap.Errors.Select(e => e.Message).Concat(options.Bootstrap.Warnings))
         {
             HostLog.Notice(logger, notice);
@@ -311,6 +311,10 @@ internal sealed class SettingsSource : ISettingsSource
         return reading;
     }
 
+    /// <summary>
+    /// Logs notices and unsupported or invalid settings. Returns the accepted settings, completed with the validation
+    /// results, the change counters and the API URL.
+    /// </summary>
     private HaSettings LogAndAnnotate(HaSettingsResult.Accepted accepted)
     {
         var notices = string.Join('\n', accepted.Notices);

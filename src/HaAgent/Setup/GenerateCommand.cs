@@ -69,7 +69,7 @@ internal static class GenerateCommand
     )
     {
         var connectionOptions = LibpqSettings.Read(dsn, environment)
-            ?? throw new ConfigurationException("Failed to parse DSN string");
+            ?? throw new ConfigurationException("Failed to parse DSN string"); // Patroni's wording.
         var postgresql = root["postgresql"]!.AsObject(); // The template always has these sections.
         var authentication = postgresql["authentication"]!.AsObject();
         var superuser = authentication["superuser"]!.AsObject();

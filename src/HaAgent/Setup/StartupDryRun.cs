@@ -24,10 +24,10 @@ internal sealed record DryRunResult(ImmutableArray<string> Problems, ImmutableAr
 /// </summary>
 internal static class StartupDryRun
 {
-    /// <summary>Runs the checks of a start, and collects their errors and warnings.</summary>
+    /// <summary>Runs the startup checks, and collects their errors and warnings.</summary>
     /// <param name="reported">
-    /// The errors that the first stage (the check of each value's format) has found, so that no setting is reported
-    /// twice.
+    /// The errors that the first stage (the check of each value's format) has already reported. They are not reported
+    /// again.
     /// </param>
     /// <param name="ignoreListenPort">
     /// Whether to omit errors about <c>postgresql.listen</c> (the <c>-i</c> option).
@@ -104,11 +104,12 @@ internal static class StartupDryRun
     }
 
     /// <summary>
-    /// Calls <paramref name="read"/> repeatedly to collect all errors. The function throws at the first invalid
-    /// setting, so each invalid setting is removed before the next call.
+    /// Calls <paramref name="read"/> repeatedly to collect all errors. Because <paramref name="read"/> throws at the
+    /// first invalid setting, that setting is removed before the next call.
     /// </summary>
     /// <returns>
-    /// The result without the invalid settings; the default value if one of them is required or cannot be removed.
+    /// The result of reading without the invalid settings; <c>default</c> if an invalid setting is required or cannot
+    /// be removed.
     /// </returns>
     private static T? ReadCollectingErrors<T>(
         JsonObject root,

@@ -124,7 +124,7 @@ internal sealed class ClusterJoinCheck(
 
             if (dcs.LoginError is { } loginError)
             {
-                throw loginError; // The rejection is definite, and no local server depends on this agent.
+                throw loginError; // The credentials are wrong or missing, and no local server needs this agent.
             }
 
             var failure = dcs.LastFailure;

@@ -45,14 +45,19 @@ internal sealed class DuplicateNameCheck(
     private readonly TaskCompletionSource _undecided = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task<bool>? _result;
 
-    /// <summary>Completes if the first probe was inconclusive, so that the check has to monitor the leases.</summary>
+    /// <summary>
+    /// Completes if the first probe was inconclusive and the check has started to monitor the leases.
+    /// </summary>
     public Task Undecided => _undecided.Task;
 
     private NodeName Name => node.Identity.Name;
 
-    /// <summary>Starts the check, or returns the one in progress. Waits indefinitely for the DCS.</summary>
+    /// <summary>
+    /// Starts the check, or returns the one in progress. While the DCS is unavailable, the check waits indefinitely.
+    /// </summary>
     /// <returns>
-    /// True if another agent uses the name. The conflict is logged, and this agent must not modify the keys.
+    /// True if another agent uses the name. In that case the conflict is logged, and this agent must not modify the
+    /// keys.
     /// </returns>
     /// <exception cref="OperationCanceledException"><paramref name="cancellationToken"/> was canceled.</exception>
     public Task<bool> IsTakenAsync(CancellationToken cancellationToken) => _result ??= DecideAsync(cancellationToken);

@@ -15,12 +15,11 @@ namespace HaAgent.Startup;
 /// <param name="hasPredecessor">Whether HaAgent has managed the local PostgreSQL server before.</param>
 /// <remarks>
 /// While the result is unclear, the agent waits and does not touch a running server. That server may be the primary of
-/// the v2 cluster. If the agent managed that server, the agent would initialize a second cluster in v3 and acquire its
-/// leader lock.
+/// the v2 cluster. By taking it over, the agent would initialize a second cluster in v3 and acquire its leader lock.
 /// <para>
-/// The exception is a server that HaAgent has managed before: one that HaAgent started, or whose lease is about to
-/// expire. Such a server belongs to a v3 cluster and needs the HA loop at once, because another node may be the leader
-/// by now.
+/// The agent does not wait if HaAgent has managed the server before, that is, if HaAgent started it or a previous agent
+/// process left a fencing deadline for it. Such a server belongs to a v3 cluster and needs the HA loop at once, because
+/// another node may be the leader by now.
 /// </para>
 /// </remarks>
 internal sealed class EtcdV2Check(EtcdDcs dcs, EtcdOptions options, bool hasPredecessor, StartupContext context)

@@ -7,7 +7,10 @@ namespace HaAgent.Startup;
 /// <summary>The addresses and leases that identify this node independently of its name.</summary>
 internal sealed record LocalNode(NodeIdentity Identity, ListenAddress Api, ListenAddress Postgres)
 {
-    /// <summary>The last lease ids that previous agents of this data directory used since the host booted.</summary>
+    /// <summary>
+    /// The lease ids that a previous agent of this data directory last recorded. Records from before the last boot do
+    /// not count.
+    /// </summary>
     public IReadOnlyCollection<long> RecordedLeases { get; init; } = [];
 
     public required Func<bool> IsApiListening { get; init; }

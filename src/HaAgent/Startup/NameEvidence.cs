@@ -55,8 +55,8 @@ internal sealed record NameEvidence
             _ when IsListenAddress && IsApiListening => NameOwner.ThisNode,
             ApiProbeResult.Refused when IsListenAddress || IsLocalServer => NameOwner.ThisNode,
 
-            // An unidentified server counts as another agent, except at this agent's own connect_address. There it may
-            // be a proxy, or this agent's API rejecting this agent's client certificate.
+            // An unidentified server counts as another agent, except at this agent's own connect_address. The server at
+            // that address could be a proxy, or this agent's own API if it rejects the probe's client certificate.
             ApiProbeResult.Unidentified when !IsConnectAddress => NameOwner.AnotherAgent,
             _ => NameOwner.Unknown,
         };

@@ -9,8 +9,8 @@ namespace HaAgent.Startup;
 internal sealed class RenewalDetector
 {
     /// <summary>
-    /// How far the expiry time may move without a renewal: one second for etcd's rounding of the TTL, and one for drift
-    /// between etcd's clock and the local clock.
+    /// How far the expiry time can appear to move without a renewal: one second for etcd's rounding of the TTL, and one
+    /// for drift between etcd's clock and the local clock.
     /// </summary>
     private static readonly TimeSpan Tolerance = TimeSpan.FromSeconds(2);
 

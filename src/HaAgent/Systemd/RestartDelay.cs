@@ -11,8 +11,8 @@ internal static class RestartDelay
     private static readonly TimeSpan Delay = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// Waits before the process exits with an error. Does not wait outside systemd, where an operator is waiting for
-    /// the result.
+    /// Waits before the process exits with an error. Returns at once if the agent does not run under systemd, because
+    /// an operator is then waiting for the result.
     /// </summary>
     public static Task WaitAsync() =>
         Environment.GetEnvironmentVariable("NOTIFY_SOCKET") is { Length: > 0 } ? Task.Delay(Delay) : Task.CompletedTask;

@@ -57,7 +57,7 @@ internal sealed class SdNotify : IDisposable
 
     public bool IsEnabled => _socket is not null;
 
-    /// <summary>Sends a state of the .NET host together with the status line.</summary>
+    /// <summary>Sends a notification from the .NET host, together with the status line.</summary>
     public void Notify(ServiceState state) => SendWithStatus(state.ToString());
 
     /// <summary>Sets the line that <c>systemctl status</c> shows.</summary>

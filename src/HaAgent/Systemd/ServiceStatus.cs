@@ -26,8 +26,8 @@ internal sealed class ServiceStatus(SdNotify systemd, TimeProvider clock, ILogge
     public Task FirstCycle => _firstCycle.Task;
 
     /// <summary>
-    /// Forwards the notifications of the .NET host, except Ready. The host sends Ready as soon as the process runs,
-    /// even if the agent then refuses to start.
+    /// Forwards the notifications of the .NET host, except Ready. The host sends Ready too early: as soon as the
+    /// process runs, even if the agent then refuses to start.
     /// </summary>
     void ISystemdNotifier.Notify(ServiceState state)
     {
@@ -45,7 +45,8 @@ internal sealed class ServiceStatus(SdNotify systemd, TimeProvider clock, ILogge
     /// reports the service as ready.
     /// </summary>
     /// <param name="status">The line that <c>systemctl status</c> shows.</param>
-    /// <param name="cycleInterval">The longest expected time until the next cycle.</param>
+    /// <param name="cycleInterval">The longest expected time until the next call.</param>
+    /// <remarks>Called after each HA cycle, and repeatedly while a startup check is waiting.</remarks>
     public void OnCycleCompleted(string status, TimeSpan cycleInterval)
     {
         lock (_lock)

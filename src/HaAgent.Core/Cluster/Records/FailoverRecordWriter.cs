@@ -13,8 +13,8 @@ public static class FailoverRecordWriter
     public const string Cleared = "{}";
 
     /// <summary>
-    /// The name of the field that allows a candidate without copies of the logical slots. The field appears in this
-    /// record and in the body of <c>POST /switchover</c>. Patroni ignores the field.
+    /// The name of the field that allows a switchover to a candidate that lacks a copy of a logical slot. The field
+    /// appears in this record and in the body of <c>POST /switchover</c>. Patroni ignores the field.
     /// </summary>
     public const string AllowSlotLoss = "allow_slot_loss";
 

@@ -16,7 +16,7 @@ public static class StatusRecordWriter
     /// </param>
     /// <param name="retainSlots">The names of the member slots to retain, in any order. Omitted if empty.</param>
     /// <param name="timeline">The primary's timeline. If it is unknown, the <c>haagent</c> field is omitted.</param>
-    /// <param name="flushed">The highest LSN on that timeline that each member has flushed, by member name.</param>
+    /// <param name="flushed">Each member's highest flush LSN on that timeline, by member name.</param>
     public static string Write(
         Lsn optime,
         IEnumerable<KeyValuePair<string, Lsn>> slots,

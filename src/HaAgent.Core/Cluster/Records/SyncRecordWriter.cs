@@ -4,9 +4,7 @@ using HaAgent.Core.Model;
 
 namespace HaAgent.Core.Cluster.Records;
 
-/// <summary>
-/// Serializes the <c>/sync</c> key, which lists the members that can be promoted without losing a commit.
-/// </summary>
+/// <summary>Serializes the <c>/sync</c> key, which names the leader and its synchronous standbys.</summary>
 public static class SyncRecordWriter
 {
     /// <summary>Returns the JSON for the key.</summary>

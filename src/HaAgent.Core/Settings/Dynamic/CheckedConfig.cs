@@ -36,13 +36,13 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
     }
 
     /// <summary>
-    /// Returns a copy of <paramref name="settings"/> that accounts for the invalid values. The copy lists those values,
-    /// protects the slots that they may refer to, and may forbid this member to become leader.
+    /// Returns a copy of <paramref name="settings"/> that lists the invalid settings. The copy also prevents the agent
+    /// from dropping any slot that an invalid setting might refer to.
     /// </summary>
     /// <param name="settings">The settings that were read from <see cref="Document"/>.</param>
     /// <param name="hasLastGood">
-    /// Whether this member knew an earlier valid configuration. If not, the substituted values are only a guess, and
-    /// the member must not become leader while a <see cref="Critical"/> setting is invalid.
+    /// Whether this member knows an earlier valid configuration. If not, the substituted values are only a guess, so
+    /// the copy prevents this member from becoming leader while a <see cref="Critical"/> setting is invalid.
     /// </param>
     public HaSettings ApplyTo(HaSettings settings, bool hasLastGood)
     {
@@ -89,7 +89,7 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
 
     private sealed class ConfigChecker(IParameterCatalog? catalog)
     {
-        /// <summary>The maximum nesting of a value, well below the JSON parser's limit of 64 levels.</summary>
+        /// <summary>The maximum nesting depth of a value, well below the JSON parser's limit of 64 levels.</summary>
         private const int MaxDepth = 24;
 
         /// <summary>
@@ -210,8 +210,8 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
             }
 
             // Hide the value of an unknown parameter: it may be a misspelled archive_command, for example, and contain
-            // secrets. The catalog never rejects a known string parameter, so the value of a known parameter is safe to
-            // show here.
+            // secrets. The rejected value of a known parameter is safe to show, because only string parameters can
+            // contain secrets and the catalog never rejects those.
             return new InvalidSetting(path, Describe(value, showsValue: catalog.Contains(path[^1])), requirement);
         }
 

@@ -35,8 +35,8 @@ public static partial class CommandSettings
 
     /// <summary>Finds the command settings that were added, changed or removed.</summary>
     /// <remarks>
-    /// Removing the whole <c>standby_cluster</c> section is not reported, because that is how <c>promote-cluster</c>
-    /// works.
+    /// Removing the whole <c>standby_cluster</c> section is not reported, because <c>promote-cluster</c> must be able
+    /// to remove it.
     /// </remarks>
     public static IEnumerable<CommandSetting> FindChanged(JsonObject? before, JsonObject after)
     {
@@ -154,8 +154,8 @@ public static partial class CommandSettings
     }
 
     /// <summary>
-    /// Returns whether the value is unable to break out of its line or its quotes in postgresql.conf, regardless of
-    /// whether HaAgent or Patroni writes the file.
+    /// Returns whether the value contains no single quote or control character, which could end its string or its line
+    /// in postgresql.conf. Such a value is safe whether HaAgent or Patroni writes the file.
     /// </summary>
     private static bool IsInjectionSafe(JsonNode? value)
     {

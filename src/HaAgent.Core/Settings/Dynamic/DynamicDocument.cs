@@ -11,8 +11,7 @@ namespace HaAgent.Core.Settings.Dynamic;
 /// <summary>Parses the JSON of the dynamic configuration into nodes that never throw when they are read.</summary>
 /// <remarks>
 /// If a key is repeated, the last occurrence wins, as in Patroni. Invalid UTF-8 and lone surrogates become U+FFFD,
-/// which <see cref="CheckedConfig"/> rejects. A number that is out of range for <paramref name="double"/> becomes a
-/// string.
+/// which <see cref="CheckedConfig"/> rejects. A number that is out of range for <c>double</c> becomes a string.
 /// </remarks>
 public static partial class DynamicDocument
 {
@@ -71,8 +70,8 @@ public static partial class DynamicDocument
             ? JsonValue.Create(element.GetRawText())
             : JsonValue.Create(element.Clone());
 
-    // A long exponent also counts as out of range, because JsonNode.DeepEquals throws on an exponent that does not fit
-    // an int, even if the number is zero.
+    // An exponent of four or more digits also counts as out of range, because JsonNode.DeepEquals throws on an exponent
+    // that does not fit an int, even if the number is zero.
     private static bool IsOutOfRange(string number) =>
         LongExponentRegex().IsMatch(number) || !double.IsFinite(double.Parse(number, CultureInfo.InvariantCulture));
 

@@ -165,8 +165,8 @@ internal static partial class DynamicSchema
         };
 
     /// <summary>
-    /// Creates the constraint for an integer range. A value from <paramref name="lowestTolerated"/> up to, but not
-    /// including, <paramref name="minimum"/> is also rejected, but is classified as too low instead of malformed.
+    /// Creates the constraint for an integer range. Every value below <paramref name="minimum"/> is rejected. It is
+    /// classified as too low if it is at least <paramref name="lowestTolerated"/>, and as malformed otherwise.
     /// </summary>
     private static SettingConstraint AtLeast(int minimum, int maximum, int lowestTolerated, string? unit = null) =>
         Integer(minimum, maximum, unit is null ? "" : $"of {unit} ", unit) with
@@ -230,7 +230,8 @@ internal static partial class DynamicSchema
     }
 
     /// <summary>
-    /// Matches a parameter name as PostgreSQL's <c>guc-file.l</c> does. An extension's parameter contains one dot.
+    /// Matches a parameter name as PostgreSQL's <c>guc-file.l</c> does. The name of an extension's parameter contains
+    /// one dot.
     /// </summary>
     [GeneratedRegex(@"^[A-Za-z_][A-Za-z0-9_]*(\.[A-Za-z_][A-Za-z0-9_]*)?\z")]
     private static partial Regex ParameterName();

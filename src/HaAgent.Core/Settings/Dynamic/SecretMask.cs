@@ -57,7 +57,9 @@ public static partial class SecretMask
     public static string MaskCredentials(string text) =>
         SecretAssignment().Replace(UrlCredentials().Replace(text, Text), "${key}" + Text);
 
-    /// <summary>Masks only the passwords in a libpq connection string or URI.</summary>
+    /// <summary>
+    /// Masks the passwords in a libpq connection string or URI. In a URI, the user name is masked too.
+    /// </summary>
     public static string MaskConnectionString(string text) =>
         ConnectionSecret().Replace(UrlCredentials().Replace(text, Text), "${key}" + Text);
 

@@ -38,7 +38,7 @@ internal sealed record SettingConstraint(string Requirement, Func<JsonNode, bool
     /// <summary>Tests whether a rejected value is well-formed but too low.</summary>
     public Func<JsonNode, bool> IsBelowMinimum { get; init; } = _ => false;
 
-    /// <summary>Whether messages may quote the value, because it cannot be a secret.</summary>
+    /// <summary>Whether messages include the value. Set only for settings whose value cannot be a secret.</summary>
     public bool ShowsValue { get; init; }
 
     public bool RejectsNull { get; init; }
@@ -63,7 +63,7 @@ internal sealed record SettingConstraint(string Requirement, Func<JsonNode, bool
 
     /// <summary>Creates the constraint for an integer range.</summary>
     /// <param name="unitText">The unit in the message, with a trailing space, such as <c>of seconds </c>.</param>
-    /// <param name="baseUnit">The unit of a bare number; null if no unit may be given.</param>
+    /// <param name="baseUnit">The unit of a bare number; null if the value must not have a unit.</param>
     public static SettingConstraint Integer(long minimum, long maximum, string unitText = "", string? baseUnit = null)
     {
         var requirement = FormattableString.Invariant($"must be a whole number {unitText}from {minimum} to {maximum}");

@@ -52,7 +52,7 @@ internal sealed class EtcdWatch : IAsyncDisposable
     public event Action<DcsChange>? Changed;
 
     /// <summary>
-    /// Completes when a read next confirms that the cache is current, or when the timing settings change.
+    /// Completes after the next read that confirms the cache, or after the next change of the timing settings.
     /// </summary>
     public Task NextRefresh => _refresher.NextSignal;
 
@@ -167,6 +167,7 @@ internal sealed class EtcdWatch : IAsyncDisposable
             ) != running
         )
         {
+            // The session counts as stuck if it has made no progress for MaxCacheAge.
             if (!sessionCancellation.IsCancellationRequested && IsFresh(Instant.Max(startedAt, session.CheckedAt)))
             {
                 continue;

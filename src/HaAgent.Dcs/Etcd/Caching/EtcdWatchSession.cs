@@ -44,8 +44,8 @@ internal sealed class EtcdWatchSession(
     public string Phase => _phase;
 
     /// <summary>
-    /// When the loop in <see cref="VerifyWatchAsync"/> last ran. <see cref="EtcdWatch"/> uses this time to detect a
-    /// stuck session.
+    /// The time at which the loop in <see cref="VerifyWatchAsync"/> last began an iteration. <see cref="EtcdWatch"/>
+    /// uses this time to detect a stuck session.
     /// </summary>
     public Instant CheckedAt => new(Interlocked.Read(ref _checkedAt));
 
@@ -209,7 +209,9 @@ internal sealed class EtcdWatchSession(
         }
     }
 
-    /// <summary>When the next read is due, unless a lease renewal reads the keys earlier.</summary>
+    /// <summary>
+    /// The time at which the next read is due. Any successful read postpones it, including that of a lease renewal.
+    /// </summary>
     private Instant NextReadAt => (refresher.ConfirmedAt ?? Instant.Zero) + connection.Timing.RefreshInterval;
 
     /// <summary>

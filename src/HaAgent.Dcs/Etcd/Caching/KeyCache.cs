@@ -20,14 +20,18 @@ internal sealed class KeyCache(NodeName self)
     private readonly Lock _lock = new();
     private readonly Dictionary<string, StoredKey> _keys = new(StringComparer.Ordinal);
 
-    /// <summary>The keys that are ahead of the watch, including deleted ones, each with its known revision.</summary>
+    /// <summary>
+    /// The keys whose cached state is newer than the watch, including deleted keys, each with the revision of that
+    /// state.
+    /// </summary>
     private readonly Dictionary<string, long> _aheadOfWatch = new(StringComparer.Ordinal);
 
     /// <summary>The values of this process's writes that are in flight. A null value is a deletion.</summary>
     private readonly Dictionary<string, string?> _pendingWrites = new(StringComparer.Ordinal);
 
     /// <summary>
-    /// The IDs of all leases that this node's member key has been seen with, whichever process wrote the key.
+    /// The IDs of all leases that this node's member key was ever seen attached to, regardless of which process wrote
+    /// the key.
     /// </summary>
     private readonly HashSet<long> _memberLeases = [];
 
@@ -230,8 +234,8 @@ internal sealed class KeyCache(NodeName self)
     private bool ShouldNotify(string name, StoredKey? before, StoredKey? after)
     {
         var isOwnWrite = _pendingWrites.TryGetValue(name, out var written) && written == after?.Value;
-        // The HA loop compares the revisions of these keys to detect data loss in the DCS, so a write by another
-        // process matters even if the value is the same.
+        // The HA loop compares the revisions of the keys in DcsMark to detect data loss in the DCS, so a write by
+        // another process matters even if the value is the same.
         if (DcsKeys.IsPartOfMark(name) && !isOwnWrite)
         {
             return true;

@@ -23,9 +23,9 @@ internal sealed record PrefixReadResult(ImmutableArray<StoredKey> Keys, Response
 /// current.
 /// </summary>
 /// <remarks>
-/// The watch uses such a read to verify the cache, and a lease renewal uses one to confirm the leader key. On the
-/// leader, the renewals are frequent enough that the watch needs no reads of its own. Reading all keys is cheap,
-/// because they total only a few kilobytes.
+/// The watch uses such a read to verify the cache, and a lease renewal uses one to verify that this process still holds
+/// the leader lock. On the leader, the renewals are frequent enough that the watch needs no reads of its own. Reading
+/// all keys is cheap, because they total only a few kilobytes.
 /// </remarks>
 internal sealed class KeyCacheRefresher(EtcdConnection connection, KeyCache cache, DcsKeys keys)
 {
@@ -34,7 +34,7 @@ internal sealed class KeyCacheRefresher(EtcdConnection connection, KeyCache cach
     private Instant? _confirmedAt;
     private Instant? _missedChangeAt;
 
-    /// <summary>Raised on any thread after a read has confirmed the cache.</summary>
+    /// <summary>Raised after a read has confirmed the cache. Handlers can run on any thread.</summary>
     public event Action? Confirmed;
 
     public KeyCache Cache => cache;

@@ -7,13 +7,12 @@ namespace HaAgent.Dcs.Etcd.Caching;
 /// <param name="Revision">The newest revision in the cache.</param>
 internal sealed record KeyCacheSnapshot(long Epoch, long Revision, ImmutableArray<StoredKey> Keys)
 {
-    /// <summary>
-    /// Returns whether this snapshot is newer than the result of the read, which proves that etcd has lost data.
-    /// </summary>
+    /// <summary>Returns whether this snapshot is newer than the result of the read.</summary>
     /// <remarks>
-    /// Comparing the global revision is not enough, because the revision of a restored etcd can be raised by
-    /// <c>--bump-revision</c> or by writes of other clients. Each key is therefore compared too. A key that is missing
-    /// from the read proves nothing, because the key may have been deleted.
+    /// A newer snapshot proves that etcd has lost data. Comparing the global revision is not enough, because the
+    /// revision of a restored etcd can be raised by <c>--bump-revision</c> or by other clients' writes. Each key is
+    /// therefore compared too. A key that is missing from the read proves nothing, because the key may have been
+    /// deleted.
     /// </remarks>
     public bool IsNewerThan(PrefixReadResult read) =>
         read.Header.Revision < Revision

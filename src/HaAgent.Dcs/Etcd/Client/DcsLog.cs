@@ -101,7 +101,7 @@ internal static partial class DcsLog
     [LoggerMessage(
         EventId = 3260,
         Level = LogLevel.Warning,
-        Message = "etcd user {User} from the reloaded configuration cannot access the cluster's keys ({Status}); the previous user stays in use until you grant the new user the same role"
+        Message = "etcd user {User} from the reloaded configuration cannot access the cluster's keys ({Status}); the agent keeps connecting as the previous user until you grant the new user that user's etcd role"
     )]
     public static partial void NewUserLacksPermission(ILogger log, string user, string status);
 }

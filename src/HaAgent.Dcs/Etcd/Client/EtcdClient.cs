@@ -122,8 +122,8 @@ public sealed class EtcdClient : IDisposable
         );
 
     /// <summary>
-    /// Creates the <c>initialize</c> key to claim the bootstrap. Unless etcd confirms the write, reads the keys to find
-    /// out whether the claim succeeded in an attempt whose reply was lost.
+    /// Creates the <c>initialize</c> key to claim the bootstrap. If etcd does not confirm the write, reads the keys,
+    /// because an attempt whose reply was lost may have succeeded.
     /// </summary>
     /// <param name="member">This node's member key, as currently stored.</param>
     internal async Task<EtcdWriteResult> ClaimBootstrapAsync(
@@ -283,8 +283,8 @@ public sealed class EtcdClient : IDisposable
     }
 
     /// <summary>
-    /// Converts the status to a <see cref="DcsFailure"/>, and stores its text as <see cref="LastFailure"/> unless that
-    /// would replace an earlier message with a failure that the client caused.
+    /// Stores the status text as <see cref="LastFailure"/>, and returns the status as a <see cref="DcsFailure"/>. A
+    /// failure that the client caused does not replace an earlier message.
     /// </summary>
     internal DcsFailure RecordFailure(GrpcStatus status)
     {

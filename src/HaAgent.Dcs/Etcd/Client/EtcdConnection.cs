@@ -15,7 +15,9 @@ namespace HaAgent.Dcs.Etcd.Client;
 /// </summary>
 internal sealed class EtcdConnection : IDisposable
 {
-    /// <summary>A call that times out in less than this time does not count as a failure of the endpoint.</summary>
+    /// <summary>
+    /// A timeout counts as a failure of the endpoint only if the call was given at least this much time.
+    /// </summary>
     private static readonly TimeSpan MinConclusiveTimeout = TimeSpan.FromSeconds(0.9);
 
     private static readonly GrpcStatus NotSentStatus = GrpcStatus.TimedOut(
@@ -96,12 +98,12 @@ internal sealed class EtcdConnection : IDisposable
     public TimeSpan AttemptTimeout => AttemptPlan.Create(_timing.RetryTimeout, Endpoints.Count).AttemptTimeout;
 
     /// <summary>
-    /// Runs an operation. If the retry mode allows, retries the operation until it has a definite result or the
-    /// deadline passes.
+    /// Runs an operation. If the retry mode allows, retries the operation until it succeeds, fails with an error that
+    /// is not retryable, or reaches the deadline.
     /// </summary>
     /// <returns>
-    /// The definite result, or else the last failure. A failure that the client itself caused is returned only if there
-    /// was no other failure.
+    /// The successful reply or the non-retryable error; otherwise the last failure. A retryable failure that the client
+    /// itself caused is returned only if there was no other failure.
     /// </returns>
     /// <exception cref="OperationCanceledException">The operation was canceled.</exception>
     public async Task<GrpcReply<T>> RunAsync<T>(
@@ -189,8 +191,9 @@ internal sealed class EtcdConnection : IDisposable
                 Login.RecordLoginStatus(reply.Status);
             }
 
-            // No user is configured, so a login is impossible. With a client certificate, the status is not recorded as
-            // a configuration error, because etcd also returns that status briefly after a change to its users.
+            // No user is configured, so a login is impossible. The status is recorded above as a configuration error,
+            // except when a client certificate is used: etcd then also returns this status briefly after a change to
+            // its users.
             return reply;
         }
 

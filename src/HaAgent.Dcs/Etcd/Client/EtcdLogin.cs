@@ -35,8 +35,8 @@ internal sealed class EtcdLogin(EtcdUser? user, string sectionName, EtcdNotices 
     public bool HasUser => (_pendingUser ?? _user) is not null;
 
     /// <summary>
-    /// The configuration error if etcd last rejected the credentials, or requires credentials and none are configured;
-    /// otherwise null.
+    /// The configuration error if etcd has rejected the credentials, or requires credentials and none are configured;
+    /// otherwise null. A successful call clears it.
     /// </summary>
     public ConfigurationException? Error => _error;
 
@@ -50,10 +50,10 @@ internal sealed class EtcdLogin(EtcdUser? user, string sectionName, EtcdNotices 
     /// Stores the credentials of a reloaded configuration as pending. The current credentials stay in use until etcd
     /// accepts the new ones.
     /// </summary>
-    /// <returns>Whether new credentials are now pending; false if they have not changed.</returns>
+    /// <returns>Whether new credentials are now pending; false if they equal the current ones.</returns>
     /// <remarks>
     /// Because the switch is deferred, the operator can change the password in the configuration file and in etcd in
-    /// either order. A mistyped password, or a new user without a role, does not cause the loss of the lease.
+    /// either order. A mistyped password, or a new user without a role, does not cause the agent to lose its lease.
     /// </remarks>
     public bool SetPendingUser(EtcdUser? reloaded)
     {
@@ -135,10 +135,11 @@ internal sealed class EtcdLogin(EtcdUser? user, string sectionName, EtcdNotices 
         return reply.Status;
     }
 
-    /// <summary>
-    /// Returns whether the status means "authentication failed" or "user name is empty". The status code is unambiguous
-    /// only in response to a login or to a request without credentials.
-    /// </summary>
+    /// <summary>Returns whether the status means "authentication failed" or "user name is empty".</summary>
+    /// <remarks>
+    /// Use this method only for the response to a login or to a request without credentials. In other responses, the
+    /// same status code can have other meanings.
+    /// </remarks>
     private static bool IsCredentialError(GrpcStatus status) =>
         status is { Origin: GrpcOrigin.Server, Code: StatusCode.InvalidArgument };
 

@@ -18,7 +18,7 @@ internal sealed class EtcdMemberRefresher(EtcdConnection connection, ILogger log
     /// <summary>
     /// Refreshes the member list if a refresh is due: at startup, five minutes later, then at intervals of ten times
     /// <c>ttl</c>, and after an endpoint failure. The list is never refreshed if etcd is behind a proxy. Also checks
-    /// the etcd version once. The next call retries a request that failed.
+    /// the etcd version, unless that has been done. If a request fails, the next call retries it.
     /// </summary>
     public async Task RefreshIfDueAsync(EtcdAttempt attempt, CancellationToken cancellationToken)
     {

@@ -73,7 +73,7 @@ internal sealed class EtcdOutageReporter(Func<Instant> getNow, ILogger log)
 
     private string DescribeFailures() => string.Join("; ", _failures.Values);
 
-    // An etcd member that has lost its quorum only lets requests time out, so the cause must be inferred from the
+    // Requests to an etcd member that has lost its quorum just time out, so the cause must be inferred from the
     // failures of all endpoints.
     private string DescribeCause()
     {

@@ -7,7 +7,7 @@ namespace HaAgent.Dcs.Etcd.Discovery;
 
 /// <summary>
 /// The channel of the placeholder endpoint <c>srv://domain</c>. Every call on this channel starts an SRV lookup, unless
-/// one is already running. The call then fails, so that the caller retries on the discovered endpoints.
+/// one is already running. The call itself always fails, which makes the caller retry on the discovered endpoints.
 /// </summary>
 /// <remarks>
 /// The placeholder is used at startup and after all other endpoints have failed. The lookup runs in the background,

@@ -62,8 +62,8 @@ internal sealed class SrvResolver(ImmutableArray<IPEndPoint>? servers = null)
     /// Returns the name servers in <c>resolv.conf</c>, or the loopback address if the file lists none.
     /// </summary>
     /// <remarks>
-    /// The parser of DnsClient is not used, because it stops at the first address that is followed by a space or a
-    /// comment, and omits that address too.
+    /// DnsClient's own parser is not used: if an address is followed by a space or a comment, that parser drops the
+    /// address and all later ones.
     /// </remarks>
     internal static ImmutableArray<IPEndPoint> ParseResolvConf(IEnumerable<string> lines)
     {

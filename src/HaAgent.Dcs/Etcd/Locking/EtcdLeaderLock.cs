@@ -35,7 +35,7 @@ internal sealed class EtcdLeaderLock(
     ILogger log
 )
 {
-    /// <summary>A lease that was renewed this recently is not renewed again before the lock is acquired.</summary>
+    /// <summary>Before the lock is acquired, the lease is renewed if its last renewal is older than this.</summary>
     private static readonly TimeSpan RecentRenewalAge = TimeSpan.FromSeconds(1);
 
     private readonly EtcdConnection _connection = client.Connection;
@@ -216,16 +216,19 @@ internal sealed class EtcdLeaderLock(
     }
 
     /// <summary>
-    /// Whether etcd was restored or replaced since this process last held the lock. A restore can bring back the leader
-    /// key of any earlier agent process of this node.
+    /// Whether etcd was restored or replaced since this process last held the lock, or since startup if it has never
+    /// held the lock. A restore can bring back the leader key of any earlier agent process of this node.
     /// </summary>
     private bool WasEtcdRestoredSinceHeld => _connection.TermTracker.Epoch != _heldInEpoch;
 
     /// <summary>
-    /// Returns whether this node's member key has been attached to the lease by an agent that the name check did not
-    /// see. That can happen when two agents with the same name start at the same time: both pass the check, because
-    /// neither has written a key yet.
+    /// Returns whether the lease belongs to an agent that has written this node's member key and that the name check
+    /// did not see.
     /// </summary>
+    /// <remarks>
+    /// That can happen when two agents with the same name start at the same time: both pass the check, because neither
+    /// has written a key yet.
+    /// </remarks>
     private bool IsLeaseOfLaterAgent(long leaseId) =>
         _inheritedLeases is { } inherited && !inherited.Contains(leaseId) && _cache.WasMemberKeyAttachedTo(leaseId);
 

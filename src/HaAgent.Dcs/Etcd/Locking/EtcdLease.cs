@@ -30,6 +30,9 @@ internal sealed record EtcdLeaseState(
     /// <summary>The <see cref="RaftTermTracker.Epoch"/> at <see cref="SentAt"/>.</summary>
     public long Epoch { get; init; }
 
+    /// <summary>
+    /// Whether etcd's response showed that the lease is gone. This property does not consult the clock.
+    /// </summary>
     public bool HasExpired => GuaranteedTtl <= TimeSpan.Zero;
 }
 

@@ -27,6 +27,6 @@ public interface INameConflictDcs
 
     /// <summary>Reads how long a lease has left, without renewing it.</summary>
     /// <returns>The remaining time, or null if the request failed. Network errors are not thrown.</returns>
-    /// <remarks>etcd API reference, "LeaseTimeToLive".</remarks>
+    /// <remarks>See "LeaseTimeToLive" in the etcd API reference.</remarks>
     Task<LeaseTimeToLive?> ReadTimeToLiveAsync(long lease, Instant deadline, CancellationToken cancellationToken);
 }

@@ -22,7 +22,7 @@ internal sealed class EtcdOptionsReader(JsonObject section, string sectionName)
     {
         var endpoints = ReadEndpoints();
         var firstEndpoint = endpoints[0];
-        // With SRV discovery, the DNS records determine whether TLS is used, so the TLS options must be ready.
+        // With SRV discovery, the DNS records determine later whether TLS is used, so always create the TLS options.
         var mayUseTls = firstEndpoint.Scheme is "https" or EtcdOptions.SrvScheme;
         var (urlUser, urlPassword) = ParseCredentials(firstEndpoint);
         var username = GetText("username") ?? urlUser;
@@ -167,8 +167,8 @@ internal sealed class EtcdOptionsReader(JsonObject section, string sectionName)
             );
         }
 
-        // Uri reports port 80 or 443 both when the URL specifies that port and when it has none. Only a URL without a
-        // port means 2379, so look for the port in the original text.
+        // The port defaults to 2379, but Uri reports a missing port as 80 or 443, which the URL could also specify
+        // explicitly. So look for the port in the original text.
         var authority = url.OriginalString.Split("://", 2)[1].Split('/', '?', '#')[0].Split('@')[^1];
         var hasPort = authority.LastIndexOf(':') > authority.LastIndexOf(']');
         return hasPort ? url : new UriBuilder(url) { Port = DefaultPort }.Uri;

@@ -1,8 +1,8 @@
 namespace HaAgent.Dcs.Etcd.Options;
 
 /// <summary>
-/// The <c>ttl</c>, <c>loop_wait</c> and <c>retry_timeout</c> settings, and the intervals that the cache of the etcd
-/// keys derives from them.
+/// The <c>ttl</c>, <c>loop_wait</c> and <c>retry_timeout</c> settings, and the intervals derived from them for the key
+/// cache.
 /// </summary>
 public sealed record EtcdTiming(TimeSpan Ttl, TimeSpan LoopWait, TimeSpan RetryTimeout)
 {
@@ -25,7 +25,10 @@ public sealed record EtcdTiming(TimeSpan Ttl, TimeSpan LoopWait, TimeSpan RetryT
     /// </remarks>
     public TimeSpan RefreshInterval => (LoopWait < MaxLoopWait ? LoopWait : MaxLoopWait) + TimeSpan.FromSeconds(1);
 
-    /// <summary>The time needed for one failed attempt of minimum length and a switch to another endpoint.</summary>
+    /// <summary>
+    /// The minimum time allowed for retries. It covers one failed attempt with the shortest timeout and a switch to
+    /// another endpoint.
+    /// </summary>
     private static readonly TimeSpan MinRetryAllowance = TimeSpan.FromSeconds(1.5);
 
     /// <summary>

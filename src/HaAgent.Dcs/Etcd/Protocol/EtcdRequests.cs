@@ -8,8 +8,8 @@ namespace HaAgent.Dcs.Etcd.Protocol;
 
 /// <summary>Builds the etcd requests that the client sends, and interprets transaction responses.</summary>
 /// <remarks>
-/// A transaction also reads its key, whether or not the comparison succeeds, unless the transaction has just deleted
-/// the key. The response therefore contains the key's value, revisions and lease, and no second request is needed.
+/// Each branch of a transaction ends by reading the key, unless that branch deletes it. The response therefore contains
+/// the key's value, revisions and lease even if the comparison fails, and no second request is needed.
 /// </remarks>
 internal static class EtcdRequests
 {
@@ -79,7 +79,9 @@ internal static class EtcdRequests
     public static TxnRequest Set(string path, string value, long lease) =>
         Transaction([], [PutOp(path, value, lease), ReadOp(path)], []);
 
-    /// <summary>Writes a key, provided that it has this revision. Revision 0 means that the key is absent.</summary>
+    /// <summary>
+    /// Writes a key, provided that it has the given revision. Revision 0 means that the key is absent.
+    /// </summary>
     public static TxnRequest SetIfVersion(string path, string value, long modRevision, long lease = 0) =>
         Transaction([HasModRevision(path, modRevision)], [PutOp(path, value, lease), ReadOp(path)], [ReadOp(path)]);
 
@@ -117,7 +119,7 @@ internal static class EtcdRequests
     /// <paramref name="name"/>.
     /// </summary>
     /// <param name="createRevision">
-    /// If not null, the key must still have this create revision, so it cannot have been deleted in between.
+    /// If not null, the key must still have this create revision, which proves that it was not deleted in between.
     /// </param>
     /// <param name="mayCreate">Whether the same transaction creates the key if it does not exist.</param>
     public static TxnRequest MoveToLease(string path, string name, long lease, long? createRevision, bool mayCreate)
@@ -129,13 +131,13 @@ internal static class EtcdRequests
         return Transaction(conditions, [PutOp(path, name, lease), ReadOp(path)], [otherwise]);
     }
 
-    /// <summary>Deletes a key, provided that it has this value and this lease.</summary>
+    /// <summary>Deletes a key, provided that it has the given value and lease.</summary>
     public static TxnRequest DeleteIfValueAndLease(string path, string value, long lease) =>
         Transaction([HasValue(path, value), HasLease(path, lease)], [DeleteOp(path)], [ReadOp(path)]);
 
     public static TxnRequest Delete(string path) => Transaction([], [DeleteOp(path)], []);
 
-    /// <summary>Deletes a key, provided that it has this revision.</summary>
+    /// <summary>Deletes a key, provided that it has the given revision.</summary>
     public static TxnRequest DeleteIfVersion(string path, long modRevision) =>
         Transaction([HasModRevision(path, modRevision)], [DeleteOp(path)], [ReadOp(path)]);
 

@@ -15,9 +15,9 @@ internal readonly record struct KnownTerm(long Epoch, ulong Term);
 /// </summary>
 /// <remarks>
 /// A linearizable read needs a quorum, so its term is at least as high as any term that was known when the read was
-/// sent. If the term is lower, the cluster was restored or wiped. Any other response with a lower term is rejected,
-/// because it may come from a member that missed the last election. The HA loop treats a new epoch as data loss in the
-/// DCS, so only definite proof may start one.
+/// sent. If its term is lower than that, the cluster was restored or wiped. In all other cases, a response from the
+/// same cluster with a lower term is rejected, because it may come from a member that missed the last election. The HA
+/// loop treats a new epoch as data loss in the DCS, so a new epoch must not start without definite proof.
 /// </remarks>
 internal sealed class RaftTermTracker
 {

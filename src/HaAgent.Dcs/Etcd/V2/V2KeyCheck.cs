@@ -12,15 +12,15 @@ using HaAgent.Dcs.Grpc;
 namespace HaAgent.Dcs.Etcd.V2;
 
 /// <summary>
-/// Whether a cluster has keys in etcd's v2 key space, which is separate from the v3 key space and invisible to v3
-/// clients.
+/// Whether a PostgreSQL cluster has keys in etcd's v2 key space, which is separate from the v3 key space and invisible
+/// to v3 clients.
 /// </summary>
 public abstract record V2KeysResult
 {
     private V2KeysResult() { }
 
     /// <summary>
-    /// There are no v2 keys: a member that serves the v2 API has confirmed it, or no member serves that API.
+    /// There are no v2 keys. Either an etcd member that serves the v2 API found none, or no member serves that API.
     /// </summary>
     public sealed record None : V2KeysResult;
 

@@ -52,8 +52,8 @@ internal sealed class AccessRules
 
     /// <summary>Checks whether a state-changing request is allowed.</summary>
     /// <param name="includeMembers">
-    /// Whether <c>restapi.allowlist_include_members</c> applies. False for requests that must work while the member
-    /// list may be stale.
+    /// Whether <c>restapi.allowlist_include_members</c> applies. False for requests that must work even if the member
+    /// list is stale.
     /// </param>
     /// <returns>The error response; null if the request is allowed.</returns>
     public async ValueTask<HttpReply?> AuthorizeAsync(
@@ -157,6 +157,7 @@ internal sealed class AccessRules
 
     private HttpReply? CheckCredentials(RestRequest request)
     {
+        // The three error messages are Patroni's.
         if (request.LacksCertificate)
         {
             return HttpReply.Text(403, "client certificate required");

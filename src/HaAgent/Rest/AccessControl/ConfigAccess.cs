@@ -8,11 +8,11 @@ namespace HaAgent.Rest.AccessControl;
 
 /// <summary>Describes what one REST client may read and change in the dynamic configuration.</summary>
 /// <param name="CanSeeSecrets">
-/// The API requires a password or a client certificate, and the client has presented it.
+/// Whether the client has authenticated with a password or a client certificate. False if the API requires neither.
 /// </param>
 /// <param name="CanChangeCommands">
-/// The client may change the settings that can run commands or load code (<see cref="CommandSettings"/>), unless
-/// <see cref="Policy"/> forbids them.
+/// Whether the client may change the settings that can run commands or load code (<see cref="CommandSettings"/>).
+/// <see cref="ConfigAccess.Policy"/> can still forbid the change.
 /// </param>
 /// <param name="Policy">This member's local rules for such settings.</param>
 internal sealed record ConfigAccess(bool CanSeeSecrets, bool CanChangeCommands, CommandPolicy Policy)

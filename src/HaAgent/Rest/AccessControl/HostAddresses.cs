@@ -86,7 +86,8 @@ internal sealed class MemberAddressCache(TimeProvider clock, ILogger logger)
     }
 
     /// <summary>
-    /// Whether a connection from <paramref name="source"/> can come from the host of one of the URLs.
+    /// Whether <paramref name="source"/> matches the host in any of the URLs. See
+    /// <see cref="MemberAddressCache.CanConnectFrom"/>.
     /// </summary>
     public async ValueTask<bool> IsSourceOfAsync(
         IPAddress? source,

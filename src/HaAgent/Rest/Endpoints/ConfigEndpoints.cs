@@ -55,8 +55,8 @@ internal sealed class ConfigEndpoints(IDcs dcs, TimeProvider clock, StatusEndpoi
         {
             if (merged.Count == 0 && !hadOnlyPause)
             {
-                // The members would mistake an empty document for data loss in the DCS, and restore the old settings.
-                // Keep the document non-empty with a setting that has no effect.
+                // The members would mistake an empty document for data loss in the DCS, and restore the old settings
+                // (unless pause was the only one). Keep the document non-empty with a setting that has no effect.
                 merged["pause"] = false;
             }
 

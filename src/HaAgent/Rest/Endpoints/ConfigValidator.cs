@@ -17,8 +17,8 @@ namespace HaAgent.Rest.Endpoints;
 internal sealed class ConfigValidator(Func<IParameterCatalog?> getCatalog)
 {
     /// <summary>
-    /// Validates the settings that a request changes. Other invalid settings are tolerated, so that a cluster can
-    /// always be paused.
+    /// Validates the settings that a request changes. Invalid settings that the request does not touch are tolerated,
+    /// so that a cluster can always be paused.
     /// </summary>
     /// <param name="document">The configuration that would be written.</param>
     /// <param name="request">The body of the request.</param>

@@ -24,8 +24,8 @@ internal sealed class FailsafeEndpoint(
 )
 {
     /// <summary>
-    /// How long to wait for the HA loop. The leader waits only 2 s for the response, so a later promise would keep this
-    /// node out of elections without helping the leader.
+    /// How long to wait for the HA loop. The leader waits only 2 s for the response. A promise made after that would
+    /// keep this node out of elections without helping the leader.
     /// </summary>
     private static readonly TimeSpan LoopTimeout = TimeSpan.FromSeconds(1.5);
 
@@ -39,7 +39,7 @@ internal sealed class FailsafeEndpoint(
         var (body, refusal) = await RequestBody.ReadAsync(request);
         if (body is null)
         {
-            return refusal!; // There is a refusal whenever there is no body.
+            return refusal!; // ReadAsync returns either a body or a refusal.
         }
 
         if (ReadLeaderName(body.Value) is not { } leaderName)

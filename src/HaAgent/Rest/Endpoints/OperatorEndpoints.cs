@@ -35,7 +35,7 @@ internal sealed class OperatorEndpoints(
         var (body, refusal) = await RequestBody.ReadAsync(request);
         if (body is null)
         {
-            return refusal!; // There is a refusal whenever there is no body.
+            return refusal!; // ReadAsync returns either a body or a refusal.
         }
 
         var isPaused = statusCache.Status?.IsPaused == true;

@@ -7,7 +7,7 @@ namespace HaAgent.Rest.Endpoints;
 /// <remarks>A request is not canceled when its client disconnects.</remarks>
 internal sealed class OperatorRequestDispatcher(RequestQueue requestQueue, TimeProvider clock)
 {
-    /// <summary>How long the HA loop may take to accept or refuse a request.</summary>
+    /// <summary>How long to wait for the HA loop to accept or reject a request.</summary>
     private static readonly TimeSpan AcceptTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Queues a request without waiting for the result.</summary>
@@ -33,7 +33,7 @@ internal sealed class OperatorRequestDispatcher(RequestQueue requestQueue, TimeP
             return QueueFullResponse();
         }
 
-        // If the HA loop has not evaluated the request within the timeout, withdraw the request. Otherwise both the
+        // If the HA loop has not evaluated the request within AcceptTimeout, withdraw the request. Otherwise both the
         // request and the client's retry could run, and a second reinitialize would delete the new base backup.
         if (
             await WaitWithTimeoutAsync(pending.Evaluated, AcceptTimeout, cancellationToken) is null

@@ -5,8 +5,8 @@ using HaAgent.Rest.Parsing;
 namespace HaAgent.Rest.Endpoints;
 
 /// <summary>
-/// Routes a request by its method and first path segment. A GET for an unknown path is treated as a health check. An
-/// unknown action (any method other than GET, HEAD or OPTIONS) returns 501.
+/// Routes a request by its method and first path segment. A GET for an unknown path is treated as a health check. A
+/// request with a method other than GET, HEAD or OPTIONS is an action. An unknown action returns 501.
 /// </summary>
 internal sealed class RestRouter(
     StatusEndpoints status,
@@ -25,7 +25,7 @@ internal sealed class RestRouter(
     private volatile AccessRules? _access;
 
     /// <summary>
-    /// Replaces the access rules. State-changing requests are rejected until this method has been called once.
+    /// Replaces the access rules. State-changing requests are rejected until the first call of this method.
     /// </summary>
     public void SetAccessRules(AccessRules access) => _access = access;
 
@@ -130,7 +130,7 @@ internal sealed class RestRouter(
         var (body, refusal) = await RequestBody.ReadAsync(request);
         if (body is null)
         {
-            return refusal!; // There is a refusal whenever there is no body.
+            return refusal!; // ReadAsync returns either a body or a refusal.
         }
 
         return await handler(body.Value, request.StoppingToken);

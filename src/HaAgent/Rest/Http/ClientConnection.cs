@@ -37,8 +37,8 @@ internal sealed class ClientConnection : ConnectionContext
     private const int CostPerReceivedByte = 3;
 
     /// <summary>
-    /// The bytes received during a TLS handshake. They are not counted as request bytes, because <see cref="TlsCost"/>
-    /// already covers them.
+    /// A fixed allowance, in bytes, for the data received during a TLS handshake. This many bytes are not counted as
+    /// request bytes, because <see cref="TlsCost"/> already covers them.
     /// </summary>
     private const int HandshakeBytes = 4 << 10;
 
@@ -137,7 +137,7 @@ internal sealed class ClientConnection : ConnectionContext
         UpdateMemoryCharge();
     }
 
-    /// <summary>Marks the start of the response, and completes the memory accounting of the request.</summary>
+    /// <summary>Marks the start of the response. Bytes received from now on count toward the next request.</summary>
     /// <param name="replyBytes">
     /// The length of the response body. These bytes count toward the memory of the connection while a write is blocked
     /// by a slow client.

@@ -35,9 +35,7 @@ internal sealed class ConnectionTable : IDisposable
     /// <summary>A connection that holds more memory than this, in bytes, counts as busy rather than idle.</summary>
     private const int MaxIdleCost = ClientConnection.BaseCost + (4 << 10);
 
-    /// <summary>
-    /// An address with fewer open connections than this is quiet, and its new connections get priority.
-    /// </summary>
+    /// <summary>A new connection gets priority if its address has fewer open connections than this.</summary>
     private const int QuietAddressConnections = 4;
 
     private const int MaxClosing = 256;
@@ -85,13 +83,14 @@ internal sealed class ConnectionTable : IDisposable
     }
 
     /// <summary>
-    /// Returns whether to leave new connections in the kernel's backlog for a moment. That is the case if too many
-    /// closed connections await disposal, or if too many addresses were displaced (lost their only connection to
-    /// eviction) since the last pause for that reason.
+    /// Returns whether to leave new connections in the kernel's backlog for a moment. True if too many closed
+    /// connections await disposal, or if too many addresses have been displaced. In the latter case, the count of
+    /// displaced addresses is reset.
     /// </summary>
     /// <remarks>
-    /// Evicted connections hold memory until they are disposed. Also, when more addresses compete than the table can
-    /// hold, each connection needs time to complete a request before a newer one displaces it.
+    /// Evicted connections hold memory until they are disposed. An address is displaced when its only connection is
+    /// evicted. That happens when more addresses compete than the table can hold, and the pause gives each connection
+    /// time to complete a request.
     /// </remarks>
     public bool ShouldPauseAccepting()
     {
@@ -325,8 +324,8 @@ internal sealed class ConnectionTable : IDisposable
         public Instant LastActive { get; set; }
 
         /// <summary>
-        /// The memory of this address, in multiples of the cost of an idle connection. The value is rounded so that one
-        /// short request does not make an address the largest consumer.
+        /// The memory that this address uses, in multiples of the memory of an idle connection. The value is rounded so
+        /// that one short request does not make an address the largest consumer.
         /// </summary>
         public long Weight => (Bytes + (ClientConnection.BaseCost / 2)) / ClientConnection.BaseCost;
     }
@@ -340,7 +339,9 @@ internal sealed class ConnectionTable : IDisposable
         public bool IsOpen { get; set; } = true;
         public int Actions { get; set; }
 
-        /// <summary>Whether the client address had only a few other connections when this one was accepted.</summary>
+        /// <summary>
+        /// Whether the connection gets priority because its address had few other connections when it was accepted.
+        /// </summary>
         public bool IsFromQuietAddress { get; init; }
     }
 }

@@ -8,9 +8,12 @@ using Microsoft.AspNetCore.Http.Features;
 namespace HaAgent.Rest.Http;
 
 /// <summary>The objects and settings that all connections of a listener share.</summary>
-/// <param name="SecureWriter">Writes the responses on TLS connections, which may have different extra headers.</param>
+/// <param name="SecureWriter">
+/// Writes the responses on TLS connections, where <c>https_extra_headers</c> also applies.
+/// </param>
 /// <param name="ClientTimeout">
-/// The timeout for the TLS handshake, for the request headers, and for a slow client.
+/// The timeout for the TLS handshake, for receiving the request headers, and for sending to a client that does not
+/// read. Also the grace period before the minimum data rate is enforced.
 /// </param>
 internal sealed record ListenerContext(
     Func<RestRequest, ValueTask<HttpReply>> Handler,

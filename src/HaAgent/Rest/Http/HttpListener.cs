@@ -17,7 +17,8 @@ internal sealed class HttpListener : IAsyncDisposable
     public const int MaxHeaderBytes = 32768;
 
     /// <summary>
-    /// The default timeout for the TLS handshake and the request headers, and the grace period for a slow client.
+    /// The default timeout for the TLS handshake and for the request headers. It is also the grace period before
+    /// <see cref="MinBytesPerSecond"/> is enforced.
     /// </summary>
     public static readonly TimeSpan DefaultClientTimeout = TimeSpan.FromSeconds(15);
 
@@ -103,6 +104,7 @@ internal sealed class HttpListener : IAsyncDisposable
         catch (Exception e) when (e is not OperationCanceledException)
         {
             await listener.DisposeAsync();
+            // The first part of the message is Patroni's wording.
             throw new ConfigurationException(
                 $"Couldn't start a service on '{listen.Host}:{listen.Port}', please check your `restapi.listen` configuration"
                     + $" ({e.GetBaseException().Message})"
@@ -155,8 +157,8 @@ internal sealed class HttpListener : IAsyncDisposable
     }
 
     /// <summary>
-    /// Rate-limits Kestrel's log messages, and drops those below Warning, because they report client errors with stack
-    /// traces.
+    /// Rate-limits Kestrel's log messages. Messages below Warning are dropped, because Kestrel uses those levels to log
+    /// client errors with stack traces.
     /// </summary>
     private sealed class KestrelLoggerFactory(ILoggerFactory loggerFactory, TimeProvider clock) : ILoggerFactory
     {

@@ -31,7 +31,7 @@ internal sealed record HttpReply(int Code, ReplyShape Shape, string ContentType,
     }.ToImmutableDictionary(code => code, code => new HttpReply(code, ReplyShape.StatusOnly, "", default));
 
     /// <summary>
-    /// Additional header lines for this response, such as <c>WWW-Authenticate: ...</c>, separated by CRLF; null for
+    /// Header lines that only this response has, such as <c>WWW-Authenticate: ...</c>, separated by CRLF; null for
     /// none.
     /// </summary>
     public string? ExtraHeader { get; init; }

@@ -8,7 +8,7 @@ namespace HaAgent.Rest.Http;
 /// <remarks>
 /// Load balancers expect a status line with the HTTP version of the request, and no headers in the response to a health
 /// check. Kestrel always writes HTTP/1.1 and a Date header, so its output is discarded. This class reads only three
-/// facts from that output: that a response is due, whether the connection closes, and the status code if Kestrel
+/// facts from that output: when to send a response, whether the connection closes, and the status code if Kestrel
 /// rejected the request.
 /// </remarks>
 internal sealed class KestrelOutputRewriter(PipeWriter output, ReplyWriter replyWriter) : PipeWriter

@@ -15,9 +15,9 @@ internal sealed class ReconnectLimiter
 {
     private const int MaxAddresses = 4096;
 
-    // A token bucket measured in time: each eviction adds its cost to a debt that drains in real time. The bucket
-    // allows a burst of 2,000 evictions of idle connections and then 200 per second. For busy connections, both numbers
-    // are ten times lower.
+    // A token bucket measured in time: each eviction adds its cost to a debt that drains in real time. Clients are
+    // refused only while the debt exceeds MaxDebt. That takes a burst of 2,000 evictions of idle connections, or a
+    // sustained rate above 200 per second. For busy connections, both numbers are ten times lower.
     private static readonly TimeSpan MaxDebt = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan IdleCost = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan BusyCost = TimeSpan.FromMilliseconds(50);
@@ -41,7 +41,8 @@ internal sealed class ReconnectLimiter
     }
 
     /// <summary>
-    /// Whether evictions are too frequent overall and this address was evicted within the last second.
+    /// Whether evictions are too frequent overall and a connection from this address was evicted within the last
+    /// second.
     /// </summary>
     public bool ShouldRefuse(IPAddress address, Instant now) =>
         _debtPaidAt - now > MaxDebt && _evictedAt.TryGetValue(address, out var evictedAt) && now - evictedAt < Penalty;

@@ -36,7 +36,8 @@ internal sealed class RequestTarget
     public string FirstSegment { get; }
 
     /// <summary>
-    /// The decoded query parameters. Empty values are omitted, and the first value of a repeated name wins.
+    /// The decoded query parameters. Parameters with an empty value are omitted. If a name is repeated, its first value
+    /// is used.
     /// </summary>
     public ImmutableDictionary<string, string> Query { get; }
 

@@ -8,8 +8,8 @@ namespace HaAgent.Rest.Http;
 /// </summary>
 /// <remarks>
 /// The DCS client needs the thread pool to renew the lease, so REST work must not queue in the pool. The REST thread
-/// has normal rather than low priority, because the HA loop may have to wait for it, either during a garbage collection
-/// that it started or for a lock that it holds. See docs/adr/0035-rest-load-is-bounded.md.
+/// has normal rather than low priority, because it can block the HA loop by running a garbage collection or by holding
+/// a lock. See docs/adr/0035-rest-load-is-bounded.md.
 /// <para>
 /// This class is neither a task scheduler nor a synchronization context. Code runs on the REST thread only from an
 /// await of <see cref="Yield"/> until the next await that does not complete synchronously.

@@ -50,8 +50,8 @@ internal sealed class SocketTransport(int backlog, ListenerContext context) : IC
             socket?.Dispose();
             if (e.SocketErrorCode == SocketError.AddressAlreadyInUse)
             {
-                // Kestrel must see this exception type to report the error. After any other exception, Kestrel would
-                // retry with IPv4 only instead of all interfaces.
+                // Kestrel reports the error only if it has this exception type. After any other exception, Kestrel
+                // would fall back from IPv6 and IPv4 to IPv4 only.
                 throw new AddressInUseException(e.Message, e);
             }
 

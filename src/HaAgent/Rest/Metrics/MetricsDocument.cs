@@ -8,11 +8,11 @@ namespace HaAgent.Rest.Metrics;
 
 /// <summary>
 /// The response of <c>GET /metrics</c> in the Prometheus text format: Patroni's metrics in Patroni's order, followed by
-/// those of HaAgent.
+/// HaAgent's own metrics.
 /// </summary>
 /// <remarks>
 /// The text is rendered again only when the node status or the process statistics change. One value is inserted per
-/// request: the time for which this node may still accept writes (its write authority).
+/// request: the remaining write authority, which is how much longer this node is allowed to accept writes.
 /// </remarks>
 internal sealed class MetricsDocument
 {

@@ -12,7 +12,7 @@ namespace HaAgent.Rest.Parsing;
 /// </summary>
 /// <remarks>
 /// As in Patroni, the fields are checked in the order in which they appear in the body, and the first error is
-/// reported.
+/// reported. Where Patroni has the same check, the error message uses Patroni's wording.
 /// </remarks>
 internal static class RestartRequestParser
 {

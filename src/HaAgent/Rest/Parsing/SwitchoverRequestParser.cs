@@ -11,6 +11,7 @@ namespace HaAgent.Rest.Parsing;
 /// Parses the body of <c>POST /switchover</c> and <c>POST /failover</c>, and performs the checks that do not need the
 /// cluster state.
 /// </summary>
+/// <remarks>Where Patroni has the same check, the error message uses Patroni's wording.</remarks>
 internal static class SwitchoverRequestParser
 {
     public const string UnparsableTimestampMessage =

@@ -42,8 +42,8 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
 
     /// <param name="settings">See <see cref="ApplyOptions"/>.</param>
     /// <param name="connectTimeout">
-    /// Measured on the system clock, not on <paramref name="clock"/>; null uses
-    /// <see cref="MemberClient.DefaultConnectTimeout"/>.
+    /// The timeout for opening a connection; null uses <see cref="MemberClient.DefaultConnectTimeout"/>. It is measured
+    /// on the system clock, not on <paramref name="clock"/>.
     /// </param>
     public HttpPeerClient(
         TimeProvider clock,
@@ -67,8 +67,8 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
 
     /// <summary>
     /// Tests the TLS connections to the other members in advance, because during an election it is too late to replace
-    /// a certificate. Also logs an error for each member that would not be sent the REST password. The checks run after
-    /// a start or a reload, when the address of a TLS member changes, and every few minutes.
+    /// a certificate. Also logs an error for each member from which the REST password is withheld. The checks run after
+    /// a start or a reload, when a member's HTTPS address changes, and every few minutes.
     /// </summary>
     /// <remarks>Called on the event loop thread after each HA cycle. Does not block.</remarks>
     public void CheckPeersIfDue(ClusterState cluster, NodeName self)
@@ -97,7 +97,9 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
         }
     }
 
-    /// <summary>Finds out which process listens at an address. Network errors are not thrown.</summary>
+    /// <summary>
+    /// Finds out which process listens at an address. A network error is returned as a result, not thrown.
+    /// </summary>
     /// <param name="api">
     /// The API URL. The probe requests <c>/</c>, which returns the status document without querying PostgreSQL.
     /// </param>

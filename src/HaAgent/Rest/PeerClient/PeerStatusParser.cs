@@ -15,8 +15,9 @@ internal static class PeerStatusParser
 {
     /// <summary>Parses the response body.</summary>
     /// <remarks>
-    /// A body that is not a JSON object is treated like a timeout, which proves nothing about the member. The election
-    /// would take <see cref="PeerFailure.NoPosition"/> as evidence that the member's PostgreSQL is down.
+    /// A body that is not a JSON object is treated like a timeout, which proves nothing about the member. It must not
+    /// yield <see cref="PeerFailure.NoPosition"/>, which the election takes as evidence that the member's PostgreSQL is
+    /// down.
     /// </remarks>
     public static PeerResponse Parse(ReadOnlyMemory<byte> body)
     {

@@ -60,7 +60,9 @@ internal sealed record ClusterModes(
         );
     }
 
-    /// <summary>Whether the member is one of the standbys that commits may wait for.</summary>
+    /// <summary>
+    /// Whether synchronous mode is on and the sync state lists the member as a synchronous or quorum standby.
+    /// </summary>
     public bool CountsAsSynchronous(SyncState sync, string member) =>
         IsSynchronous && sync.Voters.Contains(member, StringComparer.OrdinalIgnoreCase);
 }

@@ -19,7 +19,7 @@ internal static class HealthRules
     private const int Unavailable = 503;
 
     /// <summary>
-    /// Returns 200 or 503 for a health check. As in Patroni, most endpoints match a substring of the path.
+    /// Returns 200 or 503 for a health check. As in Patroni, most endpoints match any path that contains their name.
     /// </summary>
     public static int GetStatusCode(ReportedNodeState node, Instant now, RequestTarget target)
     {
@@ -112,10 +112,11 @@ internal static class HealthRules
             ? node.Role == PostgresRole.StandbyLeader
             : isLeader && node.IsStandbyCluster && (node.Role is PostgresRole.Replica or PostgresRole.StandbyLeader);
 
-    /// <summary>
-    /// Whether the cluster is paused and the DCS is unreachable. The operator is then in control, and only the role of
-    /// the local server counts, because an old cluster state does not show which node is the leader now.
-    /// </summary>
+    /// <summary>Whether the cluster is paused and the DCS is unreachable.</summary>
+    /// <remarks>
+    /// In that case the operator is in control, and the health checks use the role of the local server instead of the
+    /// leader lock. An old cluster state does not show which node is the leader now.
+    /// </remarks>
     private static bool IsPausedWithoutDcs(ReportedNodeState node) =>
         node.Status.Cluster is null && node.Status.IsPaused;
 

@@ -23,8 +23,8 @@ internal static class StatusDocument
     public static readonly string ProcessToken = RandomNumberGenerator.GetHexString(32, lowercase: true);
 
     /// <summary>
-    /// The JSON key in the <c>xlog</c> object that marks a standby as still replaying its local WAL after a start.
-    /// Patroni does not have this key.
+    /// The JSON key in the <c>xlog</c> object that marks a standby that is still replaying the local WAL it had at
+    /// startup. Patroni does not have this key.
     /// </summary>
     public const string ReplayingLocalWalKey = "replays_own_wal";
 
@@ -136,7 +136,7 @@ internal static class StatusDocument
     }
 
     /// <summary>
-    /// Determines whether an HTTP body is the status document of this process, that of another agent, or something
+    /// Determines whether an HTTP body is this process's status document, another agent's status document, or something
     /// else. Every status document has the JSON key <c>patroni</c>.
     /// </summary>
     public static ApiProbeResult Identify(ReadOnlySpan<byte> body)

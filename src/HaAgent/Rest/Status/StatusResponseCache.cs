@@ -82,8 +82,9 @@ internal sealed class StatusResponseCache(
     }
 
     /// <summary>
-    /// One published status. What is reported for it changes as it ages, so there are three cache entries: its cluster
-    /// state is still recent, its cluster state is missing or too old, and the status itself is stale.
+    /// One published status. What the API reports changes as the status ages, so there is one cache entry for each of
+    /// three cases: the cluster state is recent, the cluster state is missing or too old, or the status itself is
+    /// stale.
     /// </summary>
     private sealed class Publication(NodeStatus status)
     {

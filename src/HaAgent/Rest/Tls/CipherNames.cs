@@ -42,7 +42,7 @@ internal static class CipherNames
     /// Returns a policy that allows the listed ciphers and the TLS 1.3 ciphers. Names that start with <c>TLS_</c> are
     /// ignored.
     /// </summary>
-    /// <returns>Null if the list is empty or contains any other unknown name.</returns>
+    /// <returns>Null if the list is empty, or contains an unknown name that does not start with <c>TLS_</c>.</returns>
     public static CipherSuitesPolicy? TryCreatePolicy(string list)
     {
         var names = list.Split([':', ',', ' '], StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);

@@ -79,11 +79,11 @@ internal sealed class TlsServerContext
         return new TlsServerContext(settings, serverCertificate, authorities);
     }
 
-    /// <summary>Makes the handshake request and validate a client certificate.</summary>
+    /// <summary>Configures the handshake to request a client certificate and to validate it.</summary>
     /// <remarks>
     /// Only the configured CAs are trusted. Trusting the system CAs would admit any client with a publicly issued
     /// certificate. Downloads of intermediate certificates are disabled, so that a client cannot make this host contact
-    /// URLs that the client's certificate names.
+    /// the URLs in its certificate.
     /// </remarks>
     private static void RequestClientCertificate(
         SslServerAuthenticationOptions handshake,
