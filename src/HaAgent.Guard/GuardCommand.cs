@@ -34,7 +34,7 @@ public static class GuardCommand
             using var wakeUps = new WakeUpListener(recordPath);
             var loop = new GuardLoop(record, server, timer, wakeUps, log);
             loop.WarmUp();
-            foreach (var warning in GuardSetup.AcquirePrivileges())
+            foreach (var warning in GuardSetup.EnableProtections())
             {
                 log.BufferWarning(warning);
             }

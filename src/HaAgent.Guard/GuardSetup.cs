@@ -31,7 +31,7 @@ internal static unsafe class GuardSetup
     /// <returns>
     /// One warning for each protection that is missing. Each warning names the systemd setting that fixes the problem.
     /// </returns>
-    public static List<string> AcquirePrivileges()
+    public static List<string> EnableProtections()
     {
         var warnings = new List<string>();
         if (Libc.mlockall(Libc.MCL_CURRENT | Libc.MCL_FUTURE | Libc.MCL_ONFAULT) != 0)

@@ -116,7 +116,7 @@ public sealed class LocalPostgresServer : IPostgresServer
     /// <summary>
     /// The parameter catalog last read from the server or from the cache file, or null if there is none.
     /// </summary>
-    public IParameterCatalog? Catalog => _catalogs.Complete;
+    public IParameterCatalog? Catalog => _catalogs.CompleteCatalog;
 
     /// <summary>
     /// Creates the instance: kills orphaned processes, adopts a running server, and polls the server's state for the

@@ -378,7 +378,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         if (_publishedStatus.Latest is { } status)
         {
             var text = $"{WireFormat.RoleText(status.Role)}, {WireFormat.StateText(status.State)}: {status.ReasonText}";
-            Status.OnCycleCompleted(text, status.Settings.LoopWait);
+            Status.ReportProgress(text, status.Settings.LoopWait);
             if (status.Cluster is { } cluster)
             {
                 _peers.CheckPeersIfDue(cluster, _identity.Name);

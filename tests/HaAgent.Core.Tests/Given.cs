@@ -126,7 +126,7 @@ internal sealed class Given
                 Members =
                 [
                     .. c.Members.Select(m =>
-                        m.IsPrimaryByRole && m.Name.Value != except ? m with { State = PostgresState.Stopped } : m
+                        m.HasPrimaryRole && m.Name.Value != except ? m with { State = PostgresState.Stopped } : m
                     ),
                 ],
             }

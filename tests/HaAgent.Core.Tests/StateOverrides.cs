@@ -269,7 +269,7 @@ internal sealed class StateOverrides
     }
     public Instant? StartingSince
     {
-        set => Set(nameof(NodeState.Server), nameof(ServerState.StartingSince), value);
+        set => Set(nameof(NodeState.Server), nameof(ServerState.RejectingSince), value);
     }
     public DcsRequest PendingDcsRequest
     {

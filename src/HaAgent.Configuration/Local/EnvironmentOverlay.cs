@@ -45,7 +45,7 @@ internal sealed record EnvironmentOverlay(
         var inlineName = PatroniPrefix + EnvironmentNames.WholeConfiguration;
 
         // Variables with a higher precedence come later and overwrite earlier ones.
-        foreach (var variable in OrderByPrecedence(environment))
+        foreach (var variable in OrderByAscendingPrecedence(environment))
         {
             var handled = true;
             if (variable.Name == EnvironmentNames.WholeConfiguration)
@@ -81,7 +81,9 @@ internal sealed record EnvironmentOverlay(
     /// </summary>
     public ImmutableArray<VariableError> GetEffectiveErrors(bool hasFile) => hasFile || Inline is null ? Errors : [];
 
-    private static IEnumerable<PrefixedVariable> OrderByPrecedence(IReadOnlyDictionary<string, string> environment)
+    private static IEnumerable<PrefixedVariable> OrderByAscendingPrecedence(
+        IReadOnlyDictionary<string, string> environment
+    )
     {
         var all = new[] { PatroniPrefix, HaAgentPrefix }.SelectMany(prefix =>
             environment

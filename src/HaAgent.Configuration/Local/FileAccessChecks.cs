@@ -8,7 +8,7 @@ namespace HaAgent.Configuration.Local;
 /// </summary>
 internal static class FileAccessChecks
 {
-    public static uint EffectiveUser => Libc.geteuid();
+    public static uint EffectiveUserId => Libc.geteuid();
 
     /// <summary>
     /// Returns whether the path is a regular file, following symbolic links. Callers check this before they read a
@@ -22,7 +22,7 @@ internal static class FileAccessChecks
     /// </summary>
     public static bool IsPrivateDirectory(string path) =>
         Stat(path, followLinks: false) is { IsDirectory: true } status
-        && status.Owner == EffectiveUser
+        && status.Owner == EffectiveUserId
         && (status.Mode & (Libc.S_IRWXG | Libc.S_IRWXO)) == 0;
 
     /// <summary>

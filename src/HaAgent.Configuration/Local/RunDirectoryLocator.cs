@@ -51,7 +51,7 @@ public static class RunDirectoryLocator
             return userDirectory;
         }
 
-        return EnsurePrivateDirectory(FormattableString.Invariant($"/tmp/haagent-{FileAccessChecks.EffectiveUser}"));
+        return EnsurePrivateDirectory(FormattableString.Invariant($"/tmp/haagent-{FileAccessChecks.EffectiveUserId}"));
     }
 
     /// <summary>

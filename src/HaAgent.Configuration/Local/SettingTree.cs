@@ -73,7 +73,7 @@ internal static class SettingTree
     /// <exception cref="ConfigurationException">A key or a value contains a NUL character.</exception>
     public static void RejectNulCharacters(JsonNode? node, string path = "")
     {
-        const string Remedy = "contains a NUL character. Remove it. In double quotes, YAML reads \\0 as NUL.";
+        const string Problem = "contains a NUL character. Remove it. In double quotes, YAML reads \\0 as NUL.";
         switch (node)
         {
             case JsonObject map:
@@ -93,7 +93,7 @@ internal static class SettingTree
 
                 break;
             case JsonValue when HasNul(ValueParsers.GetText(node)):
-                throw new ConfigurationException(path, FormatValue(path, node), Remedy);
+                throw new ConfigurationException(path, FormatValue(path, node), Problem);
         }
     }
 

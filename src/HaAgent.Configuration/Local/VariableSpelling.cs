@@ -20,7 +20,7 @@ internal static class VariableSpelling
         "PASSWORD_CREDENTIAL",
     ];
 
-    private static readonly string[] SectionPrefixes = ["RESTAPI_", "CTL_", "SUPERUSER_", "REPLICATION_", "REWIND_"];
+    private static readonly string[] NonEtcdPrefixes = ["RESTAPI_", "CTL_", "SUPERUSER_", "REPLICATION_", "REWIND_"];
 
     private static readonly string[] EtcdPrefixes = ["ETCD_", "ETCD3_"];
 
@@ -54,7 +54,7 @@ internal static class VariableSpelling
     }
 
     private static string? FindSectionPrefix(string name) =>
-        SectionPrefixes
+        NonEtcdPrefixes
             .Concat(EtcdPrefixes)
             .FirstOrDefault(sectionPrefix => name.StartsWith(sectionPrefix, StringComparison.Ordinal));
 }

@@ -43,7 +43,10 @@ internal static class RestAccessReader
             );
         }
 
-        return new BasicCredentials(ReadCredential(section, "username"), ReadCredential(section, "password"));
+        return new BasicCredentials(
+            ReadUsernameOrPassword(section, "username"),
+            ReadUsernameOrPassword(section, "password")
+        );
     }
 
     /// <summary>
@@ -101,7 +104,7 @@ internal static class RestAccessReader
     private static bool IsMalformed(string entry) =>
         AllowlistEntry.ParseNetwork(entry) is null && !AllowlistEntry.IsHostName(entry);
 
-    private static string ReadCredential(JsonObject section, string key)
+    private static string ReadUsernameOrPassword(JsonObject section, string key)
     {
         var node = section[key];
         if (node is not null && node.GetValueKind() is not (JsonValueKind.String or JsonValueKind.Number))

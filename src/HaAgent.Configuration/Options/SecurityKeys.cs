@@ -9,7 +9,7 @@ namespace HaAgent.Configuration.Options;
 /// <remarks>Other unknown keys are ignored, because a newer Patroni may use the same file.</remarks>
 internal static class SecurityKeys
 {
-    private static readonly string[] RestKeys =
+    private static readonly string[] RestSecurityKeys =
     [
         "authentication",
         "auth",
@@ -27,7 +27,11 @@ internal static class SecurityKeys
 
     private static readonly string[] CredentialKeys = ["username", "password", "password_file", "password_credential"];
 
-    private static readonly string[] AgentKeys = [CommandPolicy.AllowUnauthenticatedKey, CommandPolicy.FromDcsKey];
+    private static readonly string[] AgentSecurityKeys =
+    [
+        CommandPolicy.AllowUnauthenticatedKey,
+        CommandPolicy.FromDcsKey,
+    ];
 
     private static readonly string[] AccessControlTerms =
     [
@@ -58,12 +62,12 @@ internal static class SecurityKeys
     public static void Check(JsonObject root)
     {
         var restapi = root["restapi"] as JsonObject ?? [];
-        CheckSection("restapi", restapi, RestKeys);
+        CheckSection("restapi", restapi, RestSecurityKeys);
         CheckSection("restapi.authentication", restapi["authentication"], CredentialKeys);
-        CheckSection("haagent", root["haagent"], AgentKeys);
+        CheckSection("haagent", root["haagent"], AgentSecurityKeys);
         foreach (var (key, value) in root)
         {
-            if (IsMisplaced(key, restapi) || IsDottedPath(key) || IsMisspelledSection(key, value))
+            if (IsMisplacedAtTopLevel(key, restapi) || IsDottedPath(key) || IsMisspelledSection(key, value))
             {
                 throw CreateUnknownKeyError(key);
             }
@@ -125,7 +129,7 @@ internal static class SecurityKeys
     /// <summary>Returns whether a key is a security setting, or was probably meant to be one.</summary>
     private static bool ResemblesSecurityKey(string key) =>
         KeySpelling.LooksLikeSecuritySetting(key, AccessControlTerms)
-        || KeySpelling.FindIntendedKey(key, RestKeys.Concat(AgentKeys)) is not null;
+        || KeySpelling.FindIntendedKey(key, RestSecurityKeys.Concat(AgentSecurityKeys)) is not null;
 
     private static void CheckSection(string name, JsonNode? section, string[] known)
     {
@@ -139,11 +143,11 @@ internal static class SecurityKeys
     }
 
     /// <summary>Returns whether a top-level key is a security setting that belongs inside a section.</summary>
-    private static bool IsMisplaced(string key, JsonObject restapi) =>
+    private static bool IsMisplacedAtTopLevel(string key, JsonObject restapi) =>
         key switch
         {
             "authentication" or "auth" => !restapi.ContainsKey("authentication") && !restapi.ContainsKey("auth"),
-            _ => (RestKeys.Contains(key) || AgentKeys.Contains(key)) && !restapi.ContainsKey(key),
+            _ => (RestSecurityKeys.Contains(key) || AgentSecurityKeys.Contains(key)) && !restapi.ContainsKey(key),
         };
 
     /// <summary>

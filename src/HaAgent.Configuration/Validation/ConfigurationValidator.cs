@@ -284,7 +284,7 @@ public static class ConfigurationValidator
 
         if (validation.Find("watchdog.mode") is { } mode && WatchdogOptions.ParseMode(mode) is null)
         {
-            validation.Report("watchdog.mode", mode, ValidationContext.WrongValue);
+            validation.Report("watchdog.mode", mode, ValidationContext.WrongValueMessage);
         }
 
         _ = validation.CheckString("watchdog.device");

@@ -248,7 +248,7 @@ internal static class PostgresqlValidator
         {
             "" => "is an empty string",
             _ when File.Exists(directory) => "is not a directory",
-            _ when Directory.Exists(directory) => await FindContentProblemAsync(
+            _ when Directory.Exists(directory) => await FindDataDirectoryProblemAsync(
                 directory,
                 postgres,
                 validation.Cancellation
@@ -265,7 +265,7 @@ internal static class PostgresqlValidator
     /// Returns the problem with an existing data directory, in Patroni's wording; null if the directory is empty or
     /// valid.
     /// </summary>
-    private static async Task<string?> FindContentProblemAsync(
+    private static async Task<string?> FindDataDirectoryProblemAsync(
         string directory,
         string? postgres,
         CancellationToken cancellationToken

@@ -40,7 +40,7 @@ internal sealed class SettingTypeChecker(JsonObject root)
     public static List<ConfigurationException> CheckAgent(JsonObject root)
     {
         var checker = new SettingTypeChecker(root);
-        checker.CheckIdentity();
+        checker.CheckGlobalSettings();
         checker.CheckPostgresql();
         checker.CheckBootstrap();
         checker.CheckLog();
@@ -81,7 +81,7 @@ internal sealed class SettingTypeChecker(JsonObject root)
         }
     }
 
-    private void CheckIdentity()
+    private void CheckGlobalSettings()
     {
         CheckName("name");
         RootChecker.CheckInteger("thread_pool_size", 0, int.MaxValue);
@@ -101,7 +101,7 @@ internal sealed class SettingTypeChecker(JsonObject root)
         var etcd = CheckSection(name);
         etcd.CheckScalars("host", "url", "proxy", "srv", "srv_suffix", "discovery_srv", "srv_domain");
         etcd.CheckScalars("protocol", "cacert", "cert", "key", "username", "password");
-        etcd.CheckLists("hosts");
+        etcd.CheckScalarsOrLists("hosts");
         etcd.CheckInteger("port", min: 1, max: 65535);
         etcd.CheckBooleans("use_proxies");
     }
@@ -129,7 +129,7 @@ internal sealed class SettingTypeChecker(JsonObject root)
         section.CheckBooleans("use_unix_socket", "use_unix_socket_repl", "use_pg_rewind");
         section.CheckBooleans("remove_data_directory_on_rewind_failure", "remove_data_directory_on_diverged_timelines");
         section.CheckInteger("pg_ctl_timeout", min: 0, max: 999_999, unit: "s");
-        section.CheckLists("create_replica_methods", "create_replica_method");
+        section.CheckScalarsOrLists("create_replica_methods", "create_replica_method");
         section.CheckParameters("recovery_conf");
         _ = section.CheckMap("callbacks");
         var executables = section.CheckMap("bin_name");
@@ -137,7 +137,7 @@ internal sealed class SettingTypeChecker(JsonObject root)
         foreach (var role in RoleSuffixes)
         {
             section.CheckParameters("parameters" + role);
-            section.CheckLists("pg_hba" + role, "pg_ident" + role);
+            section.CheckScalarsOrLists("pg_hba" + role, "pg_ident" + role);
         }
 
         var authentication = section.CheckMap("authentication");
@@ -158,7 +158,7 @@ internal sealed class SettingTypeChecker(JsonObject root)
         var section = CheckSection("bootstrap");
         _ = section.CheckMap("dcs");
         section.CheckScalars("method", "post_bootstrap", "post_init");
-        section.CheckLists("pg_hba");
+        section.CheckScalarsOrLists("pg_hba");
         if (ValueParsers.GetText(section["method"]) is { Length: > 0 } name and not "initdb")
         {
             var method = section.CheckMethodSection(name);
@@ -250,7 +250,7 @@ internal sealed class SettingTypeChecker(JsonObject root)
         public void CheckParameters(string key)
         {
             var parameters = CheckMap(key);
-            parameters.CheckLists(parameters.Keys);
+            parameters.CheckScalarsOrLists(parameters.Keys);
         }
 
         public void CheckScalars(params ReadOnlySpan<string> keys)
@@ -269,7 +269,7 @@ internal sealed class SettingTypeChecker(JsonObject root)
         }
 
         /// <summary>Checks that each value is a scalar or a list of scalars.</summary>
-        public void CheckLists(params ReadOnlySpan<string> keys)
+        public void CheckScalarsOrLists(params ReadOnlySpan<string> keys)
         {
             foreach (var key in keys)
             {

@@ -161,27 +161,27 @@ public static class StartupCheck
 
         var path = $"{name}.{key}";
         var hosts = EtcdAddressParser.Parse(section, path, key);
-        var missing = new List<string>();
+        var unresolved = new List<string>();
         foreach (var (host, _) in hosts)
         {
             if (await NetworkProbes.ResolveAsync(host, cancellationToken) == NetworkProbes.Resolution.DoesNotExist)
             {
-                missing.Add(host);
+                unresolved.Add(host);
             }
         }
 
-        if (missing.Count == hosts.Count && !MayServerBeRunning(root))
+        if (unresolved.Count == hosts.Count && !MayServerBeRunning(root))
         {
             // A URL may contain a password, so only plain addresses are printed.
             throw new ConfigurationException(
                 path,
                 key is "hosts" or "host" ? TextualForm.Format(section[key]) : null,
-                DescribeUnknownHost(string.Join(", ", missing))
+                DescribeUnknownHost(string.Join(", ", unresolved))
             );
         }
 
         notices.AddRange(
-            missing.Select(host => $"{path}: the host {host} does not exist: its name cannot be resolved.")
+            unresolved.Select(host => $"{path}: the host {host} does not exist: its name cannot be resolved.")
         );
     }
 

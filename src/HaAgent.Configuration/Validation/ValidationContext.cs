@@ -13,7 +13,7 @@ namespace HaAgent.Configuration.Validation;
 /// </summary>
 internal sealed class ValidationContext(JsonObject root, bool ignoreListenPort, CancellationToken cancellationToken)
 {
-    public const string WrongValue = "didn't pass validation: Wrong value";
+    public const string WrongValueMessage = "didn't pass validation: Wrong value";
 
     private static readonly string[] UnroutableHosts = ["127.0.0.1", "0.0.0.0", "*", "::1", "localhost"];
 
@@ -141,7 +141,7 @@ internal sealed class ValidationContext(JsonObject root, bool ignoreListenPort, 
         }
         else if (value < min || value > max)
         {
-            Report(path, node, WrongValue);
+            Report(path, node, WrongValueMessage);
         }
     }
 
@@ -149,7 +149,7 @@ internal sealed class ValidationContext(JsonObject root, bool ignoreListenPort, 
     {
         if (CheckString(path) is { } text && !allowed.Contains(text.ToLowerInvariant()))
         {
-            Report(path, Find(path), WrongValue);
+            Report(path, Find(path), WrongValueMessage);
         }
     }
 

@@ -26,15 +26,15 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
     /// <summary>
     /// The version of <c>/config</c> if the rollback restored an older configuration; otherwise null.
     /// </summary>
-    public DcsVersion? StaleConfig { get; init; }
+    public DcsVersion? StaleConfigVersion { get; init; }
 
     /// <summary>
     /// The version of <c>/failover</c> if the rollback may have restored an old request; otherwise null.
     /// </summary>
-    public DcsVersion? StaleRequest { get; init; }
+    public DcsVersion? StaleFailoverVersion { get; init; }
 
     /// <summary>The version of <c>/sync</c> when the rollback was noticed; null if the key was inactive.</summary>
-    public DcsVersion? StaleSync { get; init; }
+    public DcsVersion? StaleSyncVersion { get; init; }
 
     /// <summary>Detects a rollback by comparing two successive snapshots.</summary>
     /// <returns>Null if <paramref name="current"/> is a possible successor of <paramref name="previous"/>.</returns>
@@ -55,8 +55,8 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
             && config.Version.Value < previous.ConfigVersion.Value;
         return Create(current, at, evidence) with
         {
-            StaleConfig = isConfigOlder ? current.ConfigVersion : null,
-            StaleRequest =
+            StaleConfigVersion = isConfigOlder ? current.ConfigVersion : null,
+            StaleFailoverVersion =
                 current.Failover.IsPresent && current.Failover != previous.Failover ? current.Failover.Version : null,
         };
     }
@@ -83,7 +83,7 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
         return Create(current, at, evidence) with
         {
             WasAgentDown = true,
-            StaleRequest = current.Failover.IsPresent ? current.Failover.Version : null,
+            StaleFailoverVersion = current.Failover.IsPresent ? current.Failover.Version : null,
         };
     }
 
@@ -93,15 +93,15 @@ public sealed record DcsRollback(Instant NoticedAt, string Evidence)
     /// </summary>
     internal bool IsRepairedIn(ClusterState cluster) =>
         cluster.Config is not null
-        && cluster.ConfigVersion != StaleConfig
-        && cluster.Failover.Version != StaleRequest
-        && cluster.Sync.Version != StaleSync;
+        && cluster.ConfigVersion != StaleConfigVersion
+        && cluster.Failover.Version != StaleFailoverVersion
+        && cluster.Sync.Version != StaleSyncVersion;
 
     private static DcsRollback Create(ClusterState current, Instant at, string evidence) =>
         new(at, evidence)
         {
             LeaderVersions = (current.Leader?.Version, current.LeaderMember?.KeyVersion),
-            StaleSync = current.Sync.IsActive ? current.Sync.Version : null,
+            StaleSyncVersion = current.Sync.IsActive ? current.Sync.Version : null,
         };
 
     private static string? FindEvidence(DcsMark previous, DcsMark current)

@@ -99,6 +99,6 @@ public sealed record Member
     public string Raw { get; init; } = "{}";
 
     public bool IsRunning => State == PostgresState.Running;
-    public bool IsPrimaryByRole => Role == PostgresRole.Primary;
+    public bool HasPrimaryRole => Role == PostgresRole.Primary;
     public bool IsStreaming => ReplicationState == ReplicationState.Streaming;
 }

@@ -55,7 +55,7 @@ internal sealed class DcsEffects(
             DcsRequest.Acquiring,
             cancellationToken =>
                 dcs.AcquireAsync(Instant.Min(GetDeadline(view), view.At + MaxAcquireTime), cancellationToken),
-            result => ClearFailoverRequestAsync(view, result)
+            result => ClearFailoverIfElectedAsync(view, result)
         );
 
     public void Reclaim(NodeView view, DcsVersion expected)
@@ -92,7 +92,7 @@ internal sealed class DcsEffects(
         // Revoke write authority first. The release may succeed without a response, and another member may then become
         // leader.
         loop.Node.Apply(new LockReleaseStarted());
-        loop.Background.Run(ReleaseAsync(view, release));
+        loop.Background.Track(ReleaseAsync(view, release));
     }
 
     public void CreateInitialize(NodeView view) => StartWrite("initialize", async () =>
@@ -202,7 +202,7 @@ internal sealed class DcsEffects(
     )
     {
         loop.Node.Apply(new LeaseRequestSent(request));
-        loop.Background.Run(SendLeaseRequestAsync(view, request, send, onCompleted));
+        loop.Background.Track(SendLeaseRequestAsync(view, request, send, onCompleted));
     }
 
     private async Task<LeaseResult> RenewAsync(
@@ -243,7 +243,7 @@ internal sealed class DcsEffects(
     /// names this node as the candidate, the candidate field is kept, so that the other members can still see the
     /// request.
     /// </summary>
-    private async Task ClearFailoverRequestAsync(NodeView view, LeaseResult result)
+    private async Task ClearFailoverIfElectedAsync(NodeView view, LeaseResult result)
     {
         if (result.Outcome != LeaseOutcome.Held || view.Cluster is not { Failover: { IsPresent: true } request })
         {
@@ -339,7 +339,7 @@ internal sealed class DcsEffects(
     private void StartWrite(string record, Func<Task<WriteOutcome>> write)
     {
         loop.Node.Apply(new LeaseRequestSent(DcsRequest.WritingRecord));
-        loop.Background.Run(WriteRecordAsync(record, write));
+        loop.Background.Track(WriteRecordAsync(record, write));
     }
 
     private async Task WriteRecordAsync(string record, Func<Task<WriteOutcome>> write)

@@ -149,7 +149,7 @@ internal sealed class DecisionExecutor(
         // renewed and reused afterwards. In all other cases the lease must not be reused.
         var mayKeepLease = hasStartTimedOut || fence.Reason.Id == ReasonId.LeaseAboutToExpire;
         loop.Node.Apply(new FenceStarted(hasStartTimedOut, view.At));
-        loop.Background.Run(FenceAsync(view, fence.Deadline, mayKeepLease));
+        loop.Background.Track(FenceAsync(view, fence.Deadline, mayKeepLease));
     }
 
     private async Task FenceAsync(NodeView view, Instant deadline, bool mayKeepLease)

@@ -58,7 +58,7 @@ internal sealed class FailsafeEffects(
     public void RequestPromises(NodeView view, Decision.RequestFailsafe decision)
     {
         node.Apply(new FailsafeRequestSent(view.At));
-        background.Run(RequestPromisesAsync(view, decision));
+        background.Track(RequestPromisesAsync(view, decision));
     }
 
     /// <summary>
@@ -76,7 +76,7 @@ internal sealed class FailsafeEffects(
 
         node.Apply(new PromiseGiven(promise));
         node.Apply(new SlotPositionsReceived(request.Slots));
-        background.Run(
+        background.Track(
             pending.FailOnExceptionAsync(background.Faults, () => SaveAndAcknowledgeAsync(pending, promise))
         );
     }

@@ -65,7 +65,7 @@ internal sealed class JobRunner(
         );
         _cancellation = new CancellationTokenSource();
         EffectsLog.JobStarted(loop.Logger, spec.Label);
-        loop.Background.Run(RunAsync(spec, _cancellation.Token));
+        loop.Background.Track(RunAsync(spec, _cancellation.Token));
     }
 
     public void Cancel(long id)

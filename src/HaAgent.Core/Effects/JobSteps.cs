@@ -479,7 +479,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
         if (discard.Leader is { } leader)
         {
             var facts = await postgres.CollectDivergenceFactsAsync(leader, cancellationToken);
-            if (discard.Reason != DiscardReason.Requested && IsPrimaryOf(facts, systemIdentifier))
+            if (discard.Reason != DiscardReason.Requested && IsLeaderPrimaryOfCluster(facts, systemIdentifier))
             {
                 var saved = await postgres.SaveDivergedWalAsync(facts, cancellationToken);
                 if (!saved.Succeeded)
@@ -494,7 +494,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
                         : facts;
             }
 
-            if (!IsPrimaryOf(facts, systemIdentifier))
+            if (!IsLeaderPrimaryOfCluster(facts, systemIdentifier))
             {
                 return new JobResult.Failed(
                     $"the data directory is kept, because {leader.Name} did not respond as the running primary "
@@ -506,7 +506,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
         return ToJobResult(await postgres.DiscardDataDirectoryAsync(discard.Reason, cancellationToken));
     }
 
-    private static bool IsPrimaryOf(DivergenceFacts facts, string systemIdentifier) =>
+    private static bool IsLeaderPrimaryOfCluster(DivergenceFacts facts, string systemIdentifier) =>
         !facts.LeaderInRecovery && facts.LeaderSystemIdentifier == systemIdentifier && systemIdentifier.Length > 0;
 
     private async Task<JobResult> StopImmediatelyAsync(CancellationToken cancellationToken)

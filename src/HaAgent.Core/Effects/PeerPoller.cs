@@ -16,7 +16,7 @@ internal sealed class PeerPoller(IPeers peers, IPostgresServer postgres, LoopSer
     public void Start(NodeView view, ImmutableArray<PeerAddress> addresses, TimeSpan timeout)
     {
         loop.Node.Apply(new PeerPollStarted(view.At));
-        loop.Background.Run(PollAllAsync(addresses, timeout));
+        loop.Background.Track(PollAllAsync(addresses, timeout));
     }
 
     private async Task PollAllAsync(ImmutableArray<PeerAddress> addresses, TimeSpan timeout)

@@ -21,20 +21,20 @@ internal sealed class RequestEffects(
     LoopServices loop
 )
 {
-    private static readonly TimeSpan HandoverTimeout = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan LeaderChangeTimeout = TimeSpan.FromMinutes(5);
 
     /// <summary>
     /// The requests that were written to <c>/failover</c> and have not finished. Each maps to the member that was the
     /// leader when the request was admitted.
     /// </summary>
-    private readonly Dictionary<PendingRequest, NodeName> _handoverRequests = [];
+    private readonly Dictionary<PendingRequest, NodeName> _leaderChangeRequests = [];
 
     public void Admit(NodeView view, long id)
     {
         // Skip a request that the client has withdrawn: that client expects nothing to happen.
         if (FindPending(id) is { } pending && pending.Admit())
         {
-            loop.Background.Run(pending.FailOnExceptionAsync(loop.Faults, () => ExecuteAsync(view, pending)));
+            loop.Background.Track(pending.FailOnExceptionAsync(loop.Faults, () => ExecuteAsync(view, pending)));
         }
     }
 
@@ -58,20 +58,20 @@ internal sealed class RequestEffects(
     public void CompleteFinishedRequests(NodeView view)
     {
         CompleteRestarts(view);
-        foreach (var (pending, leader) in _handoverRequests)
+        foreach (var (pending, leader) in _leaderChangeRequests)
         {
             if (
                 view.Cluster is { } cluster
                 && RequestResults.ForLeaderChange(cluster, pending.Request, leader) is var (outcome, text)
             )
             {
-                _handoverRequests.Remove(pending);
+                _leaderChangeRequests.Remove(pending);
                 pending.Finish(outcome, text);
             }
-            else if (view.At - pending.ReceivedAt > HandoverTimeout)
+            else if (view.At - pending.ReceivedAt > LeaderChangeTimeout)
             {
                 // The client has timed out by now, so stop tracking the request.
-                _handoverRequests.Remove(pending);
+                _leaderChangeRequests.Remove(pending);
                 pending.Finish(RequestOutcome.Failed, "status unknown: the request did not finish within 5 minutes");
             }
         }
@@ -96,7 +96,7 @@ internal sealed class RequestEffects(
                 await ScheduleSwitchoverAsync(view, pending, record);
                 break;
             case OperatorRequest.Switchover switchover:
-                await RequestHandoverAsync(
+                await RequestLeaderChangeAsync(
                     view,
                     pending,
                     switchover.Leader,
@@ -125,11 +125,11 @@ internal sealed class RequestEffects(
                 // Only a standby leader admits this request, so there is a remote primary.
                 jobs.Start(new JobSpec.CheckPromotion(view.GetRemotePrimary()!, pending.Id));
                 break;
-            case OperatorRequest.Failsafe promise:
-                failsafe.GivePromise(pending, promise);
+            case OperatorRequest.Failsafe failsafeRequest:
+                failsafe.GivePromise(pending, failsafeRequest);
                 break;
             case OperatorRequest.Failover failover:
-                await RequestHandoverAsync(view, pending, NodeName.None, failover.Candidate, allowSlotLoss: false);
+                await RequestLeaderChangeAsync(view, pending, NodeName.None, failover.Candidate, allowSlotLoss: false);
                 break;
         }
     }
@@ -166,7 +166,7 @@ internal sealed class RequestEffects(
         );
     }
 
-    private async Task RequestHandoverAsync(
+    private async Task RequestLeaderChangeAsync(
         NodeView view,
         PendingRequest pending,
         NodeName leader,
@@ -180,7 +180,7 @@ internal sealed class RequestEffects(
         );
         if (outcome == WriteOutcome.Written)
         {
-            _handoverRequests[pending] = view.Cluster?.LeaderName ?? NodeName.None;
+            _leaderChangeRequests[pending] = view.Cluster?.LeaderName ?? NodeName.None;
         }
         else
         {

@@ -34,7 +34,7 @@ internal sealed class SourceCatchUp(IPostgresServer postgres, TimeProvider clock
 
         // Make a single attempt to catch up, and none if a source host is a primary. While a primary accepts writes,
         // its standbys would be ahead again after each attempt.
-        if (!HasPrimary(survey) && SourceLossCheck.FindHostAhead(survey) is { } ahead)
+        if (!HasPrimary(survey) && SourceLossCheck.FindStandbyAhead(survey) is { } ahead)
         {
             var received = await CatchUpAsync(ahead.Address, ahead.Position, cancellationToken);
             survey =
@@ -46,7 +46,7 @@ internal sealed class SourceCatchUp(IPostgresServer postgres, TimeProvider clock
                     };
         }
 
-        return SourceLossCheck.Describe(survey) is { } loss
+        return SourceLossCheck.DescribePossibleLoss(survey) is { } loss
             ? new JobResult.Failed($"commits may be lost: {loss}")
             : new JobResult.Done();
     }
@@ -57,13 +57,13 @@ internal sealed class SourceCatchUp(IPostgresServer postgres, TimeProvider clock
     /// </summary>
     private static bool IsWorthRetrying(SourceSurvey survey)
     {
-        if (HasPrimary(survey) || SourceLossCheck.Describe(survey) is null)
+        if (HasPrimary(survey) || SourceLossCheck.DescribePossibleLoss(survey) is null)
         {
             return false;
         }
 
         var hasUnresponsiveHost = survey.Hosts.Any(host => host.State != SourceHostState.Standby);
-        return !survey.Received.IsKnown || (hasUnresponsiveHost && SourceLossCheck.FindHostAhead(survey) is null);
+        return !survey.Received.IsKnown || (hasUnresponsiveHost && SourceLossCheck.FindStandbyAhead(survey) is null);
     }
 
     private static bool HasPrimary(SourceSurvey survey) =>
@@ -73,7 +73,7 @@ internal sealed class SourceCatchUp(IPostgresServer postgres, TimeProvider clock
     /// <returns>
     /// The received LSN. The LSN is below the target if neither the transfer nor replay advanced for 10 seconds.
     /// </returns>
-    private async Task<Lsn> CatchUpAsync(Upstream source, Lsn target, CancellationToken cancellationToken)
+    private async Task<Lsn> CatchUpAsync(Upstream host, Lsn target, CancellationToken cancellationToken)
     {
         var (received, receivedAt) = (Lsn.Unknown, Instant.Now(clock));
         var (replayed, replayedAt) = (received, receivedAt);
@@ -101,7 +101,7 @@ internal sealed class SourceCatchUp(IPostgresServer postgres, TimeProvider clock
 
             if (!isRedirected && now - receivedAt >= RedirectDelay)
             {
-                isRedirected = await RedirectAsync(source, cancellationToken);
+                isRedirected = await RedirectAsync(host, cancellationToken);
             }
 
             await Task.Delay(PollInterval, clock, cancellationToken);
@@ -113,9 +113,9 @@ internal sealed class SourceCatchUp(IPostgresServer postgres, TimeProvider clock
     /// block the transfer: they may require a writable host or a slot, or they may delay replay.
     /// </summary>
     /// <returns>Whether the new settings were applied.</returns>
-    private async Task<bool> RedirectAsync(Upstream source, CancellationToken cancellationToken)
+    private async Task<bool> RedirectAsync(Upstream host, CancellationToken cancellationToken)
     {
-        var withoutSlot = source with { Remote = source.Remote is { } remote ? remote with { Slot = null } : null };
+        var withoutSlot = host with { Remote = host.Remote is { } remote ? remote with { Slot = null } : null };
         return (
             await postgres.ApplyAsync(new ApplyPlan(IsPrimary: false, withoutSlot, Force: true), cancellationToken)
         ).Succeeded;

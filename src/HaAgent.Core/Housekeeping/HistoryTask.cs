@@ -14,7 +14,7 @@ internal static class HistoryTask
 {
     public static HousekeepingTask? GetIfDue(NodeView view) =>
         view.HasLease() && view.Job is null && view.Sql() is { InRecovery: false, Timeline: var timeline }
-            ? GetMissingWrite(view, timeline)
+            ? GetWriteIfOutdated(view, timeline)
             : null;
 
     /// <summary>
@@ -24,10 +24,10 @@ internal static class HistoryTask
     /// </summary>
     public static HousekeepingTask.WriteHistory? GetIfDueBeforeRelease(NodeView view) =>
         view.State.Operation is Switchover { Step: SwitchoverStep.Confirming, Timeline: var timeline }
-            ? GetMissingWrite(view, timeline)
+            ? GetWriteIfOutdated(view, timeline)
             : null;
 
-    private static HousekeepingTask.WriteHistory? GetMissingWrite(NodeView view, Timeline timeline)
+    private static HousekeepingTask.WriteHistory? GetWriteIfOutdated(NodeView view, Timeline timeline)
     {
         if (!timeline.IsKnown || !view.HasLeaderKey() || view.Cluster is not { } cluster)
         {

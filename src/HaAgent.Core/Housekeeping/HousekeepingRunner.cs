@@ -56,7 +56,7 @@ internal sealed class HousekeepingRunner(
         if (!tasks.IsEmpty)
         {
             _isRunning = true;
-            loop.Background.Run(RunAsync(view, tasks));
+            loop.Background.Track(RunAsync(view, tasks));
         }
 
         return true;
@@ -151,7 +151,7 @@ internal sealed class HousekeepingRunner(
             case HousekeepingTask.Checkpoint:
                 // A checkpoint can take minutes, so it runs outside the round.
                 loop.Node.Apply(new CheckpointStarted());
-                loop.Background.Run(CheckpointAsync(task));
+                loop.Background.Track(CheckpointAsync(task));
                 break;
             case HousekeepingTask.ResumeReplay:
                 _notBefore[task.Name] = Instant.Now(loop.Clock) + PausedReplayCheckInterval;
@@ -160,7 +160,7 @@ internal sealed class HousekeepingRunner(
                 break;
             case HousekeepingTask.WarmUp warmUp:
                 peers.WarmUp(warmUp.Peers);
-                loop.Node.Apply(new ConnectionsOpened(warmUp.Request));
+                loop.Node.Apply(new ConnectionsOpened(warmUp.RequestVersion));
                 break;
         }
     }
@@ -275,7 +275,7 @@ internal sealed class HousekeepingRunner(
     private void RetryAfter(HousekeepingTask task, TimeSpan delay)
     {
         _notBefore[task.Name] = Instant.Now(loop.Clock) + delay;
-        loop.Background.Run(WakeAfterAsync(delay));
+        loop.Background.Track(WakeAfterAsync(delay));
     }
 
     private async Task WakeAfterAsync(TimeSpan delay)

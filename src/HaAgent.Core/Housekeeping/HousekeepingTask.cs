@@ -48,6 +48,6 @@ internal abstract record HousekeepingTask(string Name)
     /// Opens connections to the other members ahead of a switchover or failover to this node. Runs once for each
     /// version of <c>/failover</c>.
     /// </summary>
-    public sealed record WarmUp(ImmutableArray<PeerAddress> Peers, DcsVersion Request)
+    public sealed record WarmUp(ImmutableArray<PeerAddress> Peers, DcsVersion RequestVersion)
         : HousekeepingTask("connections to the members");
 }

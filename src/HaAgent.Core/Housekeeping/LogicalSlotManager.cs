@@ -57,7 +57,7 @@ internal sealed class LogicalSlotManager(
         }
 
         _lastState = state;
-        if (view.Cluster is not { } cluster || FailsafePolicy.UsesPositionsFromMembers(view))
+        if (view.Cluster is not { } cluster || FailsafePolicy.UsesFailsafeSlotPositions(view))
         {
             var advances = sql.InRecovery
                 ? GetAdvances(sql, view.Settings.PermanentSlots, view.State.Failsafe.SlotPositions)
@@ -148,7 +148,7 @@ internal sealed class LogicalSlotManager(
         if (!changes.IsEmpty || leader is not null)
         {
             _isBusy = true;
-            loop.Background.Run(RunAsync(() => RunRoundAsync(view, wanted, changes, leader)));
+            loop.Background.Track(RunAsync(() => RunRoundAsync(view, wanted, changes, leader)));
         }
         else
         {
@@ -263,9 +263,9 @@ internal sealed class LogicalSlotManager(
     {
         var physicalSlot = WantedSlots.FindSlotOnPrimary(view, view.Cluster!)!; // Null only if no slot is wanted.
         var leaderSlots = await postgres.QueryLeaderSlotsAsync(leader, physicalSlot, wanted, CancellationToken.None);
-        if (leaderSlots.Detail.Length > 0)
+        if (leaderSlots.Error.Length > 0)
         {
-            problems.Add(leaderSlots.Detail);
+            problems.Add(leaderSlots.Error);
             failedSlots.AddRange(WantedSlots.GetMissingLogical(view).Select(slot => slot.Name));
         }
 

@@ -22,9 +22,12 @@ internal static class NodeProblem
 
     /// <summary>Returns the most important problem, without a final period; null if there is none.</summary>
     public static string? Describe(NodeView view) =>
-        FindDataProblem(view) ?? FindRepairProblem(view) ?? FindServerProblem(view) ?? FindLogicalSlotProblem(view);
+        FindDataSafetyProblem(view)
+        ?? FindRepairProblem(view)
+        ?? FindServerProblem(view)
+        ?? FindLogicalSlotProblem(view);
 
-    private static string? FindDataProblem(NodeView view)
+    private static string? FindDataSafetyProblem(NodeView view)
     {
         if (view.State.Data.Record.HasNewerHistory)
         {
@@ -72,7 +75,7 @@ internal static class NodeProblem
                 : "the timeline has diverged from the leader, and automatic repair is disabled; run haagentctl reinit";
         }
 
-        if (!view.IsRunning() && server.CreationBackoff.Count is > 0 and var count)
+        if (!view.IsRunning() && server.CreationBackoff.FailureCount is > 0 and var count)
         {
             var attempts = count == 1 ? "attempt" : "attempts";
             return string.Create(

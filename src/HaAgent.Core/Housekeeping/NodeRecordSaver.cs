@@ -23,7 +23,7 @@ internal sealed partial class NodeRecordSaver(INodeRecordFile file, LoopServices
     private Instant _nextSaveAt;
     private string _lastError = "";
     private DcsRollback? _rollback;
-    private bool _wasBehind;
+    private bool _wasDataBehind;
     private bool _hadNewerHistory;
 
     public void Load()
@@ -46,7 +46,7 @@ internal sealed partial class NodeRecordSaver(INodeRecordFile file, LoopServices
         if (record != _saved && _saving.IsCompleted && (view.At >= _nextSaveAt || IsUrgent(view, record)))
         {
             _nextSaveAt = view.At + (view.Settings.LoopWait / 2);
-            loop.Background.Run(_saving = SaveAsync(record));
+            loop.Background.Track(_saving = SaveAsync(record));
         }
     }
 
@@ -67,7 +67,7 @@ internal sealed partial class NodeRecordSaver(INodeRecordFile file, LoopServices
     /// </summary>
     private bool IsUrgent(NodeView view, NodeRecord record) =>
         _lastError.Length == 0
-        && (!view.IsRunning() || record with { Reached = _saved.Reached, Dcs = _saved.Dcs } != _saved);
+        && (!view.IsRunning() || record with { HighestPosition = _saved.HighestPosition, Dcs = _saved.Dcs } != _saved);
 
     private async Task SaveAsync(NodeRecord record)
     {
@@ -100,9 +100,15 @@ internal sealed partial class NodeRecordSaver(INodeRecordFile file, LoopServices
             DcsRepaired(loop.Logger, leader);
         }
 
-        if (data.WalEndIfBehind is { } end && !_wasBehind)
+        if (data.WalEndIfBehind is { } end && !_wasDataBehind)
         {
-            DataRolledBack(loop.Logger, end.Lsn, end.Timeline, data.Record.Reached.Lsn, data.Record.Reached.Timeline);
+            DataRolledBack(
+                loop.Logger,
+                end.Lsn,
+                end.Timeline,
+                data.Record.HighestPosition.Lsn,
+                data.Record.HighestPosition.Timeline
+            );
         }
 
         if (data.Record.HasNewerHistory && !_hadNewerHistory)
@@ -110,7 +116,7 @@ internal sealed partial class NodeRecordSaver(INodeRecordFile file, LoopServices
             NewerHistory(loop.Logger);
         }
 
-        (_rollback, _wasBehind, _hadNewerHistory) = (
+        (_rollback, _wasDataBehind, _hadNewerHistory) = (
             rollback,
             data.WalEndIfBehind is not null,
             data.Record.HasNewerHistory

@@ -39,7 +39,7 @@ internal static class SlotsTask
         }
 
         var changes =
-            view.Cluster is { } cluster && !FailsafePolicy.UsesPositionsFromMembers(view)
+            view.Cluster is { } cluster && !FailsafePolicy.UsesFailsafeSlotPositions(view)
                 ? GetChanges(view, sql, cluster)
                 : GetChangesWithoutDcs(view, sql);
         return changes.Any(change => isPeriodicRun || change is SlotChange.CreatePhysical)
@@ -80,12 +80,12 @@ internal static class SlotsTask
         // Skip member keys that were never readable. Such a key may belong to no server, and its slot would retain WAL
         // forever.
         var members = cluster.Members.Where(member => member is not { IsUnreadable: true, ConnUrl: null });
-        var present = members
+        var currentMemberSlots = members
             .Where(member => !member.Tags.NoStream)
             .Select(member => member.Name.ToSlotName())
             // Permanent slots never expire, so they need no entry.
             .Except(view.Settings.PermanentSlots.Where(slot => slot.IsPhysical).Select(slot => slot.Name));
-        retained = retained.SetItems(present.Select(name => KeyValuePair.Create(name, view.At)));
+        retained = retained.SetItems(currentMemberSlots.Select(name => KeyValuePair.Create(name, view.At)));
         return retained.RemoveRange(
             retained.Where(entry => entry.Value + view.Settings.MemberSlotsTtl <= view.At).Select(entry => entry.Key)
         );
@@ -115,20 +115,20 @@ internal static class SlotsTask
 
         // Replicas also keep slots for absent members, in case they are promoted. The primary does not recreate such
         // slots, because an operator may have dropped one to free disk space.
-        var missing = sql.InRecovery ? wanted.Keys.Union(absentMemberSlots) : wanted.Keys;
+        var required = sql.InRecovery ? wanted.Keys.Union(absentMemberSlots) : wanted.Keys;
         changes.AddRange(
-            missing.Where(name => !present.ContainsKey(name)).Select(name => new SlotChange.CreatePhysical(name))
+            required.Where(name => !present.ContainsKey(name)).Select(name => new SlotChange.CreatePhysical(name))
         );
-        foreach (var (name, consumer) in wanted)
+        foreach (var (name, wantedSlot) in wanted)
         {
             if (
                 present.TryGetValue(name, out var slot)
                 && slot is { Active: false, IsLost: false, HasXmin: false }
-                && !consumer.IsConsumerDownstream
-                && consumer.ConsumedLsn > slot.Restart
+                && !wantedSlot.IsConsumerDownstream
+                && wantedSlot.ConsumedLsn > slot.Restart
             )
             {
-                changes.Add(new SlotChange.Advance(name, consumer.ConsumedLsn));
+                changes.Add(new SlotChange.Advance(name, wantedSlot.ConsumedLsn));
             }
         }
 
@@ -136,9 +136,9 @@ internal static class SlotsTask
 
         bool IsObsolete(SlotReading slot)
         {
-            if (wanted.TryGetValue(slot.Name, out var consumer))
+            if (wanted.TryGetValue(slot.Name, out var wantedSlot))
             {
-                return IsAbandoned(view, sql, consumer, slot) || (slot.IsLost && CanDrop(view, cluster, slot));
+                return IsAbandoned(view, sql, wantedSlot, slot) || (slot.IsLost && CanDrop(view, cluster, slot));
             }
 
             return (slot.IsLost || !absentMemberSlots.Contains(slot.Name)) && CanDrop(view, cluster, slot);
@@ -175,8 +175,8 @@ internal static class SlotsTask
     /// cannot fix. With <c>hot_standby_feedback</c>, a leftover <c>xmin</c> would block VACUUM in the whole cluster
     /// forever.
     /// </summary>
-    private static bool IsAbandoned(NodeView view, SqlReading.Answered sql, WantedSlot consumer, SlotReading slot) =>
-        !consumer.IsConsumerDownstream
+    private static bool IsAbandoned(NodeView view, SqlReading.Answered sql, WantedSlot wantedSlot, SlotReading slot) =>
+        !wantedSlot.IsConsumerDownstream
         && (slot.HasXmin ? view.HasOtherLeader() || !sql.InRecovery : !slot.Restart.IsKnown);
 
     /// <summary>

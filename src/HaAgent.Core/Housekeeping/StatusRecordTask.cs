@@ -14,9 +14,9 @@ internal static class StatusRecordTask
 {
     public static HousekeepingTask? GetIfDue(NodeView view)
     {
-        var isIdleLeader = view.HasLease() && view.HasLeaderKey() && view.Job is null;
+        var isLeaderWithoutJob = view.HasLease() && view.HasLeaderKey() && view.Job is null;
         if (
-            !isIdleLeader
+            !isLeaderWithoutJob
             || view.Sql() is not { Position.IsKnown: true } sql
             || (sql.InRecovery && !view.IsStandbyLeader())
         )

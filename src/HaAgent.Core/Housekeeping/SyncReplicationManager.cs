@@ -39,7 +39,7 @@ internal sealed class SyncReplicationManager(IDcs dcs, IPostgresServer postgres,
         {
             _warnings.ExpectChange(view, change);
             loop.Node.Apply(CreateStartEvent(view, change));
-            loop.Background.Run(RunStepAsync(view, change));
+            loop.Background.Track(RunStepAsync(view, change));
         }
     }
 

@@ -51,7 +51,7 @@ public sealed record LeadershipState
     /// The lease guard's deadline at the time when the DCS refused a renewal. The refusal may turn out to come from a
     /// DCS rollback (a restored or wiped DCS). In that case, the lock can be reclaimed until this deadline.
     /// </summary>
-    private Instant? RefusedDeadline { get; init; }
+    private Instant? GuardDeadlineAtRefusal { get; init; }
 
     internal LeadershipState WithOrigin(LockOrigin origin) => this with { Origin = origin };
 
@@ -63,7 +63,9 @@ public sealed record LeadershipState
     internal LeadershipState WithDcsRollback(Instant at)
     {
         var deadline =
-            HasConfirmedAuthority || Authority is WriteAuthority.Provisional ? Authority.GuardAt : RefusedDeadline;
+            HasConfirmedAuthority || Authority is WriteAuthority.Provisional
+                ? Authority.GuardAt
+                : GuardDeadlineAtRefusal;
         return deadline is { } until && at < until ? WithReclaimDeadline(until).WithProvisionalAuthority(until) : this;
     }
 
@@ -142,7 +144,7 @@ public sealed record LeadershipState
                 {
                     RenewAt = retryAt,
                     IsRenewalUnconfirmed = false,
-                    RefusedDeadline =
+                    GuardDeadlineAtRefusal =
                         HasConfirmedAuthority || Authority is WriteAuthority.Provisional ? Authority.GuardAt : null,
                 };
 
@@ -165,7 +167,7 @@ public sealed record LeadershipState
             RenewAt = result.SentAt + times.GetRenewalInterval(timing.LoopWait, timing.RetryTimeout),
             IsRenewalUnconfirmed = false,
             ReclaimUntil = null,
-            RefusedDeadline = null,
+            GuardDeadlineAtRefusal = null,
         };
     }
 
@@ -231,7 +233,7 @@ public sealed record LeadershipState
         {
             Authority = new WriteAuthority.None(),
             Origin = LockOrigin.Inherited,
-            RefusedDeadline = null,
+            GuardDeadlineAtRefusal = null,
         };
 
     /// <summary>

@@ -322,23 +322,23 @@ public sealed class HaLoop : IDisposable
 
         var renewal =
             state.Leadership.PendingDcsRequest == DcsRequest.None
-                ? IfUpcoming(state.Leadership.RenewAt)
+                ? IfUnhandled(state.Leadership.RenewAt)
                 : Instant.Never;
         var fence = Instant.Min(
-            IfUpcoming(state.Leadership.Authority.FenceAt),
-            IfUpcoming(state.Leadership.Authority.Until)
+            IfUnhandled(state.Leadership.Authority.FenceAt),
+            IfUnhandled(state.Leadership.Authority.Until)
         );
         var guardStartTimeout = lastView.Guard.MissingSince is { } since
-            ? IfUpcoming(since + NodeViewExtensions.GuardStartTimeout)
+            ? IfUnhandled(since + NodeViewExtensions.GuardStartTimeout)
             : Instant.Never;
         var failsafe = FailsafePolicy.GetNextRequestTime(lastView with { State = state }) is { } requestAt
-            ? IfUpcoming(requestAt)
+            ? IfUnhandled(requestAt)
             : Instant.Never;
         return Instant.Min(Instant.Min(renewal, failsafe), Instant.Min(fence, guardStartTimeout));
 
         // The last iteration handled all deadlines up to the time of its view. A later deadline is still unhandled,
         // even if it has passed by now.
-        Instant IfUpcoming(Instant at) => at > lastView.At ? at : Instant.Never;
+        Instant IfUnhandled(Instant at) => at > lastView.At ? at : Instant.Never;
     }
 
     /// <summary>

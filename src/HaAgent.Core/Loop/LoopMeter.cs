@@ -19,7 +19,10 @@ internal sealed class LoopMeter
         var reason = decision.Reason.Id;
         Statistics = Statistics with
         {
-            Decisions = Statistics.Decisions.SetItem(reason, Statistics.Decisions.GetValueOrDefault(reason) + 1),
+            DecisionCounts = Statistics.DecisionCounts.SetItem(
+                reason,
+                Statistics.DecisionCounts.GetValueOrDefault(reason) + 1
+            ),
             LastHandover = _handover.Last,
         };
     }
@@ -27,5 +30,5 @@ internal sealed class LoopMeter
     /// <summary>Records the end of a cycle.</summary>
     /// <param name="duration">How long the loop was awake.</param>
     public void RecordCycle(TimeSpan duration) =>
-        Statistics = Statistics with { Cycles = Statistics.Cycles.With(duration) };
+        Statistics = Statistics with { CycleDurations = Statistics.CycleDurations.With(duration) };
 }

@@ -46,7 +46,7 @@ internal sealed class StatusPublisher(
                 Scope = identity.Scope,
                 PublishedAt = view.At,
                 ValidUntil = view.At + GetValidity(view.Settings),
-                LeaderUntil = GetLeaderDeadline(view),
+                LeaderUntil = GetLeaderUntil(view),
                 NextRun = nextRun,
                 State = PublishedState.GetState(view),
                 Role = PublishedState.GetRole(view),
@@ -61,11 +61,11 @@ internal sealed class StatusPublisher(
                 // During a DCS outage, use the last snapshot. The leader in that snapshot may still be accepting writes
                 // that this server lacks.
                 IsUnsafeForReads = PublishedState.IsUnsafeForReads(view with { Dcs = _lastSnapshot ?? view.Dcs }),
-                AreCommitsDelayed = SyncPolicy.AreCommitsBlocked(view) == true,
+                AreCommitsBlocked = SyncPolicy.AreCommitsBlocked(view) == true,
                 Settings = view.Settings,
                 Cluster = view.Cluster,
                 LastCluster = _lastSnapshot?.Cluster,
-                LastClusterUntil = _lastSnapshot is { AsOf: var asOf } ? asOf + view.Settings.Ttl : default,
+                LastClusterValidUntil = _lastSnapshot is { AsOf: var asOf } ? asOf + view.Settings.Ttl : default,
                 LastReplicationState = GetLastReplicationState(view),
                 DcsLastSeen = _dcsLastSeen,
                 PendingRestart = view.State.Server.PendingRestart,
@@ -81,7 +81,7 @@ internal sealed class StatusPublisher(
                 RenewalDelays = renewalMeter.Delays,
                 RenewalLatencies = renewalMeter.Latencies,
                 Guard = view.Guard,
-                Statistics = meter.Statistics with { InternalErrors = faults.Count },
+                Statistics = meter.Statistics with { InternalErrors = faults.ExceptionCount },
             }
         );
     }
@@ -123,7 +123,7 @@ internal sealed class StatusPublisher(
     /// </summary>
     private static TimeSpan GetValidity(HaSettings settings) => settings.Ttl + settings.LoopWait;
 
-    private static Instant GetLeaderDeadline(NodeView view)
+    private static Instant GetLeaderUntil(NodeView view)
     {
         if (view.State.Operation is Switchover { Step: SwitchoverStep.Released } || view.State.Server.IsBeingFenced)
         {

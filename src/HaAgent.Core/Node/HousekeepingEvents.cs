@@ -59,8 +59,8 @@ public sealed record StandbysCounted(string? Shortfall) : NodeEvent;
 public sealed record CheckpointStarted : NodeEvent;
 
 /// <summary>The post-promotion checkpoint has ended.</summary>
-/// <param name="IsDone">False if the checkpoint failed and must be repeated.</param>
-public sealed record CheckpointEnded(bool IsDone) : NodeEvent;
+/// <param name="Succeeded">False if the checkpoint failed and must be repeated.</param>
+public sealed record CheckpointEnded(bool Succeeded) : NodeEvent;
 
 /// <summary>Connections to the other members have been opened in preparation for an election.</summary>
 /// <param name="Request">The version of the <c>/failover</c> key that announced the leader change.</param>

@@ -188,7 +188,7 @@ public sealed partial record NodeState
             CheckpointEnded ended when Housekeeping.Checkpoint == CheckpointState.Running => this with
             {
                 Housekeeping = Housekeeping.WithCheckpoint(
-                    ended.IsDone ? CheckpointState.NotNeeded : CheckpointState.Due
+                    ended.Succeeded ? CheckpointState.NotNeeded : CheckpointState.Due
                 ),
             },
             CheckpointEnded => this,

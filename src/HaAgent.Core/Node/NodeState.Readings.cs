@@ -41,9 +41,9 @@ public sealed partial record NodeState
 
     private bool IsStopPlanned(NodeView view)
     {
-        var isShuttingDown = IsShutdownRequested && !view.Settings.Pause;
+        var isAgentExiting = IsShutdownRequested && !view.Settings.Pause;
         return view.IsRunning()
-            && (isShuttingDown || Operation is { IsAboutToStop: true } || !WantedSlots.GetSlotsToCopy(view).IsEmpty);
+            && (isAgentExiting || Operation is { WillStopServer: true } || !WantedSlots.GetSlotsToCopy(view).IsEmpty);
     }
 
     /// <summary>Initializes the state from the server that the agent finds at startup.</summary>
@@ -127,14 +127,14 @@ public sealed partial record NodeState
             };
         }
 
-        if (view.IsShuttingDown())
+        if (view.IsExitingForHandover())
         {
             return this; // The probe may predate the shutdown, so it does not show that the server is up.
         }
 
         if (view.Sql() is not { } sql)
         {
-            return view.IsStartingUp() ? this with { Server = Server.WithStartupInProgress(view.At) } : this;
+            return view.IsStartingUp() ? this with { Server = Server.WithConnectionsRejected(view.At) } : this;
         }
 
         var state = this with { Server = Server.WithQuerySucceeded(sql.InRecovery) };
@@ -412,7 +412,7 @@ public sealed partial record NodeState
             return state;
         }
 
-        var isLeaderPrimary = cluster.LeaderMember is { IsPrimaryByRole: true };
+        var isLeaderPrimary = cluster.LeaderMember is { HasPrimaryRole: true };
         return state with
         {
             Divergence = Divergence.WithLeaderTimeline(
@@ -433,7 +433,7 @@ public sealed partial record NodeState
     /// </remarks>
     private static bool IsStartupOverdue(NodeView view) =>
         view.IsStartingStandby()
-        && view.State.Server.StartingSince is { } since
+        && view.State.Server.RejectingSince is { } since
         && view.At >= since + view.Settings.LoopWait + view.Settings.RetryTimeout;
 
     /// <summary>

@@ -17,7 +17,7 @@ public sealed partial record NodeState
     /// </summary>
     /// <remarks>The HA loop calls this method before it applies the snapshot to the state.</remarks>
     internal bool IsConfigRolledBack(ClusterState cluster, NodeName self, Instant at) =>
-        (DetectRollback(cluster, self, at) ?? Dcs.Rollback)?.StaleConfig == cluster.ConfigVersion;
+        (DetectRollback(cluster, self, at) ?? Dcs.Rollback)?.StaleConfigVersion == cluster.ConfigVersion;
 
     private DcsRollback? DetectRollback(ClusterState cluster, NodeName self, Instant at)
     {
@@ -35,8 +35,8 @@ public sealed partial record NodeState
         {
             WasLeader = earlier?.WasLeader ?? Dcs.LastWithLeader?.LeaderName == self,
             WasAgentDown = rollback.WasAgentDown || earlier?.WasAgentDown == true,
-            StaleConfig = rollback.StaleConfig ?? earlier?.StaleConfig,
-            StaleRequest = rollback.StaleRequest ?? earlier?.StaleRequest,
+            StaleConfigVersion = rollback.StaleConfigVersion ?? earlier?.StaleConfigVersion,
+            StaleFailoverVersion = rollback.StaleFailoverVersion ?? earlier?.StaleFailoverVersion,
         };
     }
 
@@ -227,7 +227,7 @@ public sealed partial record NodeState
                 HasNewerHistory = record.HasNewerHistory && !isLeading,
             }
         );
-        return isCaughtUp && record.Reached.Timeline > view.Timeline() ? data.WithoutPosition() : data;
+        return isCaughtUp && record.HighestPosition.Timeline > view.Timeline() ? data.WithoutPosition() : data;
     }
 
     private Timeline GetLastLeaderTimeline(NodeView view, NodeRecord record, ClusterState cluster)

@@ -98,7 +98,7 @@ internal static class NodeViewExtensions
     /// </summary>
     public static bool MayBeWritable(this NodeView view)
     {
-        if (!view.IsRunning() || view.IsShuttingDown())
+        if (!view.IsRunning() || view.IsExitingForHandover())
         {
             return false;
         }
@@ -117,7 +117,7 @@ internal static class NodeViewExtensions
     /// Returns whether the server has completed its shutdown checkpoint for a handover, but its postmaster has not
     /// exited yet.
     /// </summary>
-    public static bool IsShuttingDown(this NodeView view) =>
+    public static bool IsExitingForHandover(this NodeView view) =>
         view.State.Operation?.ShutdownCompletedAt is { } downAt
         && view.Postgres.Process is ServerProcess.Running { Since: var since }
         && since < downAt;
@@ -166,7 +166,7 @@ internal static class NodeViewExtensions
     /// Returns whether the data directory is intact, belongs to this cluster, has not been replaced, and has not
     /// diverged.
     /// </summary>
-    public static bool MayBeStarted(this NodeView view) =>
+    public static bool CanBeStarted(this NodeView view) =>
         view.Directory() is { IsDamaged: false, IsUnfinished: false }
         && !view.State.Server.IsDirectoryReplaced
         && !view.HasDiverged()
@@ -216,7 +216,7 @@ internal static class NodeViewExtensions
 
     /// <summary>Returns whether a rollback of the DCS has brought back the request in <c>/failover</c>.</summary>
     public static bool HasRolledBackRequest(this NodeView view) =>
-        view.State.Dcs.Rollback?.StaleRequest is { } stale && view.Cluster?.Failover.Version == stale;
+        view.State.Dcs.Rollback?.StaleFailoverVersion is { } stale && view.Cluster?.Failover.Version == stale;
 
     public static bool IsRequestedCandidate(this NodeView view) =>
         view.GetFailoverRequest() is { } request && request.Candidate == view.Self;
@@ -286,7 +286,7 @@ internal static class NodeViewExtensions
     /// <summary>Returns whether another member leads, and its member key shows a running primary.</summary>
     public static bool IsLeaderRunningPrimary(this NodeView view) =>
         view.HasOtherLeader()
-        && view.Cluster?.LeaderMember is { IsRunning: true, IsPrimaryByRole: true, ConnUrl: not null };
+        && view.Cluster?.LeaderMember is { IsRunning: true, HasPrimaryRole: true, ConnUrl: not null };
 
     /// <summary>Returns the primary to use for a divergence check or a repair, or null if there is none.</summary>
     /// <remarks>

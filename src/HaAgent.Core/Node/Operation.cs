@@ -25,7 +25,7 @@ public abstract record Operation
     public virtual bool IsOperatorRequested => false;
 
     /// <summary>Whether the operation will stop the local server as soon as it can.</summary>
-    public virtual bool IsAboutToStop => false;
+    public virtual bool WillStopServer => false;
 
     /// <summary>Whether the operation will replace the data directory.</summary>
     public virtual bool ReplacesData => false;

@@ -78,7 +78,7 @@ internal static class JobDecisions
         view.IsBackingOff(view.State.Server.RepairFailedAt) ? null : new StartJob(job, reason);
 
     /// <summary>Returns a decision to wait until the backoff after a failed repair is over.</summary>
-    public static Decision WaitForRepair(NodeView view, Reason reason) =>
+    public static Decision WaitForRepairBackoff(NodeView view, Reason reason) =>
         new Wait(reason, view.State.Server.RepairFailedAt + view.Settings.LoopWait);
 
     /// <summary>Returns the timeout for a start as primary, or for the start that completes a restart.</summary>

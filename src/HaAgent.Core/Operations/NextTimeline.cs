@@ -61,7 +61,11 @@ internal static class NextTimeline
             view.State.Divergence.LastPrimaryTimeline,
             view.Directory()?.Checkpoint.Timeline ?? default
         );
-        highest = Timeline.Max(highest, Eligibility.GetNewestTimeline(view), view.State.Data.Record.Reached.Timeline);
+        highest = Timeline.Max(
+            highest,
+            Eligibility.GetNewestTimeline(view),
+            view.State.Data.Record.HighestPosition.Timeline
+        );
         foreach (var cluster in new[] { view.Cluster, view.State.Dcs.LastWithLeader }.OfType<ClusterState>())
         {
             highest = Timeline.Max(highest, cluster.Timelines.Highest, cluster.ClusterTimeline);

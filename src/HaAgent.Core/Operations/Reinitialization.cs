@@ -15,7 +15,7 @@ public sealed record Reinitialization(bool FromLeader) : Operation
 
     public override bool IsOperatorRequested => true;
 
-    public override bool IsAboutToStop => true;
+    public override bool WillStopServer => true;
 
     public override bool ReplacesData => true;
 

@@ -30,7 +30,7 @@ public sealed record Restart(long RequestId, bool AsPrimary, TimeSpan? Timeout) 
 
     public override bool IsOperatorRequested => true;
 
-    public override bool IsAboutToStop => !IsStopped && !IsFinished;
+    public override bool WillStopServer => !IsStopped && !IsFinished;
 
     public override bool IsFinished => Outcome is not null;
 
@@ -72,7 +72,7 @@ public sealed record Restart(long RequestId, bool AsPrimary, TimeSpan? Timeout) 
             );
         }
 
-        if (!view.IsRunning() && !view.MayBeStarted())
+        if (!view.IsRunning() && !view.CanBeStarted())
         {
             return new AdmissionResult.Rejected(
                 RequestOutcome.Unavailable,
@@ -106,7 +106,7 @@ public sealed record Restart(long RequestId, bool AsPrimary, TimeSpan? Timeout) 
     private Restart ApplyReadings(NodeView view)
     {
         var isInterrupted = view.State.Server.IsBeingFenced || view.State.IsShutdownRequested || view.Guard.HasFired;
-        var cannotStart = IsStopped && !view.IsRunning() && !view.MayBeStarted();
+        var cannotStart = IsStopped && !view.IsRunning() && !view.CanBeStarted();
         if (isInterrupted || cannotStart)
         {
             return WithOutcome(RestartOutcome.Failed);

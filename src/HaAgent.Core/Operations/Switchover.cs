@@ -95,7 +95,7 @@ public sealed record Switchover(NodeName Candidate, bool ForShutdown) : Operatio
         }
 
         // If the server has been started again, by the agent or by hand, there is nothing left to hand over.
-        if (view.IsRunning() && !view.IsShuttingDown())
+        if (view.IsRunning() && !view.IsExitingForHandover())
         {
             return null;
         }

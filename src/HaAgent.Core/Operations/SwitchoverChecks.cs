@@ -182,14 +182,18 @@ internal static class SwitchoverChecks
     /// Rejects a switchover that would lose logical slots, unless the request allows the loss. The leader repeats the
     /// check later (rule P71 in docs/decisions.md), but by then the reason can no longer be returned to the operator.
     /// </summary>
-    private static AdmissionResult EvaluateSlots(NodeView view, RequestView request, ImmutableArray<PeerAddress> peers)
+    private static AdmissionResult EvaluateSlots(
+        NodeView view,
+        RequestView request,
+        ImmutableArray<PeerAddress> eligibleMembers
+    )
     {
         if (request.Request is not OperatorRequest.Switchover { AllowSlotLoss: false })
         {
             return new AdmissionResult.Admitted();
         }
 
-        var candidates = peers
+        var candidates = eligibleMembers
             .Select(peer => peer.Name)
             .Where(name =>
                 (name == view.Self || IsHealthy(Candidates.GetReading(view, name)))

@@ -35,7 +35,7 @@ internal static class WriteGate
         }
 
         var stoppedAt = (view.Postgres.Process as ServerProcess.None)?.Since ?? default;
-        var precedingStep = ReleaseLockIfIneligible(view, Eligibility.CheckData(view) ?? CheckRollback(view))
+        var precedingStep = ReleaseLockIfIneligible(view, Eligibility.CheckData(view) ?? CheckDcsRollback(view))
             ?? (IsPlannedRestart(view, stoppedAt) ? null : PollMembers(view, since: stoppedAt))
             ?? ReleaseLockIfIneligible(
                 view,
@@ -55,7 +55,7 @@ internal static class WriteGate
         {
             LockOrigin.ManualFailover => PollMembers(view, since: default)
                 ?? ReleaseLockIfIneligible(view, Eligibility.CheckOtherPrimaries(view)),
-            LockOrigin.Inherited => ReleaseLockIfIneligible(view, Eligibility.CheckData(view) ?? CheckRollback(view))
+            LockOrigin.Inherited => ReleaseLockIfIneligible(view, Eligibility.CheckData(view) ?? CheckDcsRollback(view))
                 ?? PollMembers(view, since: default)
                 ?? ReleaseLockIfIneligible(view, Eligibility.CheckOtherPrimaries(view) ?? CheckUnelectedReplica(view)),
 
@@ -122,7 +122,7 @@ internal static class WriteGate
             select new PeerAddress(member.Name, member.ApiUrl!),
         ];
 
-    private static Reason? CheckRollback(NodeView view) =>
+    private static Reason? CheckDcsRollback(NodeView view) =>
         view.State.Leadership.Origin == LockOrigin.Inherited && Eligibility.IsDcsRollbackSuspected(view)
             ? ReasonId.LockFromRollback
             : null;

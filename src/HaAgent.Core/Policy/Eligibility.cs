@@ -149,7 +149,7 @@ internal static class Eligibility
     /// <summary>Checks that the local WAL reaches the highest position that this node has ever recorded.</summary>
     public static Reason? CheckPosition(NodeView view)
     {
-        if (view.State.Data is not { WalEndIfBehind: { } end, Record.Reached: var reached })
+        if (view.State.Data is not { WalEndIfBehind: { } end, Record.HighestPosition: var reached })
         {
             return null;
         }
@@ -277,7 +277,7 @@ internal static class Eligibility
         var isUp =
             member.State is PostgresState.Running or PostgresState.Restarting
             || (member.State == PostgresState.Stopping && isBeingFenced);
-        return member.IsPrimaryByRole && isUp;
+        return member.HasPrimaryRole && isUp;
     }
 
     /// <summary>
@@ -331,7 +331,7 @@ internal static class Eligibility
     private static bool IsConnectedToPrimaryWithoutAgent(NodeView view)
     {
         if (
-            view.State.Dcs is not { Loss.Leader: var leader, LastWithLeader.LeaderMember.IsPrimaryByRole: true }
+            view.State.Dcs is not { Loss.Leader: var leader, LastWithLeader.LeaderMember.HasPrimaryRole: true }
             || Candidates.GetReading(view, leader)?.Response
                 is not PeerResponse.Unreachable { Failure: PeerFailure.Refused }
         )

@@ -26,7 +26,7 @@ internal static class FailsafePolicy
 
     /// <summary>Returns whether slot positions must come from the failsafe requests instead of the DCS.</summary>
     /// <remarks>The positions in the DCS are stale while this node or the leader cannot reach the DCS.</remarks>
-    public static bool UsesPositionsFromMembers(NodeView view) =>
+    public static bool UsesFailsafeSlotPositions(NodeView view) =>
         view.IsDcsUnavailable() || (view.IsLeaderless() && view.GetFailsafePromise() is not null);
 
     /// <summary>Checks whether another leader may be running in failsafe mode.</summary>

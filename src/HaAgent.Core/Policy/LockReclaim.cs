@@ -15,7 +15,7 @@ internal static class LockReclaim
         var mayStillReclaim =
             view.At < view.State.Leadership.ReclaimUntil && !view.Guard.HasFired && !view.State.Server.IsBeingFenced;
         var isSameCluster = view.Cluster is not null && !view.HasSystemIdMismatch();
-        return mayStillReclaim && view.IsRunning() && isSameCluster && !HasSuccessor(view);
+        return mayStillReclaim && view.IsRunning() && isSameCluster && !MightHaveSuccessor(view);
     }
 
     /// <summary>
@@ -37,7 +37,7 @@ internal static class LockReclaim
     }
 
     /// <summary>Returns whether the member in the leader key might have been promoted later than this server.</summary>
-    private static bool HasSuccessor(NodeView view)
+    private static bool MightHaveSuccessor(NodeView view)
     {
         if (
             !view.HasOtherLeader()
@@ -49,7 +49,7 @@ internal static class LockReclaim
         }
 
         var localTimeline = Timeline.Max(view.Timeline(), view.State.Divergence.LastPrimaryTimeline);
-        var isHolderPrimary = holder is { IsRunning: true, IsPrimaryByRole: true } && holder.Timeline >= localTimeline;
+        var isHolderPrimary = holder is { IsRunning: true, HasPrimaryRole: true } && holder.Timeline >= localTimeline;
         return cluster.HighestTimeline > localTimeline || holder.Role == PostgresRole.Promoted || isHolderPrimary;
     }
 }

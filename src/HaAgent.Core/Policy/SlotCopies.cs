@@ -22,8 +22,8 @@ internal static class SlotCopies
     public static ImmutableArray<string> GetUsableCopies(NodeView view)
     {
         var verified = view.State.Housekeeping.VerifiedSlots;
-        var isSameServer = view.Postgres.Process is ServerProcess.Running { Pid: var pid } && pid == verified.Pid;
-        var names = isSameServer ? verified.Names : [];
+        var isSamePostmaster = view.Postgres.Process is ServerProcess.Running { Pid: var pid } && pid == verified.Pid;
+        var names = isSamePostmaster ? verified.Names : [];
         if (view.Sql() is not { } sql)
         {
             return names;

@@ -71,7 +71,7 @@ internal static class SyncElection
     /// leader. A manual promotion reserves no timeline ID in the DCS, so its timeline does not count as that of an
     /// elected leader.
     /// </remarks>
-    public static bool HasMissedLastLeader(NodeView view, PeerReading peer)
+    public static bool IsPeerAheadOnOlderTimeline(NodeView view, PeerReading peer)
     {
         if (
             !IsSyncKeyBinding(view)
@@ -89,7 +89,7 @@ internal static class SyncElection
 
         return response.Timeline < view.Timeline()
             && response.Position > view.Position()
-            && IsNotAhead(view, peer.Name, response);
+            && HasAllCommitsOfPeer(view, peer.Name, response);
     }
 
     /// <summary>
@@ -120,7 +120,7 @@ internal static class SyncElection
             return 0;
         }
 
-        var votes = GetVoters(view).Count(name => sync.Lists(name));
+        var votes = GetPeersVotingForThisNode(view).Count(name => sync.Lists(name));
         return Math.Max(0, sync.Quorum + (sync.Lists(view.Self) ? 0 : 1) - votes);
     }
 
@@ -143,20 +143,21 @@ internal static class SyncElection
         }
 
         var hadOtherMembers = remembered.IsActive && (remembered.Leader != view.Self || !remembered.Voters.IsEmpty);
-        var lacksAnyVote = rollback is not { WasAgentDown: false } && hadOtherMembers && !GetVoters(view).Any();
+        var lacksAnyVote =
+            rollback is not { WasAgentDown: false } && hadOtherMembers && !GetPeersVotingForThisNode(view).Any();
         return Math.Max(
             Math.Max(missing, CountMissingVotes(view, view.Cluster?.Sync ?? SyncState.Off)),
             lacksAnyVote ? 1 : 0
         );
     }
 
-    private static IEnumerable<NodeName> GetVoters(NodeView view) =>
+    private static IEnumerable<NodeName> GetPeersVotingForThisNode(NodeView view) =>
         Candidates
             .GetOthers(view)
             .Select(peer => peer.Name)
             .Where(name =>
                 Candidates.GetReading(view, name)?.Response is PeerResponse.Answered response
-                && IsNotAhead(view, name, response)
+                && HasAllCommitsOfPeer(view, name, response)
             );
 
     /// <summary>Returns whether this node has all acknowledged commits that the peer has.</summary>
@@ -165,7 +166,7 @@ internal static class SyncElection
     /// well as all commits that were acknowledged earlier. WAL on an abandoned branch contains no commit that must be
     /// kept.
     /// </remarks>
-    private static bool IsNotAhead(NodeView view, NodeName name, PeerResponse.Answered peer)
+    private static bool HasAllCommitsOfPeer(NodeView view, NodeName name, PeerResponse.Answered peer)
     {
         var localTimeline = view.Timeline();
         if (!peer.Position.IsKnown || !peer.Timeline.IsKnown || peer.IsReplayingLocalWal)

@@ -74,7 +74,7 @@ internal static class SyncPolicy
         if (
             state.MustEmptySyncKey
             || cluster.Sync.IsUnreadable
-            || view.State.Dcs.Rollback?.StaleSync == cluster.Sync.Version
+            || view.State.Dcs.Rollback?.StaleSyncVersion == cluster.Sync.Version
         )
         {
             return new SyncChange.WriteSyncKey(Quorum: 0, Standbys: [], cluster.Sync.Version);
@@ -198,14 +198,14 @@ internal static class SyncPolicy
         var isSettling =
             view.State.Replication.LastStepEndedAt is { } changedAt
             && view.At < changedAt + SettlingTimeout
-            && (sql.QueriedAt < changedAt || !IsSettled(view));
+            && (sql.QueriedAt < changedAt || !HaveAllStandbysCaughtUp(view));
         return !view.State.Replication.IsReloadComplete || isSettling ? FastProbeInterval : ProbeInterval;
     }
 
     /// <summary>
     /// Returns whether all listed standbys have confirmed the WAL that was written before the current list took effect.
     /// </summary>
-    private static bool IsSettled(NodeView view) =>
+    private static bool HaveAllStandbysCaughtUp(NodeView view) =>
         view.State.Replication is { CatchUpLsn.IsKnown: true } state
         && state.ParsedNames.Names.All(state.CaughtUp.Contains);
 

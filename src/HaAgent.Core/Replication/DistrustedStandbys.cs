@@ -44,7 +44,7 @@ public sealed record DistrustedStandbys
         foreach (var name in names.Distinct(Comparer))
         {
             var problem = StandbyTrust.FindMismatch(sql, name, settings.UseSlots);
-            if (problem is null && IsContradicted(sql, name, members))
+            if (problem is null && IsContradictedByMemberKey(sql, name, members))
             {
                 // A member publishes its state once per loop_wait, so its member key may just be out of date. Allow
                 // time for an update.
@@ -65,7 +65,11 @@ public sealed record DistrustedStandbys
         return next;
     }
 
-    private static bool IsContradicted(SqlReading.Answered sql, string name, ImmutableArray<Member> members) =>
+    private static bool IsContradictedByMemberKey(
+        SqlReading.Answered sql,
+        string name,
+        ImmutableArray<Member> members
+    ) =>
         !StandbyTrust.GetSenders(sql, name).IsEmpty
         && members.Any(member => Comparer.Equals(GetName(member), name) && StandbyTrust.ReportsNotStreaming(member));
 

@@ -190,7 +190,7 @@ public static class SyncPlan
         // Prefer to drop all voters that are no longer selected. If the remaining set is too small to elect a leader,
         // add them back one by one.
         var voters = state.Selected;
-        for (var departed = state.Election.Voters - state.Selected; ; departed -= departed.First)
+        for (var deselected = state.Election.Voters - state.Selected; ; deselected -= deselected.First)
         {
             // The election quorum must cover new commits, under both the current and the next
             // synchronous_standby_names. It must also cover old commits. Those are covered if the quorum is at least
@@ -210,12 +210,12 @@ public static class SyncPlan
                 return new SyncElectionQuorum(voters, quorum);
             }
 
-            if (departed.IsEmpty)
+            if (deselected.IsEmpty)
             {
                 return state.Election; // No standby has caught up yet, so keep /sync unchanged.
             }
 
-            voters |= departed.First;
+            voters |= deselected.First;
         }
     }
 }

@@ -43,7 +43,7 @@ internal static class ElectionRules
         new(
             "R64",
             "Stay out of the election if this node is not synchronous, lags too much, or is on an old timeline.",
-            WaitIfBehind
+            WaitIfBehindOrNotSynchronous
         ),
         new(
             "R66",
@@ -116,7 +116,10 @@ internal static class ElectionRules
     private static Decision? PollLeaderAfterEarlyExpiry(NodeView view)
     {
         // If the DCS dropped the lease before its TTL had elapsed, the previous leader may not have fenced itself yet.
-        if (view.State.Dcs.Loss is not { IsEarly: true } loss || Candidates.GetReading(view, loss.Leader) is not null)
+        if (
+            view.State.Dcs.Loss is not { ExpiredEarly: true } loss
+            || Candidates.GetReading(view, loss.Leader) is not null
+        )
         {
             return null;
         }
@@ -151,7 +154,7 @@ internal static class ElectionRules
         return new Wait(reason, Instant.Min(deadline, GetRecheckTime(view)));
     }
 
-    private static Decision? WaitIfBehind(NodeView view) =>
+    private static Decision? WaitIfBehindOrNotSynchronous(NodeView view) =>
         Eligibility.CheckAutomaticFailover(view) is { } reason ? new Wait(reason) : null;
 
     private static Decision? AcquireAfterStandbySwitchover(NodeView view)
@@ -393,7 +396,9 @@ internal static class ElectionRules
             .GetOthers(view)
             .Select(peer => Candidates.GetReading(view, peer.Name))
             .OfType<PeerReading>()
-            .Where(reading => Candidates.IsRelevant(view, reading) && !SyncElection.HasMissedLastLeader(view, reading));
+            .Where(reading =>
+                Candidates.IsRelevant(view, reading) && !SyncElection.IsPeerAheadOnOlderTimeline(view, reading)
+            );
         return CandidateRanking.Rank(
             view.Self,
             view.Sql()?.WalPosition ?? default,

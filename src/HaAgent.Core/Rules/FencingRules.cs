@@ -36,7 +36,7 @@ internal static class FencingRules
         Rule.Automatic(
             "F45",
             "Fence the primary if another leader may still be running in failsafe mode.",
-            FenceIfFailsafeForbids
+            FenceIfFailsafeLeaderPossible
         ),
         Rule.Automatic("F50", "Fence a primary that has no valid lease.", FenceIfAuthorityExpired),
         Rule.Automatic("F60", "Fence the primary shortly before its lease expires.", FenceBeforeLeaseExpires),
@@ -104,7 +104,7 @@ internal static class FencingRules
         return new Fence(view.At, ReasonId.LeaderKeyMissing);
     }
 
-    private static Decision? FenceIfFailsafeForbids(NodeView view)
+    private static Decision? FenceIfFailsafeLeaderPossible(NodeView view)
     {
         if (!IsSubjectToFencing(view))
         {

@@ -97,7 +97,7 @@ internal static class HandoverRules
 
     private static Decision? ReleaseUnconfirmedAtShutdown(NodeView view)
     {
-        if (GetPendingHandover(view) is not { } handover || !IsAgentExiting(view, handover))
+        if (GetPendingHandover(view) is not { } handover || !WillAgentExit(view, handover))
         {
             return null;
         }
@@ -132,7 +132,7 @@ internal static class HandoverRules
 
         // If the agent is exiting, the server will not be restarted, so let its WAL senders finish. Otherwise stop the
         // server immediately, so that it can be started as primary again.
-        return IsAgentExiting(view, handover)
+        return WillAgentExit(view, handover)
             ? new StartJob(new JobSpec.Stop("shutdown", IsCheckpointComplete: true), ReasonId.WaitingForServerExit)
             : new StartJob(
                 new JobSpec.Stop("switchover: demote", Immediate: true),
@@ -198,7 +198,7 @@ internal static class HandoverRules
     /// The second case does not count during a pause, because a paused agent must not leave the cluster without a
     /// running primary when it exits.
     /// </remarks>
-    private static bool IsAgentExiting(NodeView view, Switchover handover) =>
+    private static bool WillAgentExit(NodeView view, Switchover handover) =>
         handover.ForShutdown || (view.State.IsShutdownRequested && !view.IsPaused());
 
     /// <summary>
@@ -252,7 +252,7 @@ internal static class HandoverRules
             // Without a final LSN, no candidate can prove that it has the last acknowledged commit.
             SwitchoverStep.StopFailed when !view.State.IsShutdownRequested => ReasonId.HandoverStopFailed,
             SwitchoverStep.Confirming when IsCanceledByPause(view, handover) => ReasonId.HandoverCanceledByPause,
-            SwitchoverStep.Confirming when !IsAgentExiting(view, handover) && HasTimedOut(view, handover) =>
+            SwitchoverStep.Confirming when !WillAgentExit(view, handover) && HasTimedOut(view, handover) =>
                 ReasonId.HandoverTimedOut,
             _ => null,
         };

@@ -144,8 +144,8 @@ internal static class PreconditionRules
 
         // If the directory is empty, release the lock even if the lease has not been confirmed yet.
         var directory = view.Postgres.Directory;
-        var holdsLock = view.HasLease() || (view.HasLeaderKey() && directory is DataDirectory.Empty);
-        if (!holdsLock || FindDirectoryProblem(view) is not { } reason)
+        var hasLockToRelease = view.HasLease() || (view.HasLeaderKey() && directory is DataDirectory.Empty);
+        if (!hasLockToRelease || FindDirectoryProblem(view) is not { } reason)
         {
             return null;
         }
@@ -186,7 +186,7 @@ internal static class PreconditionRules
         // The agent created this directory and it has never served the cluster, so removing it loses no data.
         var job = new JobSpec.Discard(DiscardReason.CreationFailed, Leader: null);
         return JobDecisions.StartRepair(view, job, ReasonId.DirectoryIncomplete)
-            ?? JobDecisions.WaitForRepair(view, ReasonId.RepairBackoff);
+            ?? JobDecisions.WaitForRepairBackoff(view, ReasonId.RepairBackoff);
     }
 
     private static Decision? StopIncompleteServer(NodeView view)
@@ -279,7 +279,7 @@ internal static class PreconditionRules
         // a restored leader key may have missed changes to the configuration.
         var isActiveLeader = view.HoldsLock() && view.State.Leadership.Origin == LockOrigin.Incumbent;
         var mayWriteConfig = isActiveLeader || (view.IsPaused() && view.IsLeaderlessForTtl());
-        if (rollback.StaleConfig == cluster.ConfigVersion && mayWriteConfig)
+        if (rollback.StaleConfigVersion == cluster.ConfigVersion && mayWriteConfig)
         {
             return new WriteConfig(cluster.ConfigVersion, ReasonId.ReplacingRolledBackConfig);
         }

@@ -240,7 +240,7 @@ internal static class PromotionRules
     private static bool IsAnotherMemberPrimary(NodeView view) =>
         view.Cluster is { } cluster
         && cluster.Members.Any(member =>
-            member.Name != view.Self && member is { IsRunning: true, IsPrimaryByRole: true }
+            member.Name != view.Self && member is { IsRunning: true, HasPrimaryRole: true }
         );
 
     private static bool HasNewRequestForAnotherMember(NodeView view, DcsVersion versionAtStart)

@@ -68,8 +68,8 @@ internal static class ReinitializationRules
 
     private static Decision? CreateReplica(NodeView view)
     {
-        var isRemoved = view.Postgres.Directory is DataDirectory.Empty && !view.IsRunning();
-        if (!CanProceed(view) || !isRemoved || view.State.Operation is not Reinitialization reinitialization)
+        var isDataRemoved = view.Postgres.Directory is DataDirectory.Empty && !view.IsRunning();
+        if (!CanProceed(view) || !isDataRemoved || view.State.Operation is not Reinitialization reinitialization)
         {
             return null;
         }

@@ -173,7 +173,7 @@ internal static class RepairRules
 
         // Either the leader is not up yet, or the last repair attempt failed for a reason that may be temporary.
         var source = view.GetRemotePrimary()?.Name ?? view.LeaderName();
-        return JobDecisions.WaitForRepair(view, new Reason(ReasonId.RewindNeeded, new Facts { Node = source }));
+        return JobDecisions.WaitForRepairBackoff(view, new Reason(ReasonId.RewindNeeded, new Facts { Node = source }));
     }
 
     private static Decision? CompareStoppedServer(NodeView view)
@@ -183,7 +183,7 @@ internal static class RepairRules
             return null;
         }
 
-        return HasConsistentControlFile(view) || WasPrimaryOnLeadersTimeline(view)
+        return HasConsistentControlFile(view) || WasPrimaryWithLeadersTimelineId(view)
             ? StartComparison(view, leader)
             : null;
     }
@@ -318,7 +318,7 @@ internal static class RepairRules
 
     /// <summary>Returns whether the server was a primary with the same timeline ID as the leader.</summary>
     /// <remarks>Two servers that were promoted independently might have chosen the same ID.</remarks>
-    private static bool WasPrimaryOnLeadersTimeline(NodeView view) =>
+    private static bool WasPrimaryWithLeadersTimelineId(NodeView view) =>
         view.Directory() is { HasStandbySignal: false } directory
         && directory.Checkpoint.Timeline == view.Cluster?.LeaderMember?.Timeline;
 

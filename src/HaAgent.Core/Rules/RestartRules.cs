@@ -51,7 +51,7 @@ internal static class RestartRules
             return null;
         }
 
-        if (view.IsRunning() || !view.MayBeStarted() || view.Guard.HasFired)
+        if (view.IsRunning() || !view.CanBeStarted() || view.Guard.HasFired)
         {
             return null;
         }

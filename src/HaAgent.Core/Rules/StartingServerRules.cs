@@ -23,7 +23,7 @@ internal static class StartingServerRules
             ReleaseIfStartingAsStandby
         ),
         new("S30", "Fail over after primary_start_timeout if another member can take over.", FailOverAfterStartTimeout),
-        new("S50", "Wait for the leader's server to start.", WaitForPrimaryStartup),
+        new("S50", "Wait for the leader's server to start.", WaitForLeaderStartup),
         .. RepairRules.ForRunningReplica,
         new("S60", "Wait for the replica to start.", WaitForReplicaStartup),
         new("S90", "Wait for PostgreSQL to respond.", WaitForResponse),
@@ -63,7 +63,7 @@ internal static class StartingServerRules
     private static Decision? FailOverAfterStartTimeout(NodeView view)
     {
         var deadline = GetStartDeadline(view);
-        var hasTimedOut = view.State.Server.StartingSince is not null && view.At >= deadline;
+        var hasTimedOut = view.State.Server.RejectingSince is not null && view.At >= deadline;
         if (!view.HasLease() || !view.IsStartingUp() || !hasTimedOut)
         {
             return null;
@@ -88,7 +88,7 @@ internal static class StartingServerRules
             : new Fence(view.At, CreateReasonWithDeadline(view, ReasonId.StartTimedOut));
     }
 
-    private static Decision? WaitForPrimaryStartup(NodeView view) =>
+    private static Decision? WaitForLeaderStartup(NodeView view) =>
         view.HasLease() && view.IsStartingUp()
             ? new Wait(CreateReasonWithDeadline(view, ReasonId.StartingAsPrimary))
             : null;
@@ -103,7 +103,7 @@ internal static class StartingServerRules
     }
 
     private static Instant GetStartDeadline(NodeView view) =>
-        (view.State.Server.StartingSince ?? view.At) + view.Settings.PrimaryStartTimeout;
+        (view.State.Server.RejectingSince ?? view.At) + view.Settings.PrimaryStartTimeout;
 
     private static Reason CreateReasonWithDeadline(NodeView view, ReasonId reasonId) =>
         new(reasonId, new Facts { Remaining = GetStartDeadline(view) - view.At, Deadline = GetStartDeadline(view) });

@@ -15,12 +15,14 @@ public sealed record DataEvidence
     /// </summary>
     public NodeRecord Record { get; private init; } = new();
 
-    /// <summary>Where the local WAL ends, if it ends before <see cref="NodeRecord.Reached"/>; otherwise null.</summary>
+    /// <summary>
+    /// Where the local WAL ends, if it ends before <see cref="NodeRecord.HighestPosition"/>; otherwise null.
+    /// </summary>
     public WalPosition? WalEndIfBehind { get; private init; }
 
     /// <summary>
-    /// When a position from the DCS last advanced <see cref="NodeRecord.Reached"/>. A probe from before that time
-    /// cannot prove that WAL is missing.
+    /// When a position from the DCS last advanced <see cref="NodeRecord.HighestPosition"/>. A probe from before that
+    /// time cannot prove that WAL is missing.
     /// </summary>
     private Instant ReachedAdvancedAt { get; init; }
 
@@ -50,10 +52,10 @@ public sealed record DataEvidence
     /// <summary>Records a position up to which, according to the leader, this node has flushed WAL.</summary>
     internal DataEvidence WithReportedPosition(WalPosition flushed, Instant at)
     {
-        var reached = WalPosition.Max(Record.Reached, flushed);
-        return reached == Record.Reached
+        var reached = WalPosition.Max(Record.HighestPosition, flushed);
+        return reached == Record.HighestPosition
             ? this
-            : WithRecord(Record with { Reached = reached }) with
+            : WithRecord(Record with { HighestPosition = reached }) with
             {
                 ReachedAdvancedAt = at,
             };
@@ -78,12 +80,12 @@ public sealed record DataEvidence
 
         // The data is not behind if it reaches the recorded LSN or is on a newer timeline. A later leader has started
         // that timeline, which supersedes any WAL that is missing from the old one.
-        if (end.Timeline > Record.Reached.Timeline || end.Lsn >= Record.Reached.Lsn)
+        if (end.Timeline > Record.HighestPosition.Timeline || end.Lsn >= Record.HighestPosition.Lsn)
         {
             var reached = durable.IsKnownRecordEnd
-                ? WalPosition.Max(Record.Reached, end with { Lsn = durable })
-                : Record.Reached;
-            return WithRecord(Record with { Reached = reached }) with { WalEndIfBehind = null };
+                ? WalPosition.Max(Record.HighestPosition, end with { Lsn = durable })
+                : Record.HighestPosition;
+            return WithRecord(Record with { HighestPosition = reached }) with { WalEndIfBehind = null };
         }
 
         var isProven = WalEndIfBehind is not null || measuredAt >= ReachedAdvancedAt;
@@ -94,7 +96,7 @@ public sealed record DataEvidence
     /// Forgets the recorded position. Used when that position is on a timeline that the cluster has abandoned.
     /// </summary>
     internal DataEvidence WithoutPosition() =>
-        WithRecord(Record with { Reached = default }) with
+        WithRecord(Record with { HighestPosition = default }) with
         {
             WalEndIfBehind = null,
         };

@@ -3,7 +3,7 @@ using System.Collections.Immutable;
 namespace HaAgent.Core.Server;
 
 /// <summary>What the primary reports about the logical slots that this replica should have copies of.</summary>
-/// <param name="Detail">Why the primary could not be queried; empty on success.</param>
+/// <param name="Error">Why the primary could not be queried; empty on success.</param>
 /// <param name="Slots">
 /// The slots that exist on the primary and match their definition in the <c>slots</c> setting.
 /// </param>
@@ -11,9 +11,9 @@ namespace HaAgent.Core.Server;
 /// The <c>catalog_xmin</c> that the primary holds for this replica; null if <c>hot_standby_feedback</c> is off or the
 /// feedback has not reached the primary yet.
 /// </param>
-public sealed record LeaderSlots(string Detail, ImmutableArray<LeaderSlot> Slots, uint? FeedbackCatalogXmin)
+public sealed record LeaderSlots(string Error, ImmutableArray<LeaderSlot> Slots, uint? FeedbackCatalogXmin)
 {
-    public static LeaderSlots Unknown(string detail) => new(detail, [], null);
+    public static LeaderSlots Unknown(string error) => new(error, [], null);
 }
 
 /// <summary>One logical slot on the primary.</summary>

@@ -19,7 +19,7 @@ public sealed record NodeRecord
     public string CopyId { get; init; } = "";
 
     /// <summary>The highest WAL position that this node is known to have had on disk.</summary>
-    public WalPosition Reached { get; init; }
+    public WalPosition HighestPosition { get; init; }
 
     /// <summary>
     /// Whether the data directory may lack commits that this node acknowledged as a synchronous standby. That is

@@ -3,18 +3,23 @@ using HaAgent.Core.Model;
 namespace HaAgent.Core.Server;
 
 /// <summary>The backoff after consecutive failed attempts to create a replica.</summary>
-/// <param name="Count">The number of consecutive failures under the same leader.</param>
+/// <param name="FailureCount">The number of consecutive failures under the same leader.</param>
 /// <param name="Leader">The leader at the time of the last failure.</param>
-/// <param name="Backoff">The longest delay so far.</param>
+/// <param name="LongestDelay">The longest delay so far.</param>
 /// <param name="Delay">
 /// The delay after the last failure, before <see cref="GetDelay"/> raises it to at least <c>loop_wait</c>. It is zero
-/// after the first failure, and can be shorter than <see cref="Backoff"/> if the last attempt failed quickly.
+/// after the first failure, and can be shorter than <see cref="LongestDelay"/> if the last attempt failed quickly.
 /// </param>
 /// <remarks>
 /// Each attempt may cost the source server a full base backup, so the delay doubles, up to ten minutes. An attempt that
-/// fails quickly costs little, so it is retried soon and does not increase <see cref="Backoff"/>.
+/// fails quickly costs little, so it is retried soon and does not increase <see cref="LongestDelay"/>.
 /// </remarks>
-public readonly record struct ReplicaCreationBackoff(int Count, NodeName Leader, TimeSpan Backoff, TimeSpan Delay)
+public readonly record struct ReplicaCreationBackoff(
+    int FailureCount,
+    NodeName Leader,
+    TimeSpan LongestDelay,
+    TimeSpan Delay
+)
 {
     /// <summary>The delay is at most this multiple of the duration of the failed attempt.</summary>
     private const int MaxDelayFactor = 10;
@@ -23,14 +28,14 @@ public readonly record struct ReplicaCreationBackoff(int Count, NodeName Leader,
 
     public ReplicaCreationBackoff WithFailure(NodeName leader, TimeSpan duration, TimeSpan loopWait)
     {
-        if (Count == 0 || leader != Leader)
+        if (FailureCount == 0 || leader != Leader)
         {
             return new(1, leader, loopWait, TimeSpan.Zero);
         }
 
         var limit = Math.Min(duration.Ticks * MaxDelayFactor, MaxDelay.Ticks);
-        var delay = new TimeSpan(Math.Min(Backoff.Ticks * 2, limit));
-        return new(Count + 1, leader, delay > Backoff ? delay : Backoff, delay);
+        var delay = new TimeSpan(Math.Min(LongestDelay.Ticks * 2, limit));
+        return new(FailureCount + 1, leader, delay > LongestDelay ? delay : LongestDelay, delay);
     }
 
     /// <summary>

@@ -74,7 +74,7 @@ public sealed record ServerState
     /// When the running server was first seen rejecting connections (SQLSTATE 57P03); null once it answers a probe or
     /// exits.
     /// </summary>
-    public Instant? StartingSince { get; private init; }
+    public Instant? RejectingSince { get; private init; }
 
     /// <summary>The changed parameters that require a restart of PostgreSQL.</summary>
     public ImmutableArray<PendingParameter> PendingRestart { get; private init; } = [];
@@ -140,7 +140,7 @@ public sealed record ServerState
             MayBePromoting = false,
             AppliedConfiguration = null,
             AppliedReloadCount = reloadCount,
-            StartingSince = null,
+            RejectingSince = null,
         };
 
     /// <summary>
@@ -159,7 +159,7 @@ public sealed record ServerState
     }
 
     /// <summary>Records that the server is running but rejects connections.</summary>
-    internal ServerState WithStartupInProgress(Instant at) => this with { StartingSince = StartingSince ?? at };
+    internal ServerState WithConnectionsRejected(Instant at) => this with { RejectingSince = RejectingSince ?? at };
 
     /// <summary>Records that the server answered the probe query.</summary>
     internal ServerState WithQuerySucceeded(bool inRecovery)
@@ -169,7 +169,7 @@ public sealed record ServerState
             HasResponded = true,
             IsStopExpected = false,
             LastStartFailure = null,
-            StartingSince = null,
+            RejectingSince = null,
             CreationBackoff = default,
         };
         if (!inRecovery)

@@ -15,7 +15,7 @@ internal static class SourceLossCheck
 {
     /// <summary>Describes why commits could be lost.</summary>
     /// <returns>Text for the operator; null if the local server has every commit.</returns>
-    public static string? Describe(SourceSurvey survey)
+    public static string? DescribePossibleLoss(SourceSurvey survey)
     {
         if (FindHost(survey, SourceHostState.Primary) is { } primary)
         {
@@ -28,7 +28,7 @@ internal static class SourceLossCheck
             return "the local server did not report its WAL position";
         }
 
-        if (FindHostAhead(survey) is { } ahead)
+        if (FindStandbyAhead(survey) is { } ahead)
         {
             var position = DescribePosition(ahead, survey.Received);
             return $"the source {ahead.Address.Name} has WAL that has not arrived ({position})";
@@ -45,7 +45,7 @@ internal static class SourceLossCheck
     /// <summary>
     /// Returns the source's standby with the most WAL; null unless that standby is ahead of the local server.
     /// </summary>
-    public static SourceHost? FindHostAhead(SourceSurvey survey) =>
+    public static SourceHost? FindStandbyAhead(SourceSurvey survey) =>
         survey
             .Hosts.Where(host => host.State == SourceHostState.Standby && host.Position > survey.Received)
             .MaxBy(host => host.Position);

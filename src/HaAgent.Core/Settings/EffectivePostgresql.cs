@@ -84,10 +84,10 @@ public static class EffectivePostgresql
         return merged;
     }
 
-    private static JsonObject MergeParameters(JsonObject? dynamicSection, JsonObject? local)
+    private static JsonObject MergeParameters(JsonObject? dynamicParameters, JsonObject? localParameters)
     {
         var merged = new JsonObject(new JsonNodeOptions { PropertyNameCaseInsensitive = true });
-        foreach (var (name, value) in dynamicSection ?? [])
+        foreach (var (name, value) in dynamicParameters ?? [])
         {
             if (!NeverConfigurable.Contains(name))
             {
@@ -95,7 +95,7 @@ public static class EffectivePostgresql
             }
         }
 
-        foreach (var (name, value) in local ?? [])
+        foreach (var (name, value) in localParameters ?? [])
         {
             if (!ControlledParameters.Contains(name))
             {

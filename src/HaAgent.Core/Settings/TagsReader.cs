@@ -53,8 +53,8 @@ public static class TagsReader
     /// <summary>Parses the tags, but leaves <see cref="Tags.Json"/> for the caller to set.</summary>
     private static Tags Parse(JsonObject tags)
     {
-        var (noFailover, failoverPriority) = ReadExclusion(tags, "nofailover", "failover_priority");
-        var (noSync, syncPriority) = ReadExclusion(tags, "nosync", "sync_priority");
+        var (noFailover, failoverPriority) = ReadFlagAndPriority(tags, "nofailover", "failover_priority");
+        var (noSync, syncPriority) = ReadFlagAndPriority(tags, "nosync", "sync_priority");
         return new Tags
         {
             NoFailover = noFailover,
@@ -103,7 +103,11 @@ public static class TagsReader
     /// Combines a boolean tag such as <c>nofailover</c> with its priority tag. The boolean takes precedence. If the
     /// boolean is not set, a priority of 0 or less has the same effect as true.
     /// </summary>
-    private static (bool Excluded, int Priority) ReadExclusion(JsonObject tags, string flagName, string priorityName)
+    private static (bool Excluded, int Priority) ReadFlagAndPriority(
+        JsonObject tags,
+        string flagName,
+        string priorityName
+    )
     {
         var excluded = ValueParsers.ParseBool(tags[flagName]);
         var value = (int)Math.Clamp(ValueParsers.ParseInteger(tags[priorityName]) ?? 1, int.MinValue, int.MaxValue);

@@ -12,10 +12,10 @@ public sealed record LoopStatistics
     public static readonly LoopStatistics None = new();
 
     /// <summary>The duration of each cycle of the loop, from when it wakes up until it decides to wait again.</summary>
-    public DelayHistogram Cycles { get; init; } = DelayHistogram.Empty;
+    public DelayHistogram CycleDurations { get; init; } = DelayHistogram.Empty;
 
     /// <summary>The number of decisions for each reason.</summary>
-    public ImmutableSortedDictionary<ReasonId, long> Decisions { get; init; } =
+    public ImmutableSortedDictionary<ReasonId, long> DecisionCounts { get; init; } =
         ImmutableSortedDictionary<ReasonId, long>.Empty;
 
     /// <summary>The number of unexpected exceptions that were logged without stopping the agent.</summary>

@@ -64,7 +64,7 @@ public sealed record NodeStatus
     /// <summary>
     /// Whether commits are blocked because <c>synchronous_mode_strict</c> is on and no standby is available.
     /// </summary>
-    public bool AreCommitsDelayed { get; init; }
+    public bool AreCommitsBlocked { get; init; }
 
     /// <summary>
     /// The current DCS snapshot, or null while the DCS is unavailable. Responses about leadership use only this
@@ -76,7 +76,7 @@ public sealed record NodeStatus
     public ClusterState? LastCluster { get; init; }
 
     /// <summary>When <see cref="LastCluster"/> becomes older than <c>ttl</c>.</summary>
-    public Instant LastClusterUntil { get; init; }
+    public Instant LastClusterValidUntil { get; init; }
 
     /// <summary>
     /// The last replication state that the running server reported. The value is kept while the server does not
@@ -133,7 +133,7 @@ public sealed record NodeStatus
     /// Returns a DCS snapshot that is at most <c>ttl</c> old, which is recent enough to route read-only clients.
     /// Returns null if there is none.
     /// </summary>
-    public ClusterState? GetRecentCluster(Instant at) => Cluster ?? (at < LastClusterUntil ? LastCluster : null);
+    public ClusterState? GetRecentCluster(Instant at) => Cluster ?? (at < LastClusterValidUntil ? LastCluster : null);
 
     public bool IsStale(Instant at) => at >= ValidUntil;
 }

@@ -8,12 +8,12 @@ internal sealed class BackgroundTasks(WakeUp wake, FaultBarrier faults)
     public FaultBarrier Faults => faults;
 
     /// <summary>Starts work behind the fault barrier: an exception is logged and does not stop the agent.</summary>
-    public void RunWithFaultBarrier(string activity, Func<Task> work) => Run(faults.RunAsync(activity, work));
+    public void RunWithFaultBarrier(string activity, Func<Task> work) => Track(faults.RunAsync(activity, work));
 
     /// <summary>
     /// Tracks a running task. If the task throws, the HA loop fences PostgreSQL in its next cycle and the agent exits.
     /// </summary>
-    public void Run(Task task)
+    public void Track(Task task)
     {
         if (!task.IsCompletedSuccessfully)
         {

@@ -19,7 +19,7 @@ internal sealed partial class FaultBarrier(TimeProvider clock, ILogger logger)
     private readonly Dictionary<string, (TimeSpan Length, Instant Until)> _backoffs = new(StringComparer.Ordinal);
 
     /// <summary>The number of exceptions caught since the agent started.</summary>
-    public long Count { get; private set; }
+    public long ExceptionCount { get; private set; }
 
     private Instant Now => Instant.Now(clock);
 
@@ -86,7 +86,7 @@ internal sealed partial class FaultBarrier(TimeProvider clock, ILogger logger)
     /// </summary>
     public void Report(string activity, Exception exception)
     {
-        Count++;
+        ExceptionCount++;
         var hasFailedRecently = _backoffs.TryGetValue(activity, out var last) && Now < last.Until + MaxBackoff;
         if (hasFailedRecently && Now < last.Until)
         {

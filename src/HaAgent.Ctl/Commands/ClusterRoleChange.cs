@@ -158,26 +158,26 @@ internal sealed class ClusterRoleChange(CtlContext context, string verb, Postgre
             await Task.Delay(PollInterval, context.Clock, cancellationToken);
             var cluster = await dcs.ReadAsync(cancellationToken);
             var leader = cluster.LeaderMember;
-            var previousLeader = cluster.FindMember(originalLeader.Name);
+            var originalLeaderNow = cluster.FindMember(originalLeader.Name);
             var hasNewRole = leader is { IsRunning: true } && leader.Role == targetRole;
-            if (hasNewRole && (!IsDemotion || previousLeader is { IsRunning: true }))
+            if (hasNewRole && (!IsDemotion || originalLeaderNow is { IsRunning: true }))
             {
                 context.Terminal.WriteLine($"{context.FormatCurrentTime()} cluster is successfully {verb}d");
                 return;
             }
 
-            var replacedLeader = IsDemotion && leader?.Name != originalLeader.Name ? previousLeader : null;
+            var replacedLeader = IsDemotion && leader?.Name != originalLeader.Name ? originalLeaderNow : null;
             context.Terminal.WriteLine($"{context.FormatCurrentTime()} {DescribeProgress(leader, replacedLeader)}");
             await context.Terminal.Out.FlushAsync(cancellationToken);
         }
     }
 
-    private static string DescribeProgress(Member? leader, Member? previousLeader)
+    private static string DescribeProgress(Member? leader, Member? replacedLeader)
     {
         // The message uses patronictl's wording. "Unlocked" means that the cluster has no leader.
         var role = leader?.Role is { } known ? WireFormat.RoleText(known) : leader?.RoleText ?? "None";
         var progress =
             $"cluster is unlocked: {leader is null}, leader role: {role}, leader state: {leader?.StateText ?? "None"}";
-        return previousLeader is null ? progress : $"{progress}, previous leader state: '{previousLeader.StateText}'";
+        return replacedLeader is null ? progress : $"{progress}, previous leader state: '{replacedLeader.StateText}'";
     }
 }

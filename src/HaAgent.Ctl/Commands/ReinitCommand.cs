@@ -91,7 +91,7 @@ internal sealed class ReinitCommand : CtlCommand
             context,
             cluster,
             clusterName,
-            new MemberFilter("replica", names, IsRoleFixed: true)
+            new MemberFilter("replica", names, IsRoleImplied: true)
         );
         if (names.Length == 0)
         {

@@ -10,7 +10,7 @@ namespace HaAgent.Ctl.Commands;
 /// </summary>
 internal static class WatchLoop
 {
-    private const double RefreshSeconds = 2;
+    private const double DefaultIntervalSeconds = 2;
     private const double MaxIntervalSeconds = 24 * 60 * 60;
 
     /// <summary>Returns the interval given by <c>--watch</c> or <c>-W</c>, or null to print only once.</summary>
@@ -21,7 +21,7 @@ internal static class WatchLoop
             return TimeSpan.FromSeconds(Math.Clamp(seconds, 0, MaxIntervalSeconds));
         }
 
-        return args.Has(CommonOptions.Refresh) ? TimeSpan.FromSeconds(RefreshSeconds) : null;
+        return args.Has(CommonOptions.Refresh) ? TimeSpan.FromSeconds(DefaultIntervalSeconds) : null;
     }
 
     /// <summary>Reads and prints the clusters.</summary>

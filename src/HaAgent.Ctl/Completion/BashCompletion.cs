@@ -10,7 +10,7 @@ internal static class BashCompletion
 {
     public static string Render(string program, OptionSpec[] globals, CommandSpec[] commands)
     {
-        var optionsWithValue = string.Join(
+        var globalOptionsWithValue = string.Join(
             '|',
             globals.Where(option => option.TakesValue).SelectMany(option => option.Names)
         );
@@ -22,7 +22,7 @@ internal static class BashCompletion
               local word=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD - 1]} command='' words='' i
               for ((i = 1; i < COMP_CWORD; i++)); do
                 case ${COMP_WORDS[i]} in
-                  {{optionsWithValue}}) ((i++)) ;;
+                  {{globalOptionsWithValue}}) ((i++)) ;;
                   -*) ;;
                   *) command=${COMP_WORDS[i]} && break ;;
                 esac

@@ -15,7 +15,7 @@ internal static class SettingAssignment
     public static void Apply(JsonObject config, string assignment)
     {
         var (path, value) = Split(assignment);
-        Set(config, FlattenParameters(path.Split('.')), value);
+        Set(config, JoinParameterName(path.Split('.')), value);
     }
 
     /// <inheritdoc cref="Apply"/>
@@ -47,7 +47,7 @@ internal static class SettingAssignment
     /// Joins the path segments after <c>postgresql.parameters</c> into one key, because parameter names may contain
     /// dots.
     /// </summary>
-    private static string[] FlattenParameters(string[] path) =>
+    private static string[] JoinParameterName(string[] path) =>
         path.Length > ParametersPath.Length && path.Take(ParametersPath.Length).SequenceEqual(ParametersPath)
             ? [.. ParametersPath, string.Join('.', path[ParametersPath.Length..])]
             : path;

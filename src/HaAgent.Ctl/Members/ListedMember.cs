@@ -55,7 +55,7 @@ internal sealed record ListedMember
     {
         var published = LenientJson.ParseObject(member.Raw);
         var isLeader = member.Name == cluster.LeaderName;
-        var leadsAsPrimary = isLeader && !config.IsStandbyCluster;
+        var isPrimaryLeader = isLeader && !config.IsStandbyCluster;
         var state = ValueParsers.GetText(published["state"]) ?? "";
         var address = MemberAddress.From(member);
         var (received, replayed) = GetLsns(member);
@@ -64,7 +64,7 @@ internal sealed record ListedMember
         {
             Name = member.Name.Value,
             Role = GetRole(member, isLeader, cluster, config),
-            State = leadsAsPrimary ? state : member.ReplicationStateText ?? state,
+            State = isPrimaryLeader ? state : member.ReplicationStateText ?? state,
             Host = address?.Host,
             Port = address?.Port ?? 0,
             Timeline = member.Timeline,

@@ -62,7 +62,7 @@ internal static class MemberSelection
         Member[] selected = [.. membersWithRole.Where(member => filter.Names.Contains(member.Name.Value))];
         if (selected.Length == 0)
         {
-            var role = filter.IsRoleFixed ? filter.Role : $"'{filter.Role}'";
+            var role = filter.IsRoleImplied ? filter.Role : $"'{filter.Role}'";
             throw new CtlException($"No {role} among provided members");
         }
 
@@ -107,8 +107,8 @@ internal static class MemberSelection
 
 /// <summary>The role and the member names given on the command line.</summary>
 /// <param name="Names">If empty, all members with the role match.</param>
-/// <param name="IsRoleFixed">Whether the role is implied by the command instead of given with <c>--role</c>.</param>
-internal sealed record MemberFilter(string Role, string[] Names, bool IsRoleFixed = false)
+/// <param name="IsRoleImplied">Whether the role is implied by the command instead of given with <c>--role</c>.</param>
+internal sealed record MemberFilter(string Role, string[] Names, bool IsRoleImplied = false)
 {
     /// <summary>Reads the filter from <c>--role</c> and the member name arguments.</summary>
     public static MemberFilter From(ParsedArguments args) =>

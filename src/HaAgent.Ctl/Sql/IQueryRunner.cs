@@ -17,14 +17,16 @@ internal interface IQueryRunner
 /// <param name="User">Defaults to <c>PGUSER</c>, and then to the operating system user.</param>
 /// <param name="Password">Defaults to <c>PGPASSWORD</c>, and then to the password file.</param>
 /// <param name="Database">Defaults to <c>PGDATABASE</c>, and then to the user name.</param>
-/// <param name="InRecovery">The required result of <c>pg_is_in_recovery()</c>, or null to skip that check.</param>
+/// <param name="ExpectedInRecovery">
+/// The required result of <c>pg_is_in_recovery()</c>, or null to skip that check.
+/// </param>
 internal sealed record SqlTarget(
     string Host,
     int Port,
     string? User,
     string? Password,
     string? Database,
-    bool? InRecovery
+    bool? ExpectedInRecovery
 )
 {
     public override string ToString() => $"{User}@{Host}:{Port}/{Database}"; // without the password

@@ -30,7 +30,7 @@ internal sealed class NpgsqlQueryRunner(Func<string, string?> getVariable) : IQu
         {
             connection = await source.OpenConnectionAsync(cancellationToken);
         }
-        catch (Exception exception) when (IsExpected(exception))
+        catch (Exception exception) when (IsDatabaseFailure(exception))
         {
             // Imitate libpq's message, which ends with a newline. CreateFailure turns that newline into a space, so the
             // output has the same trailing space as in patronictl.
@@ -44,7 +44,7 @@ internal sealed class NpgsqlQueryRunner(Func<string, string?> getVariable) : IQu
             try
             {
                 if (
-                    target.InRecovery is { } expected
+                    target.ExpectedInRecovery is { } expected
                     && await IsInRecoveryAsync(connection, cancellationToken) != expected
                 )
                 {
@@ -57,14 +57,14 @@ internal sealed class NpgsqlQueryRunner(Func<string, string?> getVariable) : IQu
             {
                 return new QueryOutcome.Failed(serverError.SqlState);
             }
-            catch (Exception exception) when (IsExpected(exception))
+            catch (Exception exception) when (IsDatabaseFailure(exception))
             {
                 return CreateFailure(GetMessage(exception));
             }
         }
     }
 
-    private static bool IsExpected(Exception exception) =>
+    private static bool IsDatabaseFailure(Exception exception) =>
         exception
             is NpgsqlException
                 or SocketException

@@ -288,9 +288,9 @@ public sealed class EtcdDcs : IDcs, INameConflictDcs
     {
         var name = DcsKeys.GetName(record);
         using var ownWrite = _cache.BeginOwnWrite(name, value);
-        var isClaim = record == DcsRecord.Initialize && value.Length == 0;
+        var isBootstrapClaim = record == DcsRecord.Initialize && value.Length == 0;
         var creating =
-            isClaim && FindOwnMemberKey() is { } member
+            isBootstrapClaim && FindOwnMemberKey() is { } member
                 ? _client.ClaimBootstrapAsync(_self, member, deadline, cancellationToken)
                 : _client.CreateKeyAsync(record, value, deadline, cancellationToken);
         return UpdateCache(name, await creating);

@@ -16,19 +16,19 @@ internal sealed class GrpcHandler(HttpMessageHandler inner) : DelegatingHandler(
     /// the wall clock, which can jump. Calls therefore have no gRPC deadline: <see cref="GrpcNetChannel"/> enforces the
     /// timeout on the monotonic clock, and uses this header to inform the server.
     /// </remarks>
-    public const string TimeoutKey = "haagent-timeout";
+    public const string TimeoutHeaderName = "haagent-timeout";
 
     protected override async Task<HttpResponseMessage> SendAsync(
         HttpRequestMessage request,
         CancellationToken cancellationToken
     )
     {
-        if (request.Headers.TryGetValues(TimeoutKey, out var timeout))
+        if (request.Headers.TryGetValues(TimeoutHeaderName, out var timeout))
         {
             // With grpc-timeout, the server gives up when the client does, so a call is less likely to take effect
             // after its timeout.
             request.Headers.TryAddWithoutValidation("grpc-timeout", timeout);
-            request.Headers.Remove(TimeoutKey);
+            request.Headers.Remove(TimeoutHeaderName);
         }
 
         var response = await base.SendAsync(request, cancellationToken).ConfigureAwait(false);

@@ -53,7 +53,7 @@ internal sealed class GrpcNetChannel : IGrpcChannel
         {
             var headers = CreateHeaders(call);
             headers.Add(
-                GrpcHandler.TimeoutKey,
+                GrpcHandler.TimeoutHeaderName,
                 string.Create(
                     CultureInfo.InvariantCulture,
                     $"{(long)Math.Ceiling(ClampTimeout(call.Timeout).TotalMilliseconds)}m"

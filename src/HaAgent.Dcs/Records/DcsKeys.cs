@@ -12,7 +12,7 @@ public sealed class DcsKeys
     internal const string Initialize = "initialize";
     internal const string Config = "config";
     internal const string Leader = "leader";
-    internal const string Members = "members/";
+    internal const string MembersPrefix = "members/";
     internal const string Failover = "failover";
     internal const string Sync = "sync";
     internal const string History = "history";
@@ -51,7 +51,7 @@ public sealed class DcsKeys
 
     public string GetPath(DcsRecord record) => Prefix + GetName(record);
 
-    internal static string GetMemberKeyName(NodeName name) => Members + name.Value;
+    internal static string GetMemberKeyName(NodeName name) => MembersPrefix + name.Value;
 
     internal static string GetName(DcsRecord record) =>
         record switch
@@ -82,15 +82,15 @@ public sealed class DcsKeys
     {
         member = NodeName.None;
         if (
-            !name.StartsWith(Members, StringComparison.Ordinal)
-            || name.Length == Members.Length
-            || name.IndexOf('/', Members.Length) >= 0
+            !name.StartsWith(MembersPrefix, StringComparison.Ordinal)
+            || name.Length == MembersPrefix.Length
+            || name.IndexOf('/', MembersPrefix.Length) >= 0
         )
         {
             return false;
         }
 
-        member = new NodeName(name[Members.Length..]);
+        member = new NodeName(name[MembersPrefix.Length..]);
         return true;
     }
 

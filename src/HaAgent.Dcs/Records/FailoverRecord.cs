@@ -25,25 +25,25 @@ internal static class FailoverRecord
     /// </remarks>
     public static FailoverRequest Read(StoredKey key, RecordProblems problems)
     {
-        var none = FailoverRequest.None with { Version = new DcsVersion(key.ModRevision) };
+        var emptyRequest = FailoverRequest.None with { Version = new DcsVersion(key.ModRevision) };
         if (key.Value.Length == 0)
         {
-            return none;
+            return emptyRequest;
         }
 
         // Early Patroni versions wrote "leader:candidate".
         var parts = key.Value.Split(':', 2, StringSplitOptions.TrimEntries);
         if (parts.Length == 2 && !LooksLikeJson(key.Value) && parts.All(PrintableText.IsName))
         {
-            return none with { Leader = new NodeName(parts[0]), Candidate = new NodeName(parts[1]) };
+            return emptyRequest with { Leader = new NodeName(parts[0]), Candidate = new NodeName(parts[1]) };
         }
 
         if (problems.ReadObject(key, Validate) is not { } record)
         {
-            return none;
+            return emptyRequest;
         }
 
-        return none with
+        return emptyRequest with
         {
             Leader = new NodeName(record.GetText("leader") ?? ""),
             Candidate = new NodeName(record.GetText("member") ?? ""),

@@ -56,9 +56,9 @@ internal static class MemberRecord
             return legacy;
         }
 
-        if (problems.ReadObject(key, record => FieldRule.Check(record, Rules)) is { } readable)
+        if (problems.ReadObject(key, record => FieldRule.Check(record, Rules)) is { } json)
         {
-            return Read(member, readable) with { Raw = key.Value };
+            return Read(member, json) with { Raw = key.Value };
         }
 
         return member with
@@ -134,14 +134,14 @@ internal static class MemberRecord
             return member with { ConnUrl = url };
         }
 
-        const string ApiUrl = "application_name=";
+        const string ApiUrlParameterPrefix = "application_name=";
         var parameter = url[(queryStart + 1)..]
             .Split('&')
-            .FirstOrDefault(p => p.StartsWith(ApiUrl, StringComparison.Ordinal));
+            .FirstOrDefault(p => p.StartsWith(ApiUrlParameterPrefix, StringComparison.Ordinal));
         return member with
         {
             ConnUrl = url[..queryStart],
-            ApiUrl = parameter is null ? null : Uri.UnescapeDataString(parameter[ApiUrl.Length..]),
+            ApiUrl = parameter is null ? null : Uri.UnescapeDataString(parameter[ApiUrlParameterPrefix.Length..]),
         };
     }
 }

@@ -13,7 +13,7 @@ namespace HaAgent.Dcs.Records;
 /// </summary>
 internal static class StatusRecord
 {
-    private static readonly FieldRule Optime = FieldRule.Lsn("optime");
+    private static readonly FieldRule OptimeRule = FieldRule.Lsn("optime");
 
     /// <summary>
     /// Parses the key. If the value is unreadable, the last valid LSNs are kept, because they are still lower bounds
@@ -53,7 +53,7 @@ internal static class StatusRecord
 
     private static string? Validate(JsonElement record) =>
         ReadRetainSlots(record).All(IsSlotName)
-            ? FieldRule.Check(record, Optime)
+            ? FieldRule.Check(record, OptimeRule)
             : "retain_slots is not a list of slot names";
 
     private static bool IsSlotName(string name) => name.Length == 0 || PermanentSlot.IsValidName(name);

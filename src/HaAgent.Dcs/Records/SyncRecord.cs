@@ -10,9 +10,9 @@ namespace HaAgent.Dcs.Records;
 /// </summary>
 internal static class SyncRecord
 {
-    private static readonly FieldRule Leader = FieldRule.ShortText("leader");
+    private static readonly FieldRule LeaderRule = FieldRule.ShortText("leader");
 
-    private static readonly FieldRule Standbys = FieldRule.Text("sync_standby", "a list of member names", text =>
+    private static readonly FieldRule StandbysRule = FieldRule.Text("sync_standby", "a list of member names", text =>
         Split(text).All(PrintableText.IsName)
     );
 
@@ -46,15 +46,15 @@ internal static class SyncRecord
 
     private static string? Validate(JsonElement record)
     {
-        if (FieldRule.Check(record, Leader, Standbys) is { } problem)
+        if (FieldRule.Check(record, LeaderRule, StandbysRule) is { } problem)
         {
             return problem;
         }
 
         // Reject an invalid quorum. Reading it as 0, as Patroni does, would claim that every listed standby has every
         // commit.
-        var quorum = FieldRule.Integer("quorum", Split(record.GetText("sync_standby")).Length);
-        return record.GetText("leader") is null ? null : FieldRule.Check(record, quorum);
+        var quorumRule = FieldRule.Integer("quorum", Split(record.GetText("sync_standby")).Length);
+        return record.GetText("leader") is null ? null : FieldRule.Check(record, quorumRule);
     }
 
     private static string[] Split(string? names) =>

@@ -104,7 +104,7 @@ public sealed unsafe class DeadlineRecord : IDisposable
     public long Margin => Volatile.Read(ref FieldAt(MarginOffset));
 
     /// <summary>The device and inode of the data directory, or zeros if they are unknown.</summary>
-    public (long Device, long Inode) Identity =>
+    public (long Device, long Inode) DirectoryIdentity =>
         (Volatile.Read(ref FieldAt(DeviceOffset)), Volatile.Read(ref FieldAt(InodeOffset)));
 
     /// <summary>The lease IDs last recorded for the leader key and the member key; 0 means none.</summary>
@@ -256,7 +256,7 @@ public sealed unsafe class DeadlineRecord : IDisposable
     public void RecordMemberLease(long leaseId) => Volatile.Write(ref FieldAt(MemberLeaseOffset), leaseId);
 
     /// <summary>Records the device and inode, which identify the data directory even after it is moved.</summary>
-    public void RecordIdentity(long device, long inode)
+    public void RecordDirectoryIdentity(long device, long inode)
     {
         Volatile.Write(ref FieldAt(DeviceOffset), device);
         Volatile.Write(ref FieldAt(InodeOffset), inode);

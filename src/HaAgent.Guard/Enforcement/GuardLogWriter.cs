@@ -34,7 +34,7 @@ internal sealed unsafe class GuardLogWriter(int descriptor = GuardLogWriter.Stan
         var original = _descriptor;
         _descriptor = (int)devNull.DangerousGetHandle();
         LogTerminated("/"u8, wasKilled: true, delayAfterDeadline: 0, elapsed: 0);
-        LogSurvivors("/"u8, processes: 1, delayAfterDeadline: null, elapsed: 0);
+        LogSurvivors("/"u8, processCount: 1, delayAfterDeadline: null, elapsed: 0);
         _descriptor = original;
     }
 
@@ -82,12 +82,17 @@ internal sealed unsafe class GuardLogWriter(int descriptor = GuardLogWriter.Stan
             .WriteLine();
 
     /// <summary>Logs that some processes have not exited after SIGKILL.</summary>
-    public void LogSurvivors(ReadOnlySpan<byte> dataDirectory, int processes, long? delayAfterDeadline, long elapsed) =>
+    public void LogSurvivors(
+        ReadOnlySpan<byte> dataDirectory,
+        int processCount,
+        long? delayAfterDeadline,
+        long elapsed
+    ) =>
         BeginFencingLine(dataDirectory, " was killed but has not exited yet ("u8, delayAfterDeadline)
             .Append("processes left after "u8)
             .Append(elapsed / NanosecondsPerMillisecond)
             .Append(" ms: "u8)
-            .Append(processes)
+            .Append(processCount)
             .Append("): they do not respond to signals; check for a hung disk"u8)
             .WriteLine();
 

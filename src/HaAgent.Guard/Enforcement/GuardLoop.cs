@@ -171,16 +171,16 @@ internal sealed class GuardLoop(
         // The tracked postmaster is gone. Keep its directory's device and inode while its orphaned children remain, and
         // clear them once no process is left or a new postmaster has started. From then on they could match an
         // unrelated server: the inode may be reused, or that server may run in the old directory after it was moved.
-        if (server.Identity != default && (server.FindPostmaster() != 0 || server.IsEmpty()))
+        if (server.DirectoryIdentity != default && (server.FindPostmaster() != 0 || server.IsEmpty()))
         {
-            server.Identity = default;
+            server.DirectoryIdentity = default;
         }
 
         _postmasterPid = server.FindPostmaster();
         _postmasterStartTicks = _postmasterPid == 0 ? 0 : ProcFs.GetStartTicks(_postmasterPid);
-        if (_postmasterPid != 0 && server.TryCaptureIdentity(_postmasterPid))
+        if (_postmasterPid != 0 && server.TryCaptureDirectoryIdentity(_postmasterPid))
         {
-            record.RecordIdentity(server.Identity.Device, server.Identity.Inode);
+            record.RecordDirectoryIdentity(server.DirectoryIdentity.Device, server.DirectoryIdentity.Inode);
         }
     }
 

@@ -18,7 +18,7 @@ internal sealed class ServerTerminator(DeadlineRecord record, ServerProcesses se
     /// The interval between scans while a process survives SIGKILL, in nanoseconds. Such a process is blocked on disk
     /// I/O, and the guard can only wait.
     /// </summary>
-    private const long HungScanInterval = 1_000_000_000;
+    private const long ScanIntervalWhileHung = 1_000_000_000;
 
     private long _deadline;
     private long _nextScanAt;
@@ -58,7 +58,7 @@ internal sealed class ServerTerminator(DeadlineRecord record, ServerProcesses se
             Complete();
         }
 
-        _nextScanAt = Now + (IsTerminating ? HungScanInterval : ScanInterval);
+        _nextScanAt = Now + (IsTerminating ? ScanIntervalWhileHung : ScanInterval);
         return _nextScanAt;
     }
 

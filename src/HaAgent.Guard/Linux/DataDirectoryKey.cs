@@ -29,14 +29,14 @@ public static class DataDirectoryKey
         var missingSuffix = "";
 
         // Walk up to the nearest ancestor that exists. The loop always ends, because "/" always resolves.
-        for (var existing = full; ; existing = Path.GetDirectoryName(existing)!)
+        for (var candidate = full; ; candidate = Path.GetDirectoryName(candidate)!)
         {
-            if (TryGetRealPath(existing) is { } real)
+            if (TryGetRealPath(candidate) is { } real)
             {
                 return Path.TrimEndingDirectorySeparator(Path.Join(real, missingSuffix));
             }
 
-            missingSuffix = Path.Join(Path.GetFileName(existing), missingSuffix);
+            missingSuffix = Path.Join(Path.GetFileName(candidate), missingSuffix);
         }
     }
 

@@ -14,7 +14,7 @@ namespace HaAgent.Guard.Linux;
 public static class OwnedFile
 {
     private const int CreateExclusively = Libc.O_WRONLY | Libc.O_CREAT | Libc.O_EXCL | Libc.O_CLOEXEC;
-    private const uint Root = 0;
+    private const uint RootUid = 0;
 
     /// <summary>
     /// Whether the path is a regular file that belongs to this user and has no other hard links. Symbolic links are not
@@ -30,12 +30,12 @@ public static class OwnedFile
     /// Whether the path is a regular file with several hard links, or is anything else (such as a symbolic link or a
     /// FIFO) with an untrusted owner. The trusted owners are root, this user and the owner of the parent directory.
     /// </summary>
-    public static bool IsUntrustedLink(string path) =>
+    public static bool IsUntrustedLinkOrSpecialFile(string path) =>
         Stat(path) switch
         {
             null => false,
             { IsRegularFile: true } file => file.Links > 1,
-            { } other => other.Owner != Root
+            { } other => other.Owner != RootUid
                 && other.Owner != Libc.geteuid()
                 && other.Owner != Stat(Path.GetDirectoryName(Path.GetFullPath(path)) + "/.")?.Owner,
         };

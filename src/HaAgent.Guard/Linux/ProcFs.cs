@@ -174,8 +174,8 @@ internal static unsafe class ProcFs
         var prefix = "/proc/"u8;
         var buffer = new Span<byte>(path, PathBufferSize);
         prefix.CopyTo(buffer);
-        pid.TryFormat(buffer[prefix.Length..], out var digits);
-        var rest = buffer[(prefix.Length + digits)..];
+        pid.TryFormat(buffer[prefix.Length..], out var digitCount);
+        var rest = buffer[(prefix.Length + digitCount)..];
         rest[0] = (byte)'/';
         name.CopyTo(rest[1..]);
         rest[1 + name.Length] = 0;

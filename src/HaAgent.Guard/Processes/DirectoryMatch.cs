@@ -29,7 +29,7 @@ public static class DirectoryMatch
     {
         Span<byte> buffer = stackalloc byte[PathBufferSize];
         return !ProcFs.ReadLinkTarget(pid, "cwd"u8, buffer).IsEmpty
-            && PostgresProcess.IsServer(pid, buffer)
+            && PostgresProcess.RunsServerExecutable(pid, buffer)
             && HasWorkingDirectory(pid, paths, knownIdentity);
     }
 
@@ -50,11 +50,15 @@ public static class DirectoryMatch
             return true;
         }
 
-        for (var part = DataDirectoryKey.Resolve(path); part is not null; part = Path.GetDirectoryName(part))
+        for (
+            var candidate = DataDirectoryKey.Resolve(path);
+            candidate is not null;
+            candidate = Path.GetDirectoryName(candidate)
+        )
         {
-            var ours = ProcFs.GetIdentity(Encoding.UTF8.GetBytes(part));
+            var ours = ProcFs.GetIdentity(Encoding.UTF8.GetBytes(candidate));
             var theirs = ProcFs.GetIdentity(
-                Encoding.UTF8.GetBytes(FormattableString.Invariant($"/proc/{pid}/root{part}"))
+                Encoding.UTF8.GetBytes(FormattableString.Invariant($"/proc/{pid}/root{candidate}"))
             );
             if (ours != default || theirs != default)
             {
@@ -72,13 +76,13 @@ public static class DirectoryMatch
     {
         _ = HasWorkingDirectory(pid, ["/"u8.ToArray()], knownIdentity: default);
         _ = SharesFileSystemView(pid);
-        _ = WasDeletedFrom(pid, "/"u8);
+        _ = WasCwdDeletedFromParentOf(pid, "/"u8);
     }
 
     private static bool HasWorkingDirectory(int pid, byte[][] paths, (long Device, long Inode) knownIdentity)
     {
-        var directory = GetWorkingDirectoryIdentity(pid);
-        if (knownIdentity != default && directory == knownIdentity)
+        var workingIdentity = GetWorkingDirectoryIdentity(pid);
+        if (knownIdentity != default && workingIdentity == knownIdentity)
         {
             return true; // matches even after the directory was renamed or deleted
         }
@@ -94,14 +98,17 @@ public static class DirectoryMatch
             }
         }
 
-        if (knownIdentity != default || directory == default)
+        if (knownIdentity != default || workingIdentity == default)
         {
             return false;
         }
 
         foreach (var path in paths)
         {
-            if (ProcFs.GetIdentity(path) == directory || (workingPath.SequenceEqual(path) && WasDeletedFrom(pid, path)))
+            if (
+                ProcFs.GetIdentity(path) == workingIdentity
+                || (workingPath.SequenceEqual(path) && WasCwdDeletedFromParentOf(pid, path))
+            )
             {
                 return true;
             }
@@ -122,7 +129,7 @@ public static class DirectoryMatch
     /// Such a process may be this agent's server even though its mount namespace differs, because systemd can give each
     /// run of a service a new namespace.
     /// </remarks>
-    private static bool WasDeletedFrom(int pid, ReadOnlySpan<byte> path)
+    private static bool WasCwdDeletedFromParentOf(int pid, ReadOnlySpan<byte> path)
     {
         Span<byte> buffer = stackalloc byte[PathBufferSize];
         var parent = ProcFs.GetIdentity(path[..(path.LastIndexOf((byte)'/') + 1)]);

@@ -53,14 +53,14 @@ public sealed class GuardProcess : IDisposable
     /// <returns>The PIDs of the killed guards.</returns>
     public static IReadOnlyList<int> KillOthers(int currentGuardPid, string recordPath, string dataDirectory)
     {
-        var name = '/' + Path.GetFileName(recordPath);
+        var recordPathSuffix = '/' + Path.GetFileName(recordPath);
         var killed = new List<int>();
         foreach (var directory in Directory.EnumerateDirectories("/proc"))
         {
             if (
                 !int.TryParse(Path.GetFileName(directory), NumberStyles.None, CultureInfo.InvariantCulture, out var pid)
                 || pid == currentGuardPid
-                || !IsGuard(pid, file => file.EndsWith(name, StringComparison.Ordinal))
+                || !IsGuard(pid, file => file.EndsWith(recordPathSuffix, StringComparison.Ordinal))
             )
             {
                 continue;
@@ -69,7 +69,7 @@ public sealed class GuardProcess : IDisposable
             using var handle = PidFd.TryOpen(pid);
             if (
                 handle is not null
-                && IsGuard(pid, file => file.EndsWith(name, StringComparison.Ordinal))
+                && IsGuard(pid, file => file.EndsWith(recordPathSuffix, StringComparison.Ordinal))
                 && DirectoryMatch.SeesSameDirectory(pid, dataDirectory)
                 && handle.Send(PidFd.SigKill)
             )

@@ -12,7 +12,7 @@ internal static class PostgresProcess
     /// cannot be read.
     /// </summary>
     /// <param name="buffer">A scratch buffer that is large enough for a path.</param>
-    public static bool IsServer(int pid, Span<byte> buffer)
+    public static bool RunsServerExecutable(int pid, Span<byte> buffer)
     {
         // ReadLinkPath removes the " (deleted)" suffix that appears if a package upgrade has replaced the executable.
         var executable = ProcFs.ReadLinkPath(pid, "exe"u8, buffer);

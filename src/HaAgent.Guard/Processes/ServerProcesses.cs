@@ -40,7 +40,7 @@ public sealed unsafe class ServerProcesses : IDisposable
     private readonly byte[][] _directories;
     private readonly int[] _pids = new int[MaxProcesses];
     private readonly int[] _previousPids = new int[MaxProcesses];
-    private readonly Func<bool>? _mayKill;
+    private readonly Func<bool>? _areSignalsAllowed;
     private readonly byte* _entryBuffer = (byte*)NativeMemory.Alloc(EntryBufferSize);
     private readonly byte* _linkBuffer = (byte*)NativeMemory.Alloc(LinkBufferSize);
     private readonly int _procDescriptor;
@@ -54,15 +54,15 @@ public sealed unsafe class ServerProcesses : IDisposable
 
     /// <summary>Opens <c>/proc</c> for scanning, with a condition for sending signals.</summary>
     /// <param name="directories">The canonical paths of the data directory in UTF-8.</param>
-    /// <param name="mayKill">
+    /// <param name="areSignalsAllowed">
     /// Returns whether signals are still allowed. Null allows every signal. The callback runs for each process after
     /// the pidfd of that process is open. A server that starts after signals have been disallowed is therefore never
     /// signaled, even if this code was delayed between the callback and the signal.
     /// </param>
-    internal ServerProcesses(byte[][] directories, Func<bool>? mayKill = null)
+    internal ServerProcesses(byte[][] directories, Func<bool>? areSignalsAllowed = null)
     {
         _directories = directories;
-        _mayKill = mayKill;
+        _areSignalsAllowed = areSignalsAllowed;
         _procDescriptor = Libc.open("/proc", Libc.O_RDONLY | Libc.O_CLOEXEC);
         if (_procDescriptor < 0)
         {
@@ -97,7 +97,7 @@ public sealed unsafe class ServerProcesses : IDisposable
     /// Whether the process is a PostgreSQL process of this data directory, other than a single-user server.
     /// </summary>
     public bool IsServerProcess(int pid) =>
-        DirectoryMatch.IsServerIn(pid, _directories, Identity) && !PostgresProcess.IsSingleUser(pid);
+        DirectoryMatch.IsServerIn(pid, _directories, DirectoryIdentity) && !PostgresProcess.IsSingleUser(pid);
 
     /// <summary>
     /// Returns the PID of the postmaster, or 0 if there is none. Orphaned backends may exist even then.
@@ -107,13 +107,13 @@ public sealed unsafe class ServerProcesses : IDisposable
     /// <summary>
     /// The device and inode of the data directory, which identify it even after a move, or zeros if they are unknown.
     /// </summary>
-    public (long Device, long Inode) Identity { get; set; }
+    public (long Device, long Inode) DirectoryIdentity { get; set; }
 
     /// <summary>
-    /// Sets <see cref="Identity"/> from the working directory of a process. Returns false if that directory cannot be
-    /// examined.
+    /// Sets <see cref="DirectoryIdentity"/> from the working directory of a process. Returns false if that directory
+    /// cannot be examined.
     /// </summary>
-    internal bool TryCaptureIdentity(int pid)
+    internal bool TryCaptureDirectoryIdentity(int pid)
     {
         var found = DirectoryMatch.GetWorkingDirectoryIdentity(pid);
         if (found == default)
@@ -121,7 +121,7 @@ public sealed unsafe class ServerProcesses : IDisposable
             return false;
         }
 
-        Identity = found;
+        DirectoryIdentity = found;
         return true;
     }
 
@@ -195,14 +195,14 @@ public sealed unsafe class ServerProcesses : IDisposable
         Kill();
         var self = Environment.ProcessId;
         _ = (
-            PostgresProcess.IsServer(self, LinkBuffer),
+            PostgresProcess.RunsServerExecutable(self, LinkBuffer),
             PostgresProcess.IsSingleUser(self),
             ProcFs.IsStoppedOrGone(self)
         );
         _ = PostgresProcess.FindPostmaster([self, self]);
         DirectoryMatch.WarmUp(self);
-        _ = TryCaptureIdentity(self);
-        Identity = default;
+        _ = TryCaptureDirectoryIdentity(self);
+        DirectoryIdentity = default;
         var descriptor = PidFd.Open(self);
         if (descriptor < 0 || !PidFd.Send(descriptor, signal: 0))
         {
@@ -283,7 +283,7 @@ public sealed unsafe class ServerProcesses : IDisposable
         }
 
         // Check again now that the pidfd is open, because the PID may have been reused since the scan.
-        var sent = IsServerProcess(pid) && _mayKill?.Invoke() != false && PidFd.Send(descriptor, signal);
+        var sent = IsServerProcess(pid) && _areSignalsAllowed?.Invoke() != false && PidFd.Send(descriptor, signal);
         _ = Libc.close(descriptor);
         return sent;
     }

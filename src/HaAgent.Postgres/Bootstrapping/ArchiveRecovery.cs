@@ -37,7 +37,7 @@ internal sealed class ArchiveRecovery(ServerContext context)
         CancellationToken cancellationToken
     )
     {
-        SocketLocks.Prepare(
+        SocketLocks.PrepareForStart(
             plan.Parameters.Values.GetValueOrDefault(SocketDirectories.Parameter),
             context.Options.Port,
             context.Options
@@ -65,9 +65,9 @@ internal sealed class ArchiveRecovery(ServerContext context)
         var serverExit = context.Runner.RunAsync(command, Timeout, cancellation.Token);
         try
         {
-            var isPromoted = await RequestShutdownAfterPromotionAsync(serverExit);
+            var wasShutdownRequested = await RequestShutdownAfterPromotionAsync(serverExit);
             var result = await serverExit;
-            if (!isPromoted || !result.Succeeded)
+            if (!wasShutdownRequested || !result.Succeeded)
             {
                 return result.ErrorSummary;
             }

@@ -150,14 +150,14 @@ internal sealed class ClusterBootstrapper(
     {
         var options = context.Options;
         var rules = (context.Configuration.GetHbaLines(isPrimary: true) ?? []).Concat(options.BootstrapHba);
-        var needsScram =
+        var needsScramPassword =
             options.Superuser.Password is not null
             && rules.Any(line => line.Contains("scram-sha-256", StringComparison.Ordinal));
         var hasAuthOption = options.InitDbArguments.Any(argument =>
             argument.StartsWith("--auth=", StringComparison.Ordinal)
             || argument.StartsWith("--auth-host", StringComparison.Ordinal)
         );
-        if (!needsScram || hasAuthOption)
+        if (!needsScramPassword || hasAuthOption)
         {
             return false;
         }

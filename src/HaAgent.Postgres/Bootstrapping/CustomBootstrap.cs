@@ -91,10 +91,10 @@ internal sealed class CustomBootstrap(
 
         // Read the recovery settings now, because writing the configuration files below removes those settings from
         // postgresql.auto.conf.
-        var (recovery, targetProblem) = RecoveryTarget.ReadSettings(method, options.DataDirectory);
-        if (targetProblem is not null)
+        var (recoverySettings, settingsProblem) = RecoveryTarget.ReadSettings(method, options.DataDirectory);
+        if (settingsProblem is not null)
         {
-            return targetProblem;
+            return settingsProblem;
         }
 
         // No server is running, so any PID file came with the backup and is stale.
@@ -117,11 +117,19 @@ internal sealed class CustomBootstrap(
             binary.Version,
             context.Warn
         );
-        if (recovery is not null && await _recovery.RunAsync(plan, recovery, cancellationToken) is { } recoveryProblem)
+        if (
+            recoverySettings is not null
+            && await _recovery.RunAsync(plan, recoverySettings, cancellationToken) is { } recoveryProblem
+        )
         {
             return $"the restored server did not reach the end of its recovery: {recoveryProblem}";
         }
 
-        return await SuperuserPassword.SetAsync(context, plan, isWalReplayed: recovery is not null, cancellationToken);
+        return await SuperuserPassword.SetAsync(
+            context,
+            plan,
+            isWalReplayed: recoverySettings is not null,
+            cancellationToken
+        );
     }
 }

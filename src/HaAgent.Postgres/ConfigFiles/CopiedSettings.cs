@@ -15,7 +15,13 @@ namespace HaAgent.Postgres.ConfigFiles;
 /// </remarks>
 internal static class CopiedSettings
 {
-    public static readonly string[] TlsFiles = ["ssl_cert_file", "ssl_key_file", "ssl_ca_file", "ssl_crl_file"];
+    public static readonly string[] TlsFileParameters =
+    [
+        "ssl_cert_file",
+        "ssl_key_file",
+        "ssl_ca_file",
+        "ssl_crl_file",
+    ];
 
     private const string CommentPrefix = "# (host-specific setting of the source member) ";
 
@@ -85,7 +91,7 @@ internal static class CopiedSettings
             return [];
         }
 
-        return TlsFiles
+        return TlsFileParameters
             .Select(name =>
                 autoConfSettings.FindEffective(name)
                 ?? (parameters.ContainsKey(name) ? null : baseSettings.FindEffective(name))

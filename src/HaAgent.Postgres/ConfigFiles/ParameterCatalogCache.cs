@@ -17,13 +17,13 @@ namespace HaAgent.Postgres.ConfigFiles;
 internal sealed class ParameterCatalogCache(ServerBinary binary, string dataDirectory)
 {
     private volatile VersionedCatalog? _current;
-    private volatile ParameterCatalog? _complete;
+    private volatile ParameterCatalog? _completeCatalog;
 
     /// <summary>
     /// The latest catalog that was read from <c>pg_settings</c>, directly or through the cache file. Null if there is
     /// none.
     /// </summary>
-    public ParameterCatalog? Complete => _complete;
+    public ParameterCatalog? CompleteCatalog => _completeCatalog;
 
     private string CacheFile => Path.Combine(dataDirectory, "haagent.parameters.json");
 
@@ -35,7 +35,7 @@ internal sealed class ParameterCatalogCache(ServerBinary binary, string dataDire
     {
         try
         {
-            _complete = ParameterCatalog.FromJson(await File.ReadAllTextAsync(CacheFile), serverVersion: null);
+            _completeCatalog = ParameterCatalog.FromJson(await File.ReadAllTextAsync(CacheFile), serverVersion: null);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -73,10 +73,10 @@ internal sealed class ParameterCatalogCache(ServerBinary binary, string dataDire
         var version = (string)(await session.QueryAsync(PostgresQueries.Version))[0][0]!;
         if (_current is { Catalog.IsComplete: true } current && current.Version == version)
         {
-            return _complete = current.Catalog;
+            return _completeCatalog = current.Catalog;
         }
 
-        var rows = await session.QueryAsync(PostgresQueries.Parameters);
+        var rows = await session.QueryAsync(PostgresQueries.ParameterDefinitions);
         var catalog = ParameterCatalog.FromServer(
             rows.Select(row => new ParameterRow(
                 (string)row[0]!, // name, vartype and context are never null
@@ -89,7 +89,7 @@ internal sealed class ParameterCatalogCache(ServerBinary binary, string dataDire
             ))
         );
         _current = new VersionedCatalog(version, catalog);
-        _complete = catalog;
+        _completeCatalog = catalog;
         try
         {
             AtomicFile.Write(CacheFile, catalog.ToJson(version), AtomicFile.GetDefaultMode(CacheFile, dataDirectory));

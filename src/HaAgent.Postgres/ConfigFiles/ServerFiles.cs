@@ -123,7 +123,7 @@ internal sealed class ServerFiles(
         syncStandbyNames.AddTo(parameters, GetConfPath(configuration));
         var recovery = plan.IsPrimary ? null : BuildRecoverySettings(plan, warn);
         var include = PrepareBaseFile(configuration, warn);
-        if (options.ConfigDirectory != options.DataDirectory || SetsDataDirectory(include))
+        if (options.ConfigDirectory != options.DataDirectory || IncludeSetsDataDirectory(include))
         {
             // Tools such as pg_rewind and Debian's pg_lsclusters read the data directory from this file.
             parameters["data_directory"] = options.DataDirectory;
@@ -149,7 +149,7 @@ internal sealed class ServerFiles(
     /// from a manual copy of the data directory would use the original directory.
     /// </para>
     /// </remarks>
-    private bool SetsDataDirectory(string include) =>
+    private bool IncludeSetsDataDirectory(string include) =>
         ConfReader.Read(Path.GetFullPath(include, options.ConfigDirectory)).FindEffective("data_directory") is not null;
 
     private SortedDictionary<string, string> BuildRecoverySettings(FilePlan plan, Action<string> warn)

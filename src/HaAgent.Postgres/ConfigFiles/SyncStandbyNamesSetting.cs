@@ -90,7 +90,7 @@ internal sealed class SyncStandbyNamesSetting(PostgresOptions options, Func<bool
     /// Removes a conflicting ALTER SYSTEM value before the server becomes writable, so that the agent's value
     /// determines which standbys must confirm the first commits.
     /// </summary>
-    public void ResetAlterSystem(string names, Action<string> warn)
+    public void RemoveConflictingAlterSystemValue(string names, Action<string> warn)
     {
         if (
             ReadAlterSystemValue() is { } overridingValue

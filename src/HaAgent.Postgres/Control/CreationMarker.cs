@@ -27,7 +27,7 @@ internal sealed class CreationMarker(PostgresOptions options)
 
     public bool Exists => _file.Exists;
 
-    public bool HasAcceptedConnections => Lines.Contains(AcceptedConnectionsLine);
+    public bool ServerHasAcceptedConnections => Lines.Contains(AcceptedConnectionsLine);
 
     /// <summary>
     /// The tablespace directories that were empty or missing before the creation began. Everything in them was
@@ -56,7 +56,7 @@ internal sealed class CreationMarker(PostgresOptions options)
 
     public void RecordAcceptedConnections()
     {
-        if (_file.Read() is { } text && !HasAcceptedConnections)
+        if (_file.Read() is { } text && !ServerHasAcceptedConnections)
         {
             _file.Write(text.Split('\n')[0] + "\n" + AcceptedConnectionsLine + "\n");
         }

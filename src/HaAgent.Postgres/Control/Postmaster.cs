@@ -127,7 +127,7 @@ internal sealed class Postmaster : IDisposable
     }
 
     /// <summary>The PID of the last postmaster or single-user backend that exited, or 0 if none has.</summary>
-    public int LastPid { get; private set; }
+    public int LastExitedPid { get; private set; }
 
     /// <summary>
     /// Whether the PID is in use, but not by a server process of this data directory. The PID then belongs to an
@@ -163,7 +163,7 @@ internal sealed class Postmaster : IDisposable
     {
         Interlocked.Increment(ref _killCount);
         RecordStopRequest();
-        using var processes = new ServerProcesses(_directories) { Identity = _state.Directory };
+        using var processes = new ServerProcesses(_directories) { DirectoryIdentity = _state.DirectoryIdentity };
         processes.Kill();
     }
 
@@ -207,9 +207,10 @@ internal sealed class Postmaster : IDisposable
 
     private void RecordStopRequest() => _stopRequestedPid = _state.Tracked?.Pid ?? _stopRequestedPid;
 
-    private List<ProcEntry> FindServerProcesses() => ProcScan.FindServerProcesses(_directories, _state.Directory);
+    private List<ProcEntry> FindServerProcesses() =>
+        ProcScan.FindServerProcesses(_directories, _state.DirectoryIdentity);
 
-    private bool IsServerProcess(int pid) => ProcScan.IsServerProcess(pid, _directories, _state.Directory);
+    private bool IsServerProcess(int pid) => ProcScan.IsServerProcess(pid, _directories, _state.DirectoryIdentity);
 
     /// <summary>
     /// Records the device and inode of the postmaster's working directory, so that the server's processes are still
@@ -221,7 +222,7 @@ internal sealed class Postmaster : IDisposable
     private void RecordDirectoryIdentity()
     {
         var state = _state;
-        if (state.Tracked is not { } tracked || state.Directory != default || !IsServerProcess(tracked.Pid))
+        if (state.Tracked is not { } tracked || state.DirectoryIdentity != default || !IsServerProcess(tracked.Pid))
         {
             return;
         }
@@ -231,7 +232,7 @@ internal sealed class Postmaster : IDisposable
         {
             if (ReferenceEquals(_state, state))
             {
-                _state = state with { Directory = directory };
+                _state = state with { DirectoryIdentity = directory };
             }
         }
     }
@@ -325,7 +326,7 @@ internal sealed class Postmaster : IDisposable
 
         lock (_gate)
         {
-            LastPid = tracked.Pid;
+            LastExitedPid = tracked.Pid;
             _state = new State(new ServerProcess.None(Instant.Now(_clock)), Tracked: null, exitCompletion.Task);
             tracked.Dispose();
         }
@@ -370,11 +371,13 @@ internal sealed class Postmaster : IDisposable
         }
     }
 
-    /// <param name="Directory">The device and inode of the postmaster's working directory, or zeros if unknown.</param>
+    /// <param name="DirectoryIdentity">
+    /// The device and inode of the postmaster's working directory, or zeros if unknown.
+    /// </param>
     private sealed record State(
         ServerProcess Process,
         TrackedProcess? Tracked,
         Task ExitTask,
-        (long, long) Directory = default
+        (long, long) DirectoryIdentity = default
     );
 }

@@ -47,7 +47,7 @@ internal sealed class ServerBinary(ProcessRunner runner, Func<PostgresEffectiveC
             Timeout,
             cancellationToken
         );
-        return result.Succeeded ? ParameterCatalog.FromDescription(result.Output) : ParameterCatalog.Empty;
+        return result.Succeeded ? ParameterCatalog.FromDescribeConfig(result.Output) : ParameterCatalog.Empty;
     }
 
     /// <param name="VersionText">The version in the format of <c>server_version</c>.</param>

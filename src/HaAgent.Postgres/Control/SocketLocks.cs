@@ -17,7 +17,7 @@ internal static class SocketLocks
     private const string Suffix = ".lock";
 
     /// <summary>Removes all socket and lock files from a data directory in which no server is running.</summary>
-    public static void ClearDataDirectory(string dataDirectory)
+    public static void RemoveFromDataDirectory(string dataDirectory)
     {
         foreach (var file in Directory.EnumerateFiles(dataDirectory, Prefix + "*"))
         {
@@ -30,7 +30,7 @@ internal static class SocketLocks
     /// directory is used. Does nothing if a server is already running.
     /// </summary>
     /// <param name="socketDirectories">The value of <c>unix_socket_directories</c>, or null if it is not set.</param>
-    public static void Prepare(string? socketDirectories, int port, PostgresOptions options)
+    public static void PrepareForStart(string? socketDirectories, int port, PostgresOptions options)
     {
         var realPath = UnixFileSystem.GetRealPath(options.DataDirectory) ?? options.DataDirectory;
         if (
@@ -41,7 +41,7 @@ internal static class SocketLocks
             return; // An operator has just started a server manually, and the files belong to that server.
         }
 
-        ClearDataDirectory(realPath);
+        RemoveFromDataDirectory(realPath);
         foreach (
             var configuredDirectory in socketDirectories is null
                 ? ["/var/run/postgresql", "/tmp"]

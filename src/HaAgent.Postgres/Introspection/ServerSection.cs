@@ -96,7 +96,10 @@ public static class ServerSection
             settings.Where(setting =>
                 !IsLocal(setting.Key)
                 && !ManagedParameters.Contains(setting.Key)
-                && (!ControlledParameters.IsControlled(setting.Key) || IsAccepted(setting.Key, setting.Value))
+                && (
+                    !ControlledParameters.IsControlled(setting.Key)
+                    || IsValidControlledValue(setting.Key, setting.Value)
+                )
             )
         );
     }
@@ -143,7 +146,7 @@ public static class ServerSection
     /// <remarks>
     /// The agent would ignore an invalid value, so such a value is omitted from the generated configuration.
     /// </remarks>
-    private static bool IsAccepted(string name, string value)
+    private static bool IsValidControlledValue(string name, string value)
     {
         var accepted = true;
         _ = ControlledParameters.Validate(name, value, _ => accepted = false);

@@ -32,11 +32,11 @@ internal sealed class PostmasterStarter(
     private static readonly TimeSpan PollIntervalWithWatch = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Starts the server unless it is already running, and waits until it is ready.</summary>
-    /// <param name="deadline">The latest time at which the postmaster may be spawned.</param>
+    /// <param name="spawnDeadline">The latest time at which the postmaster may be spawned.</param>
     /// <param name="timeout">How long to wait for the server to become ready.</param>
     public async Task<StartResult> RunAsync(
         StartPlan plan,
-        Instant deadline,
+        Instant spawnDeadline,
         TimeSpan timeout,
         CancellationToken cancellationToken
     )
@@ -55,7 +55,7 @@ internal sealed class PostmasterStarter(
                 return await WaitUntilReadyAsync(readyDeadline, () => "", cancellationToken);
             }
 
-            return await StartAsync(plan, deadline, readyDeadline, killCount, cancellationToken);
+            return await StartAsync(plan, spawnDeadline, readyDeadline, killCount, cancellationToken);
         }
         catch (IOException e)
         {
@@ -73,7 +73,7 @@ internal sealed class PostmasterStarter(
 
     private async Task<StartResult> StartAsync(
         StartPlan plan,
-        Instant deadline,
+        Instant spawnDeadline,
         Instant readyDeadline,
         int killCount,
         CancellationToken cancellationToken
@@ -105,12 +105,12 @@ internal sealed class PostmasterStarter(
         }
 
         PrepareSyncStandbyNames(plan);
-        var firstResult = await LaunchAsync(filePlan, deadline, readyDeadline, killCount, cancellationToken);
+        var firstResult = await LaunchAsync(filePlan, spawnDeadline, readyDeadline, killCount, cancellationToken);
         var result = firstResult;
         while (result.Outcome == StartOutcome.Failed && await PlanRetryAsync(filePlan, BuildPlanAsync) is { } retryPlan)
         {
             filePlan = retryPlan;
-            result = await LaunchAsync(filePlan, deadline, readyDeadline, killCount, cancellationToken);
+            result = await LaunchAsync(filePlan, spawnDeadline, readyDeadline, killCount, cancellationToken);
         }
 
         if (result.Outcome == StartOutcome.Running)
@@ -167,7 +167,7 @@ internal sealed class PostmasterStarter(
         else if (plan.SyncStandbyNames is { } names)
         {
             context.SyncStandbyNames.Set(names);
-            context.SyncStandbyNames.ResetAlterSystem(names, context.Warn);
+            context.SyncStandbyNames.RemoveConflictingAlterSystemValue(names, context.Warn);
         }
     }
 
@@ -191,7 +191,7 @@ internal sealed class PostmasterStarter(
 
     private async Task<StartResult> LaunchAsync(
         FilePlan plan,
-        Instant deadline,
+        Instant spawnDeadline,
         Instant readyDeadline,
         int killCount,
         CancellationToken cancellationToken
@@ -214,7 +214,7 @@ internal sealed class PostmasterStarter(
         );
         context.Files.WriteSignalFiles(plan.IsPrimary);
         TimelinePlaceholders.RemoveUnused(context.DataDirectory);
-        SocketLocks.Prepare(
+        SocketLocks.PrepareForStart(
             plan.Parameters.Values.GetValueOrDefault(SocketDirectories.Parameter),
             context.Options.Port,
             context.Options
@@ -234,7 +234,7 @@ internal sealed class PostmasterStarter(
         var setsid = Setsid.Find()
             ?? throw new IOException("setsid (package util-linux) was not found in $PATH, /usr/bin or /bin");
         cancellationToken.ThrowIfCancellationRequested();
-        if (WriteDeadline.HasPassed(context.Clock, deadline))
+        if (WriteDeadline.HasPassed(context.Clock, spawnDeadline))
         {
             return new StartResult(StartOutcome.DeadlinePassed, "the deadline for the start had passed");
         }

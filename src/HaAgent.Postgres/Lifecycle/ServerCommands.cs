@@ -41,13 +41,13 @@ internal sealed class ServerCommands(ServerContext context)
     /// pause in the same way as a pause by the operator, so the limits are compared to distinguish the two.
     /// </remarks>
     public Task<StepResult> ResumeReplayAsync(CancellationToken cancellationToken) =>
-        StepRunner.RunAsync(context, "checking why replay is paused", isRoutine: true, async () =>
+        StepRunner.RunAsync(context, "checking why replay is paused", logOnlyFailure: true, async () =>
         {
             var limits = await context.ControlData.ReadPrimaryLimitsAsync(cancellationToken);
             await using var session = await context.ConnectAsync(CommandTimeout, cancellationToken);
             foreach (var (name, primaryLimit) in limits)
             {
-                var rows = await session.QueryAsync(PostgresQueries.Setting, name);
+                var rows = await session.QueryAsync(PostgresQueries.CurrentSetting, name);
                 if (rows is [[string text]] && long.Parse(text, CultureInfo.InvariantCulture) < primaryLimit)
                 {
                     PgLog.ReplayPaused(context.Log, name, text, primaryLimit);
@@ -70,12 +70,12 @@ internal sealed class ServerCommands(ServerContext context)
         Timeline nextTimeline,
         Instant deadline,
         CancellationToken cancellationToken
-    ) => StepRunner.RunAsync(context, "promotion", isRoutine: true, () =>
+    ) => StepRunner.RunAsync(context, "promotion", logOnlyFailure: true, () =>
         {
             var isRequested = false;
             try
             {
-                var problem = Promote(nextTimeline, deadline, cancellationToken);
+                var problem = RequestPromotion(nextTimeline, deadline, cancellationToken);
                 isRequested = problem is null;
                 return Task.FromResult(problem);
             }
@@ -94,7 +94,7 @@ internal sealed class ServerCommands(ServerContext context)
             : StepRunner.RunAsync(
                 context,
                 $"changing replication slots ({DescribeChanges(changes)})",
-                isRoutine: changes.All(change => change is SlotChange.Advance),
+                logOnlyFailure: changes.All(change => change is SlotChange.Advance),
                 async () =>
                 {
                     await using var session = await context.ConnectAsync(CommandTimeout, cancellationToken);
@@ -146,7 +146,7 @@ internal sealed class ServerCommands(ServerContext context)
     }
 
     /// <returns>An error message, or null if PostgreSQL was signaled.</returns>
-    private string? Promote(Timeline nextTimeline, Instant deadline, CancellationToken cancellationToken)
+    private string? RequestPromotion(Timeline nextTimeline, Instant deadline, CancellationToken cancellationToken)
     {
         const string TooLate = "the deadline for the promotion had passed";
         var path = Path.Combine(context.DataDirectory, "promote");

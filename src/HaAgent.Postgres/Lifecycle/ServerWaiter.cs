@@ -28,7 +28,7 @@ internal sealed class ServerWaiter(ServerContext context)
     /// How long the agent keeps waking the startup process. After this time, a promotion has either begun or is blocked
     /// by something that a signal cannot resolve.
     /// </summary>
-    private static readonly TimeSpan PromotionTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan WakeUpTimeout = TimeSpan.FromSeconds(2);
 
     public async Task<bool> WaitForExitAsync(Instant deadline, CancellationToken cancellationToken)
     {
@@ -107,7 +107,7 @@ internal sealed class ServerWaiter(ServerContext context)
             var state = await ReadControlStateAsync(deadline);
             var unarchivedSegments = await context.Disk.RunAsync(CountUnarchivedSegments, GetRemainingTime(deadline));
             return ShutdownBlocker.Describe(
-                [.. context.Postmaster.GetChildren().Select(Describe)],
+                [.. context.Postmaster.GetChildren().Select(DescribeProcess)],
                 context.Options.Scope,
                 state,
                 unarchivedSegments
@@ -160,7 +160,7 @@ internal sealed class ServerWaiter(ServerContext context)
         }
     }
 
-    private static string Describe(ProcEntry child) =>
+    private static string DescribeProcess(ProcEntry child) =>
         BackendTitle.IsWalSenderWithoutPosition(child.Title)
             ? $"{child.Title} (has read {ProcScan.GetBytesRead(child.Pid)} bytes)"
             : child.Title;
@@ -173,7 +173,7 @@ internal sealed class ServerWaiter(ServerContext context)
 
     /// <summary>
     /// Wakes the startup process repeatedly until a requested promotion has taken effect, the server has exited, or
-    /// <see cref="PromotionTimeout"/> has passed.
+    /// <see cref="WakeUpTimeout"/> has passed.
     /// </summary>
     /// <remarks>
     /// In a fast switchover, the promotion request may arrive just as PostgreSQL tries to reconnect to the old primary.
@@ -182,7 +182,7 @@ internal sealed class ServerWaiter(ServerContext context)
     /// </remarks>
     public async Task WakeUntilPromotedAsync()
     {
-        var deadline = context.Now + PromotionTimeout;
+        var deadline = context.Now + WakeUpTimeout;
         while (
             !await WaitForControlStateAsync(
                 [ControlState.InProduction],

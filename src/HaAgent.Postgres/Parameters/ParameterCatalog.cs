@@ -100,7 +100,7 @@ internal sealed class ParameterCatalog : IParameterCatalog
     /// Parses the output of <c>postgres --describe-config</c>. Each line has nine tab-separated fields: name, context,
     /// group, type, default, minimum, maximum, and two descriptions.
     /// </summary>
-    public static ParameterCatalog FromDescription(string output)
+    public static ParameterCatalog FromDescribeConfig(string output)
     {
         var rows =
             from line in output.Split('\n')

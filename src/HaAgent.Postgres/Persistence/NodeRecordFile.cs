@@ -86,8 +86,8 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
         {
             ["system_identifier"] = record.SystemIdentifier,
             ["copy_id"] = record.CopyId,
-            ["timeline"] = record.Reached.Timeline.Value,
-            ["lsn"] = record.Reached.Lsn.Value,
+            ["timeline"] = record.HighestPosition.Timeline.Value,
+            ["lsn"] = record.HighestPosition.Lsn.Value,
             ["unverified"] = record.IsUnverified,
             ["newer_history"] = record.HasNewerHistory,
             ["cluster_timeline"] = record.ClusterTimeline.Value,
@@ -112,7 +112,10 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
         {
             SystemIdentifier = ParseString(root.GetProperty("system_identifier")),
             CopyId = ParseString(root.GetProperty("copy_id")),
-            Reached = new(ParseTimeline(root.GetProperty("timeline")), new(root.GetProperty("lsn").GetUInt64())),
+            HighestPosition = new(
+                ParseTimeline(root.GetProperty("timeline")),
+                new(root.GetProperty("lsn").GetUInt64())
+            ),
             IsUnverified = root.GetProperty("unverified").GetBoolean(),
             HasNewerHistory = root.GetProperty("newer_history").GetBoolean(),
             ClusterTimeline = ParseTimeline(root.GetProperty("cluster_timeline")),

@@ -65,7 +65,7 @@ internal static class LayoutCheck
     /// Returns the result of <see cref="FindProblem"/> as an exception. The message begins with the responsible setting
     /// or file.
     /// </summary>
-    public static ConfigurationException? FindError(PostgresOptions options, JsonObject dynamicConfig)
+    public static ConfigurationException? FindProblemAsException(PostgresOptions options, JsonObject dynamicConfig)
     {
         if (FindProblem(options, dynamicConfig) is not { } text)
         {

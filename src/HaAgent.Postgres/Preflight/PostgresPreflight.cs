@@ -52,7 +52,7 @@ public static class PostgresPreflight
         }
 
         CheckListen(options, problems);
-        if (LayoutCheck.FindError(options, dynamicConfig) is { } layoutError)
+        if (LayoutCheck.FindProblemAsException(options, dynamicConfig) is { } layoutError)
         {
             problems.Add(layoutError);
         }

@@ -37,7 +37,7 @@ public static class ServerDryRun
             // The preflight checks refuse root, but root may validate the configuration for an agent that will run as
             // another user. Run only the checks that do not depend on the current user.
             CheckCanBeCreated("postgresql.data_dir", options.DataDirectory, problems);
-            if (LayoutCheck.FindError(options, dynamicConfig) is { } layoutError)
+            if (LayoutCheck.FindProblemAsException(options, dynamicConfig) is { } layoutError)
             {
                 problems.Add(layoutError);
             }
@@ -148,14 +148,14 @@ public static class ServerDryRun
         RequireFile("postgresql.parameters.ident_file", parameters.GetValueOrDefault("ident_file"));
         if (ValueParsers.ParseBool(parameters.GetValueOrDefault("ssl")) == true)
         {
-            foreach (var name in CopiedSettings.TlsFiles)
+            foreach (var name in CopiedSettings.TlsFileParameters)
             {
                 RequireFile("postgresql.parameters." + name, parameters.GetValueOrDefault(name));
             }
         }
 
         foreach (
-            var (user, credentials) in new[]
+            var (userKind, credentials) in new[]
             {
                 ("superuser", localOptions.Superuser),
                 ("replication", localOptions.Replication),
@@ -163,12 +163,12 @@ public static class ServerDryRun
             }
         )
         {
-            if (user != "rewind" || credentials != localOptions.Superuser)
+            if (userKind != "rewind" || credentials != localOptions.Superuser)
             {
                 foreach (var name in ClientTlsFileOptions)
                 {
                     RequireFile(
-                        $"postgresql.authentication.{user}.{name}",
+                        $"postgresql.authentication.{userKind}.{name}",
                         credentials.ConnectionOptions.GetValueOrDefault(name)
                     );
                 }

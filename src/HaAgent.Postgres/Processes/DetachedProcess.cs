@@ -32,7 +32,7 @@ internal static unsafe class DetachedProcess
     /// </returns>
     /// <exception cref="IOException">setsid could not be started.</exception>
     public static TrackedProcess? Start(
-        string setsid,
+        string setsidPath,
         IReadOnlyList<string> commandLine,
         IReadOnlyDictionary<string, string> environment,
         string outputFile,
@@ -44,8 +44,8 @@ internal static unsafe class DetachedProcess
         using var envp = new NativeStrings([
             .. CleanEnvironment.Build(environment).Select(variable => $"{variable.Key}={variable.Value}"),
         ]);
-        var setsidPid = Spawn(setsid, argv, envp, outputFile);
-        while (!HasExited(setsidPid))
+        var setsidPid = Spawn(setsidPath, argv, envp, outputFile);
+        while (!TryReap(setsidPid))
         {
             foreach (var pid in ProcScan.FindChildren(setsidPid))
             {
@@ -69,7 +69,7 @@ internal static unsafe class DetachedProcess
         return null;
     }
 
-    private static bool HasExited(int setsidPid)
+    private static bool TryReap(int setsidPid)
     {
         int status;
         return Libc.waitpid(setsidPid, &status, Libc.WNOHANG) != 0;
@@ -83,7 +83,7 @@ internal static unsafe class DetachedProcess
         _ = Libc.waitpid(setsidPid, &status, 0);
     }
 
-    private static int Spawn(string setsid, NativeStrings argv, NativeStrings envp, string outputFile)
+    private static int Spawn(string setsidPath, NativeStrings argv, NativeStrings envp, string outputFile)
     {
         const int AppendFlags = Libc.O_WRONLY | Libc.O_CREAT | Libc.O_APPEND;
         var attributes = stackalloc byte[AttributesBytes];
@@ -112,8 +112,8 @@ internal static unsafe class DetachedProcess
             ThrowIfFailed(Libc.posix_spawn_file_actions_adddup2(actions, 1, 2), "posix_spawn_file_actions_adddup2");
             int pid;
             ThrowIfFailed(
-                Libc.posix_spawn(&pid, setsid, actions, attributes, argv.Pointer, envp.Pointer),
-                $"starting {setsid} with output to {outputFile}"
+                Libc.posix_spawn(&pid, setsidPath, actions, attributes, argv.Pointer, envp.Pointer),
+                $"starting {setsidPath} with output to {outputFile}"
             );
             return pid;
         }

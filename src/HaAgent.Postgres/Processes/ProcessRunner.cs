@@ -92,8 +92,8 @@ internal sealed class ProcessRunner(TimeProvider clock)
         process.StandardInput.Close();
         var output = ReadTailAsync(process.StandardOutput);
         var error = ReadTailAsync(process.StandardError);
-        using var deadline = new CancellationTokenSource(timeout, clock);
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
+        using var timeoutSource = new CancellationTokenSource(timeout, clock);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeoutSource.Token);
         try
         {
             await process.WaitForExitAsync(linked.Token);

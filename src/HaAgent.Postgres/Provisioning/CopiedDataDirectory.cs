@@ -13,6 +13,6 @@ internal static class CopiedDataDirectory
     {
         context.Backups.AdaptAfterBaseBackup(context.Configuration, context.Warn);
         File.Delete(Path.Combine(context.DataDirectory, "promote"));
-        SocketLocks.ClearDataDirectory(context.DataDirectory);
+        SocketLocks.RemoveFromDataDirectory(context.DataDirectory);
     }
 }

@@ -119,7 +119,7 @@ internal sealed class DataDirectoryManager(ServerContext context)
     /// </summary>
     public void CleanUpFailedCreation()
     {
-        if (context.CreationMarker.HasAcceptedConnections)
+        if (context.CreationMarker.ServerHasAcceptedConnections)
         {
             MoveDirectoryAside();
         }
@@ -178,7 +178,7 @@ internal sealed class DataDirectoryManager(ServerContext context)
         switch (reason)
         {
             case DiscardReason.CreationFailed
-                when context.CreationMarker.Exists && !context.CreationMarker.HasAcceptedConnections:
+                when context.CreationMarker.Exists && !context.CreationMarker.ServerHasAcceptedConnections:
                 Remove("its creation failed");
                 break;
             case DiscardReason.CreationFailed:

@@ -20,7 +20,7 @@ internal sealed class DataDirectoryMover(ILogger log)
     /// <exception cref="IOException">A move failed, and all earlier moves were undone.</exception>
     public void MoveAside(string dataDirectory, List<LinkedDirectory> linkedDirectories)
     {
-        var target = GetTargetPath(dataDirectory);
+        var destination = GetDestination(dataDirectory);
         try
         {
             foreach (var linked in linkedDirectories)
@@ -28,10 +28,10 @@ internal sealed class DataDirectoryMover(ILogger log)
                 MoveEntries(linked);
             }
 
-            DeleteIfExists(target);
+            DeleteIfExists(destination);
             // Move the data directory last. Moving the files of a linked directory is more likely to fail, because that
             // directory may be a mount point.
-            Move(dataDirectory, target);
+            Move(dataDirectory, destination);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -49,33 +49,33 @@ internal sealed class DataDirectoryMover(ILogger log)
         foreach (var linked in linkedDirectories)
         {
             // Point the link at the moved contents, because the next cluster may use the original directory.
-            var link = Path.Combine(target, Path.GetRelativePath(dataDirectory, linked.Link));
+            var link = Path.Combine(destination, Path.GetRelativePath(dataDirectory, linked.Link));
             // An interrupted removal may already have deleted the link.
             if (new FileInfo(link).LinkTarget is not null)
             {
                 File.Delete(link);
-                Directory.CreateSymbolicLink(link, GetTargetPath(linked.Target));
+                Directory.CreateSymbolicLink(link, GetDestination(linked.Target));
             }
 
-            PgLog.MovedAside(log, linked.Target, GetTargetPath(linked.Target));
+            PgLog.MovedAside(log, linked.Target, GetDestination(linked.Target));
         }
 
-        PgLog.MovedAside(log, dataDirectory, target);
+        PgLog.MovedAside(log, dataDirectory, destination);
     }
 
-    private static string GetTargetPath(string directory) => directory + ".failed";
+    private static string GetDestination(string directory) => directory + ".failed";
 
-    private static void DeleteIfExists(string target)
+    private static void DeleteIfExists(string destination)
     {
-        if (Directory.Exists(target))
+        if (Directory.Exists(destination))
         {
-            Directory.Delete(target, recursive: true);
+            Directory.Delete(destination, recursive: true);
         }
     }
 
     private void MoveEntries(LinkedDirectory linked)
     {
-        var (target, entries) = (GetTargetPath(linked.Target), linked.GetOwnEntries().ToList());
+        var (destination, entries) = (GetDestination(linked.Target), linked.GetOwnEntries().ToList());
         if (entries.Count == 0)
         {
             return;
@@ -86,25 +86,25 @@ internal sealed class DataDirectoryMover(ILogger log)
             // If an agent was killed during this move, the destination already contains part of the data and must be
             // kept. But if an entry exists in both the source and the destination, the destination is left over from an
             // older move and is deleted.
-            if (entries.Exists(entry => Path.Exists(Path.Combine(target, entry.Name))))
+            if (entries.Exists(entry => Path.Exists(Path.Combine(destination, entry.Name))))
             {
-                DeleteIfExists(target);
+                DeleteIfExists(destination);
             }
 
-            if (!Directory.Exists(target))
+            if (!Directory.Exists(destination))
             {
-                UnixFileSystem.CreatePrivateDirectories(target);
-                _undo.Push(() => Directory.Delete(target));
+                UnixFileSystem.CreatePrivateDirectories(destination);
+                _undo.Push(() => Directory.Delete(destination));
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new IOException($"{linked.Target} could not be moved aside to {target} ({e.Message})", e);
+            throw new IOException($"{linked.Target} could not be moved aside to {destination} ({e.Message})", e);
         }
 
         foreach (var entry in entries)
         {
-            Move(entry.FullName, Path.Combine(target, entry.Name));
+            Move(entry.FullName, Path.Combine(destination, entry.Name));
         }
     }
 

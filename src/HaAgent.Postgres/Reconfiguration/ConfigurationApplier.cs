@@ -54,12 +54,12 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
         SqlSession? session = null;
         try
         {
-            var canConnect = context.Postmaster.Process is ServerProcess.Running && !plan.IsStarting;
-            (session, var catalog, var connectionError) = canConnect
+            var shouldConnect = context.Postmaster.Process is ServerProcess.Running && !plan.IsStarting;
+            (session, var catalog, var connectionError) = shouldConnect
                 ? await TryConnectAsync(cancellationToken)
                 : (null, null, "");
             var filePlan = await PlanFilesAsync(plan, catalog, source, cancellationToken);
-            isReloadPending = Write(filePlan) || plan.Force;
+            isReloadPending = WriteFiles(filePlan) || plan.Force;
             if (!HasPostmaster())
             {
                 isReloadPending = false;
@@ -173,7 +173,7 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
         }
     }
 
-    private bool Write(FilePlan filePlan)
+    private bool WriteFiles(FilePlan filePlan)
     {
         var changed = context.Files.Write(filePlan, context.Warn);
         if (!filePlan.IsPrimary)

@@ -25,7 +25,7 @@ internal sealed class SyncStandbyNamesUpdater(ServerContext context, ServerMonit
         var result = await StepRunner.RunAsync(
             context,
             "changing " + SyncStandbyNamesSetting.Parameter,
-            isRoutine: true,
+            logOnlyFailure: true,
             async () =>
             {
                 if (!context.SyncStandbyNames.TrySetAndWrite(names, context.Files.GetConfPath(context.Configuration)))
@@ -52,7 +52,7 @@ internal sealed class SyncStandbyNamesUpdater(ServerContext context, ServerMonit
     {
         if (PgControlFile.Read(context.DataDirectory).State != ControlState.InProduction)
         {
-            context.SyncStandbyNames.ResetAlterSystem(names, context.Warn);
+            context.SyncStandbyNames.RemoveConflictingAlterSystemValue(names, context.Warn);
             return null;
         }
 

@@ -40,7 +40,7 @@ internal sealed class PgRewind(
     private const int UntruncatedOutputLength = 64 * 1024;
 
     /// <summary>Texts that indicate an error message. The last one is printed after an unknown option.</summary>
-    private static readonly string[] ErrorMarkers = ["error:", "fatal:", "--help\" for more information"];
+    private static readonly string[] ErrorIndicators = ["error:", "fatal:", "--help\" for more information"];
 
     private readonly WalArchiveCommands _archive = new(context);
     private readonly SingleUserRecovery _recovery = new(context);
@@ -243,7 +243,7 @@ internal sealed class PgRewind(
         var output = result.Error + result.Output;
         return result.ExitCode == ReportedErrorExitCode
             && output.Length < UntruncatedOutputLength
-            && ErrorMarkers.Any(marker => output.Contains(marker, StringComparison.Ordinal))
+            && ErrorIndicators.Any(indicator => output.Contains(indicator, StringComparison.Ordinal))
             && !output.Contains("need to copy", StringComparison.Ordinal);
     }
 

@@ -124,7 +124,7 @@ internal sealed class ServerContext : IDisposable
     public Dictionary<string, string> BuildServerEnvironment()
     {
         var variables = new Dictionary<string, string>();
-        var pid = PostmasterPidFile.TryRead(DataDirectory)?.Pid ?? Postmaster.LastPid;
+        var pid = PostmasterPidFile.TryRead(DataDirectory)?.Pid ?? Postmaster.LastExitedPid;
         if (pid != 0 && Postmaster.IsPidUsedByOtherProcess(pid))
         {
             variables["PG_GRANDPARENT_PID"] = pid.ToString(System.Globalization.CultureInfo.InvariantCulture);

@@ -11,15 +11,15 @@ internal static class StepRunner
     /// <summary>Runs the step and logs its outcome.</summary>
     /// <param name="body">Returns an error message, or null on success.</param>
     public static Task<StepResult> RunAsync(ServerContext context, string step, Func<Task<string?>> body) =>
-        RunAsync(context, step, isRoutine: false, body);
+        RunAsync(context, step, logOnlyFailure: false, body);
 
     /// <summary>Runs the step and logs its outcome.</summary>
-    /// <param name="isRoutine">True to omit the log message for a successful step.</param>
+    /// <param name="logOnlyFailure">True to omit the log message for a successful step.</param>
     /// <param name="body">Returns an error message, or null on success.</param>
     public static async Task<StepResult> RunAsync(
         ServerContext context,
         string step,
-        bool isRoutine,
+        bool logOnlyFailure,
         Func<Task<string?>> body
     )
     {
@@ -28,7 +28,7 @@ internal static class StepRunner
         var duration = Instant.Now(context.Clock) - startedAt;
         if (problem is null)
         {
-            if (!isRoutine)
+            if (!logOnlyFailure)
             {
                 PgLog.StepDone(context.Log, step, duration.TotalSeconds);
             }

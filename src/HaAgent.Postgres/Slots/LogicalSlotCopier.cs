@@ -52,13 +52,13 @@ internal sealed class LogicalSlotCopier(ServerContext context)
         SlotWalFetcher? fetcher = null;
         var problem = await StepRunner.TryAsync(async () =>
         {
-            if (await ReadRangeAsync(slot, cancellationToken) is not var (restart, replayed))
+            if (await ReadRangeAsync(slot, cancellationToken) is not var (restartLsn, replayed))
             {
                 return null;
             }
 
-            await using var session = await ConnectAsync(leader, FetchTimeout, cancellationToken);
-            fetcher = new SlotWalFetcher(context, session, restart, replayed);
+            await using var session = await ConnectToLeaderAsync(leader, FetchTimeout, cancellationToken);
+            fetcher = new SlotWalFetcher(context, session, restartLsn, replayed);
             return await fetcher.FetchAsync(slot, FetchTimeout / 2);
         });
         return new SlotWalFetch(fetcher?.State ?? SlotWalState.Unknown, problem ?? "");
@@ -72,7 +72,7 @@ internal sealed class LogicalSlotCopier(ServerContext context)
     )
     {
         var names = slots.Select(slot => slot.Name).Append(memberSlot);
-        var rows = await QueryAsync(leader, PostgresQueries.LeaderSlotsByName, names, cancellationToken);
+        var rows = await QueryLeaderAsync(leader, PostgresQueries.LeaderSlotsByName, names, cancellationToken);
         var found = ImmutableArray.CreateBuilder<LeaderSlot>();
         var plannedCopies = 0;
         foreach (var slot in slots)
@@ -89,7 +89,7 @@ internal sealed class LogicalSlotCopier(ServerContext context)
         {
             // Reading the slot files needs a separate privilege. Test that privilege now, before the local server is
             // stopped for the copy.
-            await QueryAsync(
+            await QueryLeaderAsync(
                 leader,
                 PostgresQueries.LeaderSlotFilesByName,
                 found.Select(slot => slot.Name),
@@ -113,7 +113,7 @@ internal sealed class LogicalSlotCopier(ServerContext context)
         }
 
         var files = new SlotFiles(context.DataDirectory);
-        var rows = await QueryAsync(
+        var rows = await QueryLeaderAsync(
             leader,
             PostgresQueries.LeaderSlotFilesByName,
             slots.Select(slot => slot.Name),
@@ -141,21 +141,21 @@ internal sealed class LogicalSlotCopier(ServerContext context)
         var rows = await session.QueryAsync(PostgresQueries.SlotRestartAndReplay, slot);
         if (
             rows is not [[string from, string to]]
-            || !Lsn.TryParse(from, out var restart)
+            || !Lsn.TryParse(from, out var restartLsn)
             || !Lsn.TryParse(to, out var replayed)
         )
         {
             return null;
         }
 
-        return restart <= replayed ? (restart, replayed) : null;
+        return restartLsn <= replayed ? (restartLsn, replayed) : null;
     }
 
     /// <summary>
     /// Checks whether a copy of the slot would work: the copy must not prevent PostgreSQL from starting, and decoding
     /// from the copy must be possible.
     /// </summary>
-    /// <param name="restart">The <c>restart_lsn</c> of the leader's slot.</param>
+    /// <param name="restartLsn">The <c>restart_lsn</c> of the leader's slot.</param>
     /// <param name="plannedCopies">The number of other slots that will be copied along with this one.</param>
     /// <returns>
     /// Null if the slot can be copied, an empty string if the slot already exists locally, and otherwise the reason why
@@ -164,7 +164,7 @@ internal sealed class LogicalSlotCopier(ServerContext context)
     private async Task<string?> ValidateCopyAsync(
         Upstream leader,
         PermanentSlot slot,
-        string? restart,
+        string? restartLsn,
         int plannedCopies,
         CancellationToken cancellationToken
     )
@@ -175,14 +175,14 @@ internal sealed class LogicalSlotCopier(ServerContext context)
         }
 
         return await StepRunner.TryAsync(() =>
-            ValidateOnLocalServerAsync(leader, slot, restart, plannedCopies, cancellationToken)
+            ValidateOnLocalServerAsync(leader, slot, restartLsn, plannedCopies, cancellationToken)
         );
     }
 
     private async Task<string?> ValidateOnLocalServerAsync(
         Upstream leader,
         PermanentSlot slot,
-        string? restart,
+        string? restartLsn,
         int plannedCopies,
         CancellationToken cancellationToken
     )
@@ -199,7 +199,7 @@ internal sealed class LogicalSlotCopier(ServerContext context)
             return "all max_replication_slots are in use";
         }
 
-        if (!Lsn.TryParse(restart, out var from) || !Lsn.TryParse(replay, out var replayed))
+        if (!Lsn.TryParse(restartLsn, out var from) || !Lsn.TryParse(replay, out var replayed))
         {
             return "the slot of the primary has lost its WAL";
         }
@@ -220,17 +220,21 @@ internal sealed class LogicalSlotCopier(ServerContext context)
     /// </remarks>
     private async Task<string?> ValidateWalAvailableAsync(
         Upstream leader,
-        Lsn restart,
+        Lsn restartLsn,
         Lsn replayed,
         CancellationToken cancellationToken
     )
     {
-        await using var session = await ConnectAsync(leader, Timeout, cancellationToken);
-        var fetcher = new SlotWalFetcher(context, session, restart, replayed);
+        await using var session = await ConnectToLeaderAsync(leader, Timeout, cancellationToken);
+        var fetcher = new SlotWalFetcher(context, session, restartLsn, replayed);
         return (await fetcher.FindGapAsync()).Problem;
     }
 
-    private Task<SqlSession> ConnectAsync(Upstream leader, TimeSpan timeout, CancellationToken cancellationToken)
+    private Task<SqlSession> ConnectToLeaderAsync(
+        Upstream leader,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         if (!UpstreamAddress.TryParse(leader.ConnUrl, out var address))
         {
@@ -245,14 +249,14 @@ internal sealed class LogicalSlotCopier(ServerContext context)
         );
     }
 
-    private async Task<List<object?[]>> QueryAsync(
+    private async Task<List<object?[]>> QueryLeaderAsync(
         Upstream leader,
         string query,
         IEnumerable<string> names,
         CancellationToken cancellationToken
     )
     {
-        await using var session = await ConnectAsync(leader, Timeout, cancellationToken);
+        await using var session = await ConnectToLeaderAsync(leader, Timeout, cancellationToken);
         return await session.QueryAsync(query, string.Join(',', names));
     }
 

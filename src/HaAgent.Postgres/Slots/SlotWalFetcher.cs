@@ -16,7 +16,7 @@ namespace HaAgent.Postgres.Slots;
 /// Fetches the WAL and snapshot files that a replica needs for decoding from a logical slot's <c>restart_lsn</c>.
 /// </summary>
 /// <param name="primary">A session on the primary, with the privileges that <c>pg_rewind</c> needs.</param>
-/// <param name="restart">The <c>restart_lsn</c> of the slot.</param>
+/// <param name="restartLsn">The <c>restart_lsn</c> of the slot.</param>
 /// <param name="replayed">The replay LSN of this replica. Later WAL arrives by streaming.</param>
 /// <remarks>
 /// The replica can lack these files for two reasons. First, if the slot's consumer lags, the replica's base backup
@@ -24,7 +24,7 @@ namespace HaAgent.Postgres.Slots;
 /// remove old WAL. The primary still has the files, because its own slot retains them. See
 /// docs/adr/0029-usable-copies-of-logical-slots.md.
 /// </remarks>
-internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession primary, Lsn restart, Lsn replayed)
+internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession primary, Lsn restartLsn, Lsn replayed)
 {
     private const string WalDirectory = "pg_wal";
     private const string SnapshotDirectory = "pg_logical/snapshots";
@@ -54,7 +54,7 @@ internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession p
         );
         var segmentBytes = (long)walLayout[1]!;
         var history = await ReadHistoryAsync(timeline);
-        var missing = GetSegmentNames(restart, replayed, (ulong)segmentBytes, timeline, history)
+        var missing = GetSegmentNames(restartLsn, replayed, (ulong)segmentBytes, timeline, history)
             .Where(name => !File.Exists(GetLocalPath(WalDirectory, name)))
             .ToList();
         if (missing.Count == 0)
@@ -148,7 +148,8 @@ internal sealed partial class SlotWalFetcher(ServerContext context, SqlSession p
             foreach (var name in await ListAsync(directory))
             {
                 var lsn = ParseLsn(name);
-                var isNeeded = directory == SnapshotDirectory ? lsn == restart : lsn >= restart && lsn <= replayed;
+                var isNeeded =
+                    directory == SnapshotDirectory ? lsn == restartLsn : lsn >= restartLsn && lsn <= replayed;
                 if (isNeeded && !File.Exists(GetLocalPath(directory, name)))
                 {
                     await DownloadAsync(directory, name);

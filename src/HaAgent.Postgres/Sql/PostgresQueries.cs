@@ -88,7 +88,7 @@ internal static class PostgresQueries
     /// </summary>
     public const string WriteCommitRecord = "SELECT txid_current()";
 
-    public const string Setting = "SELECT current_setting($1::text)";
+    public const string CurrentSetting = "SELECT current_setting($1::text)";
 
     public const string ResumeReplay = "SELECT pg_wal_replay_resume()";
 
@@ -158,7 +158,7 @@ internal static class PostgresQueries
     /// <summary>The time at which this session's backend last read the configuration files.</summary>
     public const string ConfigurationLoadedAt = "SELECT EXTRACT(EPOCH FROM pg_conf_load_time())::float8";
 
-    public const string Parameters =
+    public const string ParameterDefinitions =
         "SELECT name, vartype, unit, min_val, max_val, array_to_string(enumvals, chr(10)), context FROM pg_settings";
 
     /// <summary>The version as <c>postgres --version</c> prints it after the product name.</summary>

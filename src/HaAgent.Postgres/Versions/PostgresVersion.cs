@@ -23,9 +23,9 @@ public readonly record struct PostgresVersion(int Number)
     /// </summary>
     internal bool Has(PostgresCapability capability)
     {
-        foreach (var (known, from, until) in CapabilityTable.Rows)
+        foreach (var (rowCapability, from, until) in CapabilityTable.Rows)
         {
-            if (known == capability)
+            if (rowCapability == capability)
             {
                 return Major >= from && Major < until;
             }

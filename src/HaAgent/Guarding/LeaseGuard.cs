@@ -102,7 +102,7 @@ internal sealed class LeaseGuard : ILeaseGuard, IDisposable
         var deadlineRecord = OpenDeadlineRecord(options.RunDirectory, options.Postgres.DataDirectory);
         var watchdog = new Watchdog(
             options.Watchdog,
-            mayBeLeftRunning: deadlineRecord.State != DeadlineState.Disarmed,
+            deviceMayBeRunning: deadlineRecord.State != DeadlineState.Disarmed,
             ttl,
             clock,
             log

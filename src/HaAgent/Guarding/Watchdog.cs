@@ -33,13 +33,13 @@ internal sealed class Watchdog : IDisposable
     private volatile string? _failure;
     private volatile bool _isDisposing;
     private long _leaseEnd = LeaseEndNotSet;
-    private bool _mayBeLeftRunning;
+    private bool _deviceMayBeRunning;
 
-    /// <param name="mayBeLeftRunning">Whether a previous agent may have exited without stopping the device.</param>
+    /// <param name="deviceMayBeRunning">Whether a previous agent may have exited without stopping the device.</param>
     /// <param name="openDevice">Opens the device. By default, the device named in the options is opened.</param>
     public Watchdog(
         WatchdogOptions options,
-        bool mayBeLeftRunning,
+        bool deviceMayBeRunning,
         Func<TimeSpan> ttl,
         TimeProvider clock,
         ILogger log,
@@ -47,7 +47,7 @@ internal sealed class Watchdog : IDisposable
     )
     {
         _options = options;
-        _mayBeLeftRunning = mayBeLeftRunning;
+        _deviceMayBeRunning = deviceMayBeRunning;
         _ttl = ttl;
         _clock = clock;
         _log = log;
@@ -195,7 +195,7 @@ internal sealed class Watchdog : IDisposable
 
         var isNewlyOpened = _device is null;
         var device = _device ??= _openDevice(_options);
-        _mayBeLeftRunning = false;
+        _deviceMayBeRunning = false;
         device.RequestTimeout(seconds);
         if (
             isNewlyOpened
@@ -226,12 +226,12 @@ internal sealed class Watchdog : IDisposable
 
     private void StopIfRunning()
     {
-        if (_device is null && _mayBeLeftRunning)
+        if (_device is null && _deviceMayBeRunning)
         {
             _device = _openDevice(_options);
         }
 
-        _mayBeLeftRunning = false;
+        _deviceMayBeRunning = false;
         if (_device is not null)
         {
             StopDevice();
@@ -241,7 +241,7 @@ internal sealed class Watchdog : IDisposable
 
     private void HandleFailure(string failure)
     {
-        _mayBeLeftRunning = false;
+        _deviceMayBeRunning = false;
         _failure = failure;
         LogProblem(failure);
         if (_device is not null)

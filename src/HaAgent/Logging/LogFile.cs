@@ -79,7 +79,7 @@ internal sealed class LogFile(LogOptions options, ITextFormatter format, Action<
     private void Open()
     {
         Close();
-        if (OwnedFile.IsUntrustedLink(_path))
+        if (OwnedFile.IsUntrustedLinkOrSpecialFile(_path))
         {
             throw new IOException($"{_path} is a hard link, or a link or FIFO of another user. Remove it");
         }

@@ -11,10 +11,10 @@ internal static class ProcessResources
     /// </summary>
     public static int GetOpenFileLimit()
     {
-        const int usualLimit = 1024;
+        const int fallbackLimit = 1024;
         return Libc.getrlimit(Libc.RLIMIT_NOFILE, out var limit) == 0
             ? (int)Math.Min(limit.Soft, int.MaxValue)
-            : usualLimit;
+            : fallbackLimit;
     }
 
     /// <summary>Returns unused memory to the kernel. Pauses all threads for a few milliseconds.</summary>

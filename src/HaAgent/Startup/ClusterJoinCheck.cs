@@ -34,7 +34,7 @@ internal sealed class ClusterJoinCheck(
     {
         // A server that is already running may be a primary whose lease is about to expire, so the HA loop must
         // start at once, even if the DCS is unreachable. Only a node without a running server can wait.
-        if (postgres.Latest.IsRunning && !await CanJoinWithRunningServerAsync(cancellationToken))
+        if (postgres.Latest.IsRunning && !await CanJoinWhileServerRunsAsync(cancellationToken))
         {
             return false;
         }
@@ -43,11 +43,11 @@ internal sealed class ClusterJoinCheck(
         return postgres.Latest.IsRunning || await CanJoinWithoutServerAsync(cancellationToken);
     }
 
-    private async Task<bool> CanJoinWithRunningServerAsync(CancellationToken cancellationToken)
+    private async Task<bool> CanJoinWhileServerRunsAsync(CancellationToken cancellationToken)
     {
         // Both checks run concurrently, because each may take a second.
-        var isTaken = nameCheck.IsTakenWithRunningServerAsync(cancellationToken);
-        await etcdV2Check.WaitWithRunningServerAsync(cancellationToken);
+        var isTaken = nameCheck.IsTakenWhileServerRunsAsync(cancellationToken);
+        await etcdV2Check.WaitWhileServerRunsAsync(cancellationToken);
         return !await isTaken;
     }
 
@@ -65,7 +65,7 @@ internal sealed class ClusterJoinCheck(
         }
 
         return cluster is null
-            ? await CanJoinWithRunningServerAsync(cancellationToken)
+            ? await CanJoinWhileServerRunsAsync(cancellationToken)
             : !await IsNameTakenAsync(cancellationToken);
     }
 
@@ -77,7 +77,7 @@ internal sealed class ClusterJoinCheck(
     private async Task<bool> IsNameTakenAsync(CancellationToken cancellationToken)
     {
         var isTaken = nameCheck.IsTakenAsync(cancellationToken);
-        if (await Task.WhenAny(isTaken, nameCheck.Undecided) != isTaken)
+        if (await Task.WhenAny(isTaken, nameCheck.LeaseMonitoringStarted) != isTaken)
         {
             // The first probe was inconclusive. Behind NAT or a proxy, only a response from this process proves that
             // the published address is its own, so start the REST API to answer the next probe.
@@ -93,7 +93,7 @@ internal sealed class ClusterJoinCheck(
             }
 
             postgres.RequestProbe();
-            context.Service.OnCycleCompleted("checking whether another agent has this member's name", DcsTimeout);
+            context.Service.ReportProgress("checking whether another agent has this member's name", DcsTimeout);
             await Task.WhenAny(isTaken, Task.Delay(ServerPollInterval, context.Clock, cancellationToken));
         }
 
@@ -129,7 +129,7 @@ internal sealed class ClusterJoinCheck(
 
             var failure = dcs.LastFailure;
             HostLog.WaitingForDcs(context.Logger, failure);
-            context.Service.OnCycleCompleted($"waiting on etcd ({failure})", DcsTimeout);
+            context.Service.ReportProgress($"waiting on etcd ({failure})", DcsTimeout);
         }
     }
 }

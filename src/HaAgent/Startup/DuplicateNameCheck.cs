@@ -39,16 +39,18 @@ internal sealed class DuplicateNameCheck(
     /// How long startup waits for the check if PostgreSQL is running. The server may be a primary whose lease is about
     /// to expire, so the wait is short.
     /// </summary>
-    private static readonly TimeSpan TimeoutWithRunningServer = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan TimeoutWhileServerRuns = TimeSpan.FromSeconds(1);
 
     private readonly RenewalDetector _renewals = new();
-    private readonly TaskCompletionSource _undecided = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _leaseMonitoringStarted = new(
+        TaskCreationOptions.RunContinuationsAsynchronously
+    );
     private Task<bool>? _result;
 
     /// <summary>
     /// Completes if the first probe was inconclusive and the check has started to monitor the leases.
     /// </summary>
-    public Task Undecided => _undecided.Task;
+    public Task LeaseMonitoringStarted => _leaseMonitoringStarted.Task;
 
     private NodeName Name => node.Identity.Name;
 
@@ -71,10 +73,10 @@ internal sealed class DuplicateNameCheck(
     /// latter case the HA loop starts, but does not take over the leader lock until the check completes; see
     /// <see cref="NotifyIfTakenAsync"/>.
     /// </returns>
-    public async Task<bool> IsTakenWithRunningServerAsync(CancellationToken cancellationToken)
+    public async Task<bool> IsTakenWhileServerRunsAsync(CancellationToken cancellationToken)
     {
         var result = IsTakenAsync(cancellationToken);
-        return await Task.WhenAny(result, Task.Delay(TimeoutWithRunningServer, clock, cancellationToken)) == result
+        return await Task.WhenAny(result, Task.Delay(TimeoutWhileServerRuns, clock, cancellationToken)) == result
             && await result;
     }
 
@@ -126,7 +128,7 @@ internal sealed class DuplicateNameCheck(
                 return true;
             }
 
-            if (_undecided.TrySetResult())
+            if (_leaseMonitoringStarted.TrySetResult())
             {
                 HostLog.NameUndecided(logger, Name.Value, address);
             }
@@ -184,7 +186,7 @@ internal sealed class DuplicateNameCheck(
         {
             ProbeResult = result,
             AreLeasesRecorded = areRecorded,
-            IsConnectAddress = ParseUrl(node.Identity.ApiUrl)?.Authority == api.Authority,
+            MatchesConnectAddress = ParseUrl(node.Identity.ApiUrl)?.Authority == api.Authority,
         };
         if (areRecorded)
         {
@@ -194,11 +196,11 @@ internal sealed class DuplicateNameCheck(
 
         return evidence with
         {
-            IsListenAddress = await node.Api.CoversAsync(api, clock, cancellationToken),
+            MatchesListenAddress = await node.Api.IsReachableAtAsync(api, clock, cancellationToken),
             IsApiListening = node.IsApiListening(),
-            IsLocalServer =
+            MatchesLocalServer =
                 node.IsServerRunning()
-                && await node.Postgres.CoversAsync(ParseUrl(member?.ConnUrl), clock, cancellationToken),
+                && await node.Postgres.IsReachableAtAsync(ParseUrl(member?.ConnUrl), clock, cancellationToken),
         };
     }
 

@@ -12,7 +12,7 @@ namespace HaAgent.Startup;
 /// Patroni, a configuration section named <c>etcd</c> selects that API. This agent uses the v3 API, through which v2
 /// keys are not visible.
 /// </summary>
-/// <param name="hasPredecessor">Whether HaAgent has managed the local PostgreSQL server before.</param>
+/// <param name="wasManagedBefore">Whether HaAgent has managed the local PostgreSQL server before.</param>
 /// <remarks>
 /// While the result is unclear, the agent waits and does not touch a running server. That server may be the primary of
 /// the v2 cluster. By taking it over, the agent would initialize a second cluster in v3 and acquire its leader lock.
@@ -22,7 +22,7 @@ namespace HaAgent.Startup;
 /// another node may be the leader by now.
 /// </para>
 /// </remarks>
-internal sealed class EtcdV2Check(EtcdDcs dcs, EtcdOptions options, bool hasPredecessor, StartupContext context)
+internal sealed class EtcdV2Check(EtcdDcs dcs, EtcdOptions options, bool wasManagedBefore, StartupContext context)
 {
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(5);
@@ -89,9 +89,9 @@ internal sealed class EtcdV2Check(EtcdDcs dcs, EtcdOptions options, bool hasPred
     /// Returns at once if the check is not needed or HaAgent has managed the server before.
     /// </summary>
     /// <exception cref="ConfigurationException">The cluster uses the v2 API.</exception>
-    public async Task WaitWithRunningServerAsync(CancellationToken cancellationToken)
+    public async Task WaitWhileServerRunsAsync(CancellationToken cancellationToken)
     {
-        while (IsNeeded && !hasPredecessor)
+        while (IsNeeded && !wasManagedBefore)
         {
             var reading = await dcs.ReadAsync(Instant.Now(context.Clock) + RequestTimeout, cancellationToken);
             if (await CanProceedAsync((reading as DcsReading.Available)?.Cluster, cancellationToken))
@@ -105,7 +105,7 @@ internal sealed class EtcdV2Check(EtcdDcs dcs, EtcdOptions options, bool hasPred
 
     public Task WaitBeforeRetryAsync(CancellationToken cancellationToken)
     {
-        context.Service.OnCycleCompleted(
+        context.Service.ReportProgress(
             "waiting: cannot determine whether this cluster uses the etcd v2 API",
             RetryInterval
         );

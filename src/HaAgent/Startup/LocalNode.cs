@@ -26,7 +26,7 @@ internal sealed record ListenAddress(string Hosts, int Port)
     /// Whether a connection to the URL would reach a local socket that is bound according to this setting. Returns
     /// false if the URL is null or its host cannot be resolved.
     /// </summary>
-    public async Task<bool> CoversAsync(Uri? url, TimeProvider clock, CancellationToken cancellationToken)
+    public async Task<bool> IsReachableAtAsync(Uri? url, TimeProvider clock, CancellationToken cancellationToken)
     {
         if (url?.Port != Port)
         {

@@ -27,12 +27,12 @@ internal sealed record NameEvidence
     /// The <c>api_url</c> is the one that this agent would publish. This is also true if the configuration was copied
     /// from another node.
     /// </summary>
-    public bool IsConnectAddress { get; init; }
+    public bool MatchesConnectAddress { get; init; }
 
     /// <summary>
     /// The <c>api_url</c> points to this host, at an address and port that <c>restapi.listen</c> includes.
     /// </summary>
-    public bool IsListenAddress { get; init; }
+    public bool MatchesListenAddress { get; init; }
 
     /// <summary>This agent has bound <c>restapi.listen</c>.</summary>
     public bool IsApiListening { get; init; }
@@ -40,7 +40,7 @@ internal sealed record NameEvidence
     /// <summary>
     /// The <c>conn_url</c> in the member key is an address on which this node's running PostgreSQL listens.
     /// </summary>
-    public bool IsLocalServer { get; init; }
+    public bool MatchesLocalServer { get; init; }
 
     /// <summary>
     /// The owner of the keys according to this evidence. A missing response to the probe proves nothing, because
@@ -52,12 +52,12 @@ internal sealed record NameEvidence
             ApiProbeResult.ThisProcess => NameOwner.ThisNode,
             ApiProbeResult.AnotherAgent => NameOwner.AnotherAgent,
             _ when AreLeasesRecorded => NameOwner.ThisNode,
-            _ when IsListenAddress && IsApiListening => NameOwner.ThisNode,
-            ApiProbeResult.Refused when IsListenAddress || IsLocalServer => NameOwner.ThisNode,
+            _ when MatchesListenAddress && IsApiListening => NameOwner.ThisNode,
+            ApiProbeResult.Refused when MatchesListenAddress || MatchesLocalServer => NameOwner.ThisNode,
 
             // An unidentified server counts as another agent, except at this agent's own connect_address. The server at
             // that address could be a proxy, or this agent's own API if it rejects the probe's client certificate.
-            ApiProbeResult.Unidentified when !IsConnectAddress => NameOwner.AnotherAgent,
+            ApiProbeResult.Unidentified when !MatchesConnectAddress => NameOwner.AnotherAgent,
             _ => NameOwner.Unknown,
         };
 }

@@ -47,7 +47,7 @@ internal sealed class ServiceStatus(SdNotify systemd, TimeProvider clock, ILogge
     /// <param name="status">The line that <c>systemctl status</c> shows.</param>
     /// <param name="cycleInterval">The longest expected time until the next call.</param>
     /// <remarks>Called after each HA cycle, and repeatedly while a startup check is waiting.</remarks>
-    public void OnCycleCompleted(string status, TimeSpan cycleInterval)
+    public void ReportProgress(string status, TimeSpan cycleInterval)
     {
         lock (_lock)
         {

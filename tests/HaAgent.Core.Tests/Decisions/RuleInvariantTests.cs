@@ -283,7 +283,7 @@ public class RuleInvariantTests
                     var leader = view.Cluster?.LeaderMember;
                     Assert.True(
                         view.Settings.Standby is not null // The job queries the remote primary itself.
-                            || (leader is { IsPrimaryByRole: true, IsRunning: true } && leader.Name != view.Self),
+                            || (leader is { HasPrimaryRole: true, IsRunning: true } && leader.Name != view.Self),
                         $"seed {seed}"
                     );
                 }
@@ -302,7 +302,7 @@ public class RuleInvariantTests
                             && (
                                 view.Settings.Standby is not null
                                 || (
-                                    cluster.LeaderMember is { IsPrimaryByRole: true, IsRunning: true } leader
+                                    cluster.LeaderMember is { HasPrimaryRole: true, IsRunning: true } leader
                                     && leader.Name != view.Self
                                 )
                             )

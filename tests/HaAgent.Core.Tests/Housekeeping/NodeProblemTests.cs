@@ -159,13 +159,17 @@ public class NodeProblemTests
         var state = AfterFailures(3).State;
         Assert.Equal(
             0,
-            state.Apply(new OperationStarted(new Reinitialization(FromLeader: false))).Server.CreationBackoff.Count
+            state
+                .Apply(new OperationStarted(new Reinitialization(FromLeader: false)))
+                .Server.CreationBackoff.FailureCount
         );
         Assert.Equal(
             0,
-            state.Apply(BaseBackupEnded(new JobResult.Started(StartOutcome.Running, ""))).Server.CreationBackoff.Count
+            state
+                .Apply(BaseBackupEnded(new JobResult.Started(StartOutcome.Running, "")))
+                .Server.CreationBackoff.FailureCount
         );
-        Assert.Equal(3, state.Apply(BaseBackupEnded(new JobResult.Canceled())).Server.CreationBackoff.Count);
+        Assert.Equal(3, state.Apply(BaseBackupEnded(new JobResult.Canceled())).Server.CreationBackoff.FailureCount);
         var again = Given.EmptyDirectory().WithState(_ => StateAfter.Readings(Given.EmptyDirectory())).Build().State;
         Assert.Equal(
             new ReplicaCreationBackoff(2, new("a"), TimeSpan.FromSeconds(20), TimeSpan.FromSeconds(20)),

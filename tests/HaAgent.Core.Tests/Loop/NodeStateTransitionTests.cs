@@ -112,7 +112,7 @@ public class NodeStateTransitionTests
             .WithoutLeader()
             .WithCluster(c => c with { Members = [.. c.Members.Where(m => m.Name.Value != "a")] })
             .WithState(s => s.With(new() { LeaderActiveAt = Given.Now - TimeSpan.FromSeconds(secondsAgo) }));
-        Assert.Equal(early, StateAfter.Readings(given).Dcs.Loss!.IsEarly);
+        Assert.Equal(early, StateAfter.Readings(given).Dcs.Loss!.ExpiredEarly);
     }
 
     [Fact]
@@ -159,7 +159,7 @@ public class NodeStateTransitionTests
 
     [Fact]
     public void NeverTreatsReleaseAsEarly() =>
-        Assert.False(StateAfter.Readings(Given.Replica().WithoutLeader()).Dcs.Loss!.IsEarly);
+        Assert.False(StateAfter.Readings(Given.Replica().WithoutLeader()).Dcs.Loss!.ExpiredEarly);
 
     [Theory]
     [InlineData(false, 0)]
@@ -316,13 +316,13 @@ public class NodeStateTransitionTests
     public void RecordsWhenServerStartedRejectingConnections()
     {
         var starting = Given.Primary().StartingUp();
-        Assert.Equal(Given.Now, StateAfter.Readings(starting).Server.StartingSince);
+        Assert.Equal(Given.Now, StateAfter.Readings(starting).Server.RejectingSince);
         Assert.Null(
             StateAfter
                 .Readings(
                     Given.Primary().WithState(s => s.With(new() { StartingSince = Given.Now - TimeSpan.FromHours(1) }))
                 )
-                .Server.StartingSince
+                .Server.RejectingSince
         );
     }
 

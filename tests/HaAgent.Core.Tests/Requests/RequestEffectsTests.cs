@@ -39,7 +39,7 @@ public class RequestEffectsTests
         time.Run(TimeSpan.Zero, () => effects.CompleteFinishedRequests(later));
 
         background.ThrowIfFaulted();
-        Assert.Equal(0, background.Faults.Count);
+        Assert.Equal(0, background.Faults.ExceptionCount);
         Assert.True(pending.Finished.IsCompleted);
         Assert.Equal(RequestOutcome.Failed, Assert.IsType<RequestStatus.Finished>(await pending.Finished).Outcome);
     }

@@ -122,7 +122,7 @@ public class QueryCommandTests
             "--password"
         );
         Assert.Equal(
-            new SqlTarget("10.0.0.1", 5432, "u", "secret", "db", InRecovery: null),
+            new SqlTarget("10.0.0.1", 5432, "u", "secret", "db", ExpectedInRecovery: null),
             Assert.Single(sql.Queries).Target
         );
         Assert.StartsWith("Password: \nPassword: \nid\t", result.Out, Ordinal);

@@ -79,7 +79,7 @@ public sealed class NpgsqlQueryRunnerTests(QueryServerFixture server)
     {
         var sql = new NpgsqlQueryRunner(_ => null);
         var outcome = await sql.QueryAsync(
-            new SqlTarget("127.0.0.1", Port: 1, "u", "p", "d", InRecovery: null),
+            new SqlTarget("127.0.0.1", Port: 1, "u", "p", "d", ExpectedInRecovery: null),
             "select 1",
             TestContext.Current.CancellationToken
         );

@@ -34,7 +34,7 @@ public sealed class EtcdClusterTests : IAsyncLifetime
         await Eventually.HoldsAsync(
             "three members to be known",
             EtcdTestAgent.WaitTimeout,
-            () => agent.Connection.Endpoints.Count == 3,
+            () => agent.Connection.Endpoints.ServerCount == 3,
             EtcdTestAgent.Cancellation
         );
     }

@@ -24,7 +24,7 @@ public sealed class GrpcNetChannelTests
         var headers = Assert.Single(server.Requests).Headers;
         Assert.Equal(["2500m"], headers.GetValues("grpc-timeout"));
         Assert.Equal(["a token"], headers.GetValues("token"));
-        Assert.DoesNotContain(headers, header => header.Key == GrpcHandler.TimeoutKey);
+        Assert.DoesNotContain(headers, header => header.Key == GrpcHandler.TimeoutHeaderName);
     }
 
     [Theory]

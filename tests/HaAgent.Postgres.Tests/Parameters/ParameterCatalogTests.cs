@@ -82,7 +82,7 @@ public class ParameterCatalogTests
     [Fact]
     public void KeepsUncheckableValues_WhenCatalogIsIncomplete()
     {
-        var incomplete = ParameterCatalog.FromDescription(
+        var incomplete = ParameterCatalog.FromDescribeConfig(
             "work_mem\tuser\tg\tINTEGER\t4096\t64\t2147483647\ts\tl\nfsync\tsighup\tg\tBOOLEAN\ton\t\t\ts\tl\n"
         );
         var warnings = new List<string>();

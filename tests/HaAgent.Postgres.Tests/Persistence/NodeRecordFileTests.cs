@@ -16,7 +16,7 @@ public sealed class NodeRecordFileTests
     {
         SystemIdentifier = "7710413840860529352",
         CopyId = "inode:12",
-        Reached = new(new(3), new(0xF000_0000_0000_0028)),
+        HighestPosition = new(new(3), new(0xF000_0000_0000_0028)),
         IsUnverified = true,
         HasNewerHistory = true,
         ClusterTimeline = new(4),

@@ -35,7 +35,7 @@ public class LogicalSlotCopierTests
             [Reports, new("others", "postgres", "pgoutput")],
             TestServer.Cancellation
         );
-        Assert.Equal("", leaderSlots.Detail);
+        Assert.Equal("", leaderSlots.Error);
         Assert.Equal(("reports", ""), (Assert.Single(leaderSlots.Slots).Name, leaderSlots.Slots[0].UnusableReason));
         // The copy fails while the server is running.
         Assert.False(

@@ -79,7 +79,10 @@ public class RemotePrimaryTests
         var source = ToUpstream(CreateStandbyConfig("127.0.0.1,127.0.0.1", $"{behind.Options.Port},{a.Options.Port}"));
         var survey = await behind.Server.SurveySourceAsync(source, TestServer.Cancellation);
 
-        Assert.Equal($"postgres://127.0.0.1:{a.Options.Port}", SourceLossCheck.FindHostAhead(survey)?.Address.ConnUrl);
+        Assert.Equal(
+            $"postgres://127.0.0.1:{a.Options.Port}",
+            SourceLossCheck.FindStandbyAhead(survey)?.Address.ConnUrl
+        );
     }
 
     /// <summary>A wrong host or port in <c>standby_cluster</c> must not make the local data appear diverged.</summary>

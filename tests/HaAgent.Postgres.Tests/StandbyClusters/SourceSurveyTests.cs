@@ -54,5 +54,7 @@ public class SourceSurveyTests
     }
 
     private static async Task<string?> DescribeLossAsync(TestServer standby, TestServer source) =>
-        SourceLossCheck.Describe(await standby.Server.SurveySourceAsync(source.Upstream, TestServer.Cancellation));
+        SourceLossCheck.DescribePossibleLoss(
+            await standby.Server.SurveySourceAsync(source.Upstream, TestServer.Cancellation)
+        );
 }

@@ -130,8 +130,8 @@ internal sealed class WriteGateChecker(
             return null;
         }
 
-        return directory.IsReverted && IsBehind(directory.WalEnd, record.Reached)
-            ? $"its WAL ended at {directory.WalEnd} and its record showed {record.Reached}"
+        return directory.IsReverted && IsBehind(directory.WalEnd, record.HighestPosition)
+            ? $"its WAL ended at {directory.WalEnd} and its record showed {record.HighestPosition}"
             : null;
     }
 

@@ -109,7 +109,7 @@ public sealed class DuplicateNameCheckTests : IDisposable
             IsServerRunning = () => true,
         };
         var nameCheck = new DuplicateNameCheck(dcs, _leases, _peers, node, TestApiServer.Clock, NullLogger.Instance);
-        Assert.False(await nameCheck.IsTakenWithRunningServerAsync(TestContext.Current.CancellationToken));
+        Assert.False(await nameCheck.IsTakenWhileServerRunsAsync(TestContext.Current.CancellationToken));
         Assert.True(_leases.IsNameUnverified);
 
         _dcsAvailable.SetResult();

@@ -14,7 +14,7 @@ public class NameEvidenceTests
     private static readonly NameEvidence CopiedConfiguration = new()
     {
         ProbeResult = ApiProbeResult.NoResponse,
-        IsConnectAddress = true,
+        MatchesConnectAddress = true,
     };
 
     [Fact]
@@ -35,7 +35,7 @@ public class NameEvidenceTests
     public void OwnerIsUnknown_WhenFrozenAgentMayHoldListenAddress() =>
         Assert.Equal(
             NameOwner.Unknown,
-            (CopiedConfiguration with { IsListenAddress = true, IsLocalServer = true }).Owner
+            (CopiedConfiguration with { MatchesListenAddress = true, MatchesLocalServer = true }).Owner
         );
 
     [Fact]
@@ -50,8 +50,8 @@ public class NameEvidenceTests
     {
         var refused = new NameEvidence { ProbeResult = ApiProbeResult.Refused };
 
-        Assert.Equal(NameOwner.ThisNode, (refused with { IsListenAddress = true }).Owner);
-        Assert.Equal(NameOwner.ThisNode, (refused with { IsLocalServer = true }).Owner);
+        Assert.Equal(NameOwner.ThisNode, (refused with { MatchesListenAddress = true }).Owner);
+        Assert.Equal(NameOwner.ThisNode, (refused with { MatchesLocalServer = true }).Owner);
     }
 
     [Theory]
@@ -64,7 +64,11 @@ public class NameEvidenceTests
     public async Task ListenAddressCoversOnlyItsOwnSockets(string hosts, string url, bool expected) =>
         Assert.Equal(
             expected,
-            await new ListenAddress(hosts, 8008).CoversAsync(new(url), TimeProvider.System, CancellationToken.None)
+            await new ListenAddress(hosts, 8008).IsReachableAtAsync(
+                new(url),
+                TimeProvider.System,
+                CancellationToken.None
+            )
         );
 
     [Theory]

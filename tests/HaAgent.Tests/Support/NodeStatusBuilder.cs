@@ -103,7 +103,7 @@ internal static class NodeStatusBuilder
         {
             Cluster = null,
             LastCluster = node.Cluster,
-            LastClusterUntil = Instant.Now(clock) + TimeSpan.FromMinutes(5),
+            LastClusterValidUntil = Instant.Now(clock) + TimeSpan.FromMinutes(5),
         };
 
     public static NodeStatus WithSql(this NodeStatus node, Func<SqlReading.Answered, SqlReading.Answered> change) =>

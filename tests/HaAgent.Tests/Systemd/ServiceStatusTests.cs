@@ -34,11 +34,11 @@ public sealed class ServiceStatusTests : IAsyncDisposable
         // A Ready from the .NET host before the first cycle must be ignored. Otherwise systemd would treat an agent
         // that refuses to start as started.
         NotifyFromHost(ServiceState.Ready);
-        _status.OnCycleCompleted("waiting", LoopWait);
+        _status.ReportProgress("waiting", LoopWait);
         Assert.True(_status.FirstCycle.IsCompleted);
         NotifyFromHost(ServiceState.Ready);
-        _status.OnCycleCompleted("waiting", LoopWait);
-        _status.OnCycleCompleted("leading", LoopWait);
+        _status.ReportProgress("waiting", LoopWait);
+        _status.ReportProgress("leading", LoopWait);
         Assert.Equal(
             ["WATCHDOG=1", "READY=1 STATUS=waiting", "WATCHDOG=1", "WATCHDOG=1", "STATUS=leading"],
             await WaitForMessagesAsync(5)
@@ -50,7 +50,7 @@ public sealed class ServiceStatusTests : IAsyncDisposable
     {
         _status.OnReloadStarted();
         _status.OnReloadFinished();
-        _status.OnCycleCompleted("leading", LoopWait);
+        _status.ReportProgress("leading", LoopWait);
         NotifyFromHost(ServiceState.Ready);
         _status.OnReloadStarted();
         _status.OnReloadFinished();
@@ -63,13 +63,13 @@ public sealed class ServiceStatusTests : IAsyncDisposable
     [Fact]
     public async Task SendsKeepalivesButNotReady_WhileStopping()
     {
-        _status.OnCycleCompleted("leading", LoopWait);
+        _status.ReportProgress("leading", LoopWait);
         NotifyFromHost(ServiceState.Ready);
         _status.OnReloadStarted();
         _status.OnStopping("shutting down");
         NotifyFromHost(ServiceState.Stopping);
         _status.OnReloadFinished();
-        _status.OnCycleCompleted("handing over", LoopWait);
+        _status.ReportProgress("handing over", LoopWait);
         Assert.Equal(["STOPPING=1 STATUS=shutting down", "WATCHDOG=1"], (await WaitForMessagesAsync(5)).Skip(3));
     }
 

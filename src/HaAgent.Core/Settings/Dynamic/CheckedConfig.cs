@@ -59,7 +59,7 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
         return settings with
         {
             InvalidSettings = Invalid,
-            IgnoredSlots = settings.IgnoredSlots.AddRange(Invalid.Select(GetSlotsToIgnore).OfType<IgnoredSlot>()),
+            IgnoredSlots = settings.IgnoredSlots.AddRange(Invalid.Select(GetIgnoredSlotPattern).OfType<IgnoredSlot>()),
             Unsupported = settings.Unsupported.AddRange(guessedSettings),
         };
     }
@@ -79,7 +79,7 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
                 or ["postgresql", "pre_promote"];
 
     // Dropping a slot cannot be undone, so keep every slot that an invalid setting may refer to.
-    private static IgnoredSlot? GetSlotsToIgnore(InvalidSetting setting) =>
+    private static IgnoredSlot? GetIgnoredSlotPattern(InvalidSetting setting) =>
         setting.Path switch
         {
             [var key] when key == "ignore_slots" || DynamicSchema.IsSlotSection(key) => IgnoredSlot.Any,
@@ -177,7 +177,7 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
         )
         {
             var hasCheckedChildren = value is JsonObject && constraint.Children is not null;
-            if (!IsValidText(path[^1]) || (!hasCheckedChildren && !IsValidValue(value, MaxDepth)))
+            if (!IsValidText(path[^1]) || (!hasCheckedChildren && !HasValidTextAndDepth(value, MaxDepth)))
             {
                 return new InvalidSetting(
                     path,
@@ -224,12 +224,14 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
                 _ => "(hidden)",
             };
 
-        private static bool IsValidValue(JsonNode? value, int depth) =>
+        private static bool HasValidTextAndDepth(JsonNode? value, int depth) =>
             depth >= 0
             && value switch
             {
-                JsonObject mapping => mapping.All(pair => IsValidText(pair.Key) && IsValidValue(pair.Value, depth - 1)),
-                JsonArray list => list.All(item => IsValidValue(item, depth - 1)),
+                JsonObject mapping => mapping.All(pair =>
+                    IsValidText(pair.Key) && HasValidTextAndDepth(pair.Value, depth - 1)
+                ),
+                JsonArray list => list.All(item => HasValidTextAndDepth(item, depth - 1)),
                 _ => IsValidText(ValueParsers.GetText(value) ?? ""),
             };
 

@@ -12,7 +12,7 @@ namespace HaAgent.Core.Settings.Dynamic;
 public sealed record CommandSetting(ImmutableArray<string> Path, JsonNode Value)
 {
     private const int MaxKeyLength = 80;
-    private const int MaxNames = 20;
+    private const int MaxPaths = 20;
 
     /// <summary>
     /// Whether the setting is the address of a standby cluster's source server. The address itself runs no code, but
@@ -29,8 +29,8 @@ public sealed record CommandSetting(ImmutableArray<string> Path, JsonNode Value)
     /// <summary>Formats the settings' paths as a comma-separated list, which is truncated after 20 paths.</summary>
     public static string FormatPaths(IEnumerable<CommandSetting> settings)
     {
-        var names = settings.Select(setting => setting.ToString()).Distinct().Take(MaxNames + 1).ToList();
-        return string.Join(", ", names.Count > MaxNames ? [.. names[..MaxNames], "..."] : names);
+        var paths = settings.Select(setting => setting.ToString()).Distinct().Take(MaxPaths + 1).ToList();
+        return string.Join(", ", paths.Count > MaxPaths ? [.. paths[..MaxPaths], "..."] : paths);
     }
 
     internal static string FormatPath(ImmutableArray<string> path) =>

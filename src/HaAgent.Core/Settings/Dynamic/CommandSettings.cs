@@ -41,10 +41,10 @@ public static partial class CommandSettings
     public static IEnumerable<CommandSetting> FindChanged(JsonObject? before, JsonObject after)
     {
         var isPromotion = after[StandbySection] is null;
-        var removed = FindAll(before)
+        var changedOrRemoved = FindAll(before)
             .Where(setting => !setting.IsIn(after) || CountSpellings(setting, after) > CountSpellings(setting, before))
             .Where(setting => !(isPromotion && setting.Path[0] == StandbySection));
-        return FindAll(after).Where(setting => !setting.IsIn(before)).Concat(removed);
+        return FindAll(after).Where(setting => !setting.IsIn(before)).Concat(changedOrRemoved);
     }
 
     /// <summary>
@@ -117,7 +117,7 @@ public static partial class CommandSettings
         path switch
         {
             ["postgresql" or StandbySection] => !PythonTruth.IsTruthy(value),
-            ["postgresql", var key] => IsHarmlessSwitch(key) && value is JsonValue,
+            ["postgresql", var key] => IsHarmlessPostgresqlKey(key) && value is JsonValue,
             ["postgresql", var section, var name] when DynamicSchema.IsParameterSection(section) => IsHarmlessParameter(
                 name,
                 value
@@ -128,7 +128,7 @@ public static partial class CommandSettings
             _ => !IsSlotPlugin(path) || KnownOutputPlugins.Contains(ValueParsers.GetText(value)),
         };
 
-    private static bool IsHarmlessSwitch(string key) =>
+    private static bool IsHarmlessPostgresqlKey(string key) =>
         key
             is "use_slots"
                 or "use_pg_rewind"

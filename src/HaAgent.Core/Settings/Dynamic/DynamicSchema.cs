@@ -21,7 +21,7 @@ internal static partial class DynamicSchema
     private static readonly SettingConstraint Command = new SettingConstraint(
         "must be an executable and its arguments, with all quotes closed",
         IsCommand
-    ).OrEmpty();
+    ).OrFalsy();
 
     private static readonly SettingConstraint Options = new(
         "must be a mapping of options, or a list of names and name: value pairs",
@@ -31,7 +31,7 @@ internal static partial class DynamicSchema
     private static readonly SettingConstraint SlotDefinition = new SettingConstraint(
         "must be a mapping with type: physical, or with type: logical, database and plugin",
         IsSlot
-    ).OrEmpty();
+    ).OrFalsy();
 
     private static readonly SettingConstraint SourceSlotName = new SettingConstraint(
         "must be the name of a slot or of a member",
@@ -56,17 +56,17 @@ internal static partial class DynamicSchema
             "maximum_lag_on_failover" => Integer(0, long.MaxValue, "of bytes "),
             "maximum_lag_on_syncnode" => Integer(-1, long.MaxValue, "of bytes "),
             "max_timelines_history" => Integer(0, int.MaxValue),
-            "synchronous_node_count" => AtLeast(1, MaxBackends, lowestTolerated: 0),
+            "synchronous_node_count" => AtLeast(1, MaxBackends, lowestWellFormed: 0),
             "synchronous_mode" => new SettingConstraint("must be a boolean or quorum", IsSyncMode)
             {
                 ShowsValue = true,
             },
             "synchronous_mode_strict" or "failsafe_mode" or "check_timeline" or "pause" => SettingConstraint.Boolean,
-            _ when IsSlotSection(name) => Mapping(GetSlotConstraint).OrEmpty(),
+            _ when IsSlotSection(name) => Mapping(GetSlotConstraint).OrFalsy(),
             "ignore_slots" => new SettingConstraint(
                 "must be a list of mappings that describe slots",
                 IsSlotList
-            ).OrEmpty(),
+            ).OrFalsy(),
             "standby_cluster" => Mapping(GetStandbyConstraint).OrBlank() with { IsAtomic = true },
             "postgresql" => Mapping(GetPostgresqlConstraint),
             _ => Anything,
@@ -94,8 +94,8 @@ internal static partial class DynamicSchema
             "remove_data_directory_on_diverged_timelines" => SettingConstraint.Boolean,
             "pg_ctl_timeout" => Integer(0, HaSettings.MaxTimeoutSeconds, "of seconds ", "s"),
             "bin_dir" or "database" or "config_base_name" or "custom_conf" or "krbsrvname" => Line,
-            "bin_name" => Mapping(_ => Line).OrEmpty(),
-            "callbacks" => Mapping(_ => Command).OrEmpty(),
+            "bin_name" => Mapping(_ => Line).OrFalsy(),
+            "callbacks" => Mapping(_ => Command).OrFalsy(),
             "pre_promote" or "before_stop" => Command,
             "create_replica_methods" or "create_replica_method" => TextOrList,
             "basebackup" or "rewind" => Options,
@@ -109,14 +109,14 @@ internal static partial class DynamicSchema
         var constraint = name.ToLowerInvariant() switch
         {
             _ when !IsParameterName(name) => new SettingConstraint("is not a valid parameter name", _ => false),
-            "max_connections" => AtLeast(25, MaxBackends, lowestTolerated: 1),
-            "max_wal_senders" => AtLeast(3, MaxBackends, lowestTolerated: 0),
-            "max_replication_slots" => AtLeast(4, MaxBackends, lowestTolerated: 0),
-            "max_worker_processes" => AtLeast(2, MaxBackends, lowestTolerated: 0),
+            "max_connections" => AtLeast(25, MaxBackends, lowestWellFormed: 1),
+            "max_wal_senders" => AtLeast(3, MaxBackends, lowestWellFormed: 0),
+            "max_replication_slots" => AtLeast(4, MaxBackends, lowestWellFormed: 0),
+            "max_worker_processes" => AtLeast(2, MaxBackends, lowestWellFormed: 0),
             "max_prepared_transactions" => Integer(0, MaxBackends),
-            "max_locks_per_transaction" => AtLeast(32, int.MaxValue, lowestTolerated: 10),
-            "wal_keep_segments" => AtLeast(1, int.MaxValue / MegabytesPerSegment, lowestTolerated: 0),
-            "wal_keep_size" => AtLeast(MegabytesPerSegment, int.MaxValue, lowestTolerated: 0, "MB"),
+            "max_locks_per_transaction" => AtLeast(32, int.MaxValue, lowestWellFormed: 10),
+            "wal_keep_segments" => AtLeast(1, int.MaxValue / MegabytesPerSegment, lowestWellFormed: 0),
+            "wal_keep_size" => AtLeast(MegabytesPerSegment, int.MaxValue, lowestWellFormed: 0, "MB"),
             "track_commit_timestamp" or "wal_log_hints" => SettingConstraint.Boolean,
             "wal_level" => new SettingConstraint("must be replica or logical", value =>
                 IsOneOf(value, "replica", "hot_standby", "logical")
@@ -166,13 +166,13 @@ internal static partial class DynamicSchema
 
     /// <summary>
     /// Creates the constraint for an integer range. Every value below <paramref name="minimum"/> is rejected. It is
-    /// classified as too low if it is at least <paramref name="lowestTolerated"/>, and as malformed otherwise.
+    /// classified as too low if it is at least <paramref name="lowestWellFormed"/>, and as malformed otherwise.
     /// </summary>
-    private static SettingConstraint AtLeast(int minimum, int maximum, int lowestTolerated, string? unit = null) =>
+    private static SettingConstraint AtLeast(int minimum, int maximum, int lowestWellFormed, string? unit = null) =>
         Integer(minimum, maximum, unit is null ? "" : $"of {unit} ", unit) with
         {
             IsBelowMinimum = value =>
-                ValueParsers.ParseInteger(value, unit) is { } n && n >= lowestTolerated && n < minimum,
+                ValueParsers.ParseInteger(value, unit) is { } n && n >= lowestWellFormed && n < minimum,
         };
 
     private static SettingConstraint ListOf(string requirement, Func<string, bool> acceptsItem)

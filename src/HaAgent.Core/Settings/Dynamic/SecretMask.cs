@@ -42,7 +42,7 @@ public static partial class SecretMask
                 continue;
             }
 
-            if (!PlainArgument().IsMatch(argument) && !(expectsExecutable && ExecutableName().IsMatch(argument)))
+            if (!HarmlessArgument().IsMatch(argument) && !(expectsExecutable && ExecutableName().IsMatch(argument)))
             {
                 return Text;
             }
@@ -104,7 +104,7 @@ public static partial class SecretMask
             return MaskCommand(text);
         }
 
-        var isUnknownArgument = IsMethodOption(path) && !PlainArgument().IsMatch(text);
+        var isUnknownArgument = IsMethodOption(path) && !HarmlessArgument().IsMatch(text);
         return isUnknownArgument || IsSecretKey(path[^1]) ? Text : MaskCredentials(text);
     }
 
@@ -185,7 +185,7 @@ public static partial class SecretMask
             """,
         RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture
     )]
-    private static partial Regex PlainArgument();
+    private static partial Regex HarmlessArgument();
 
     [GeneratedRegex(@"pass(word|wd|phrase)|secret|token|credential|(key|pass|pwd|conninfo|connstring|dsn)\z", AnyCase)]
     private static partial Regex SecretKey();

@@ -86,7 +86,7 @@ internal sealed record SettingConstraint(string Requirement, Func<JsonNode, bool
     /// <summary>
     /// Returns a constraint that also accepts the empty string, false, zero, and empty lists and mappings.
     /// </summary>
-    public SettingConstraint OrEmpty() =>
+    public SettingConstraint OrFalsy() =>
         this with
         {
             Accepts = value => !PythonTruth.IsTruthy(value) || Accepts(value),

@@ -168,7 +168,7 @@ internal sealed class EtcdWatch : IAsyncDisposable
         )
         {
             // The session counts as stuck if it has made no progress for MaxCacheAge.
-            if (!sessionCancellation.IsCancellationRequested && IsFresh(Instant.Max(startedAt, session.CheckedAt)))
+            if (!sessionCancellation.IsCancellationRequested && IsFresh(Instant.Max(startedAt, session.LastProgressAt)))
             {
                 continue;
             }

@@ -37,7 +37,7 @@ internal sealed class EtcdWatchSession(
     private static readonly GrpcStatus ClusterReplacedStatus = GrpcStatus.Unconfirmed("etcd was replaced or restored");
 
     private long _deliveredAt;
-    private long _checkedAt;
+    private long _lastProgressAt;
     private volatile string _phase = "reading the keys";
 
     /// <summary>The current step of the session, for log messages.</summary>
@@ -47,7 +47,7 @@ internal sealed class EtcdWatchSession(
     /// The time at which the loop in <see cref="VerifyWatchAsync"/> last began an iteration. <see cref="EtcdWatch"/>
     /// uses this time to detect a stuck session.
     /// </summary>
-    public Instant CheckedAt => new(Interlocked.Read(ref _checkedAt));
+    public Instant LastProgressAt => new(Interlocked.Read(ref _lastProgressAt));
 
     /// <summary>Runs the session until it fails.</summary>
     /// <returns>The reason why the session ended.</returns>
@@ -170,7 +170,7 @@ internal sealed class EtcdWatchSession(
         Instant? undeliveredSince = null;
         while (true)
         {
-            Interlocked.Exchange(ref _checkedAt, connection.Now.Ticks);
+            Interlocked.Exchange(ref _lastProgressAt, connection.Now.Ticks);
             await members.RefreshIfDueAsync(CreateAttempt(), cancellationToken);
             var refreshed = refresher.NextSignal;
             if (connection.TermTracker.Epoch != epoch)

@@ -243,7 +243,7 @@ internal sealed class KeyCache(NodeName self)
 
         var hasNewValue = before?.Value != after?.Value;
         var hasNewIdentity = before?.CreateRevision != after?.CreateRevision || before?.Lease != after?.Lease;
-        var isOwnMemberKey = name == DcsKeys.GetMemberKeyName(self) && after is { Lease: not 0 };
+        var isOwnLeasedMemberKey = name == DcsKeys.GetMemberKeyName(self) && after is { Lease: not 0 };
         return name switch
         {
             // A recreated key or a different lease means a new leader, even if the key still contains the same member
@@ -252,7 +252,7 @@ internal sealed class KeyCache(NodeName self)
 
             // The REST API of this process writes these keys, so the HA loop must also be notified of local writes.
             DcsKeys.Failover or DcsKeys.Config => hasNewValue,
-            _ => hasNewValue && !isOwnWrite && !isOwnMemberKey,
+            _ => hasNewValue && !isOwnWrite && !isOwnLeasedMemberKey,
         };
     }
 

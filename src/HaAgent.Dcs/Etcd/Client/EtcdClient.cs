@@ -171,7 +171,7 @@ public sealed class EtcdClient : IDisposable
         WriteAsync(
             record,
             expected is { } version
-                ? EtcdRequests.SetIfVersion(_keys.GetPath(record), value, version.Value)
+                ? EtcdRequests.SetIfModRevision(_keys.GetPath(record), value, version.Value)
                 : EtcdRequests.Set(_keys.GetPath(record), value, lease: 0),
             key => key?.Value == value,
             deadline,
@@ -187,7 +187,7 @@ public sealed class EtcdClient : IDisposable
         WriteAsync(
             record,
             expected is { } version
-                ? EtcdRequests.DeleteIfVersion(_keys.GetPath(record), version.Value)
+                ? EtcdRequests.DeleteIfModRevision(_keys.GetPath(record), version.Value)
                 : EtcdRequests.Delete(_keys.GetPath(record)),
             key => key is null,
             deadline,
@@ -229,7 +229,7 @@ public sealed class EtcdClient : IDisposable
     /// <param name="isApplied">Returns whether the key, as read afterward, proves that the write was applied.</param>
     internal async Task<EtcdWriteResult> TransactAsync(
         EtcdChannelKind channelKind,
-        string key,
+        string path,
         TxnRequest transaction,
         EtcdRetryMode retryMode,
         Func<StoredKey?, bool> isApplied,
@@ -271,7 +271,7 @@ public sealed class EtcdClient : IDisposable
             EtcdStatusKind.LeaseNotFound => new EtcdWriteResult(WriteOutcome.Conflict, Revision: 0, Key: null),
             EtcdStatusKind.RetryOtherEndpoint or EtcdStatusKind.RetrySameEndpoint => await ReadBackAsync(
                 channelKind,
-                key,
+                path,
                 isApplied,
                 deadline,
                 cancellationToken
@@ -359,7 +359,7 @@ public sealed class EtcdClient : IDisposable
 
     private async Task<EtcdWriteResult> ReadBackAsync(
         EtcdChannelKind channelKind,
-        string key,
+        string path,
         Func<StoredKey?, bool> isApplied,
         Instant deadline,
         CancellationToken cancellationToken
@@ -372,7 +372,7 @@ public sealed class EtcdClient : IDisposable
                 Connection.CallAsync(
                     channelKind,
                     EtcdMethods.Range,
-                    EtcdRequests.Read(key),
+                    EtcdRequests.Read(path),
                     attempt,
                     cancellationToken
                 ),

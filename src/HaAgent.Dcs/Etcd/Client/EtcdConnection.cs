@@ -95,7 +95,7 @@ internal sealed class EtcdConnection : IDisposable
     public Instant Now => Instant.Now(_clock);
 
     /// <summary>The timeout of one attempt, given <c>retry_timeout</c> and the current number of endpoints.</summary>
-    public TimeSpan AttemptTimeout => AttemptPlan.Create(_timing.RetryTimeout, Endpoints.Count).AttemptTimeout;
+    public TimeSpan AttemptTimeout => AttemptPlan.Create(_timing.RetryTimeout, Endpoints.ServerCount).AttemptTimeout;
 
     /// <summary>
     /// Runs an operation. If the retry mode allows, retries the operation until it succeeds, fails with an error that
@@ -119,7 +119,7 @@ internal sealed class EtcdConnection : IDisposable
         var backoff = InitialBackoff;
         while (true)
         {
-            var plan = AttemptPlan.Create(Min(_timing.RetryTimeout, deadline - Now), Endpoints.Count);
+            var plan = AttemptPlan.Create(Min(_timing.RetryTimeout, deadline - Now), Endpoints.ServerCount);
             for (var i = 0; i < plan.Attempts; i++)
             {
                 cancellationToken.ThrowIfCancellationRequested();
@@ -346,7 +346,7 @@ internal sealed class EtcdConnection : IDisposable
     /// Records a failure for the log messages about an etcd outage, without switching to another endpoint.
     /// </summary>
     public void RecordOutageEvidence(EtcdEndpoint endpoint, GrpcStatus status) =>
-        _outages.RecordFailure(endpoint.ToString(), status, Endpoints.Count);
+        _outages.RecordFailure(endpoint.ToString(), status, Endpoints.ServerCount);
 
     public void Dispose() => Endpoints.Dispose();
 

@@ -90,8 +90,8 @@ internal sealed class EtcdLogin(EtcdUser? user, string sectionName, EtcdNotices 
 
         // Roles are granted to user names, so permissions are checked only if the name has changed.
         if (
-            _user is { } knownUser
-            && knownUser.Name != pendingUser.Name
+            _user is { } currentUser
+            && currentUser.Name != pendingUser.Name
             && await calls.CheckPermission(accepted.Token) is { IsOk: false } denied
         )
         {
@@ -153,10 +153,10 @@ internal sealed class EtcdLogin(EtcdUser? user, string sectionName, EtcdNotices 
         }
 
         var (name, password) = ($"{sectionName}.username", $"{sectionName}.password");
-        var error = (_pendingUser ?? _user) is { } knownUser
+        var error = (_pendingUser ?? _user) is { } configuredUser
             ? new ConfigurationException(
                 name,
-                knownUser.Name,
+                configuredUser.Name,
                 $"etcd rejected this user name or {password}: {status}. Correct the settings, or create the user in etcd."
             )
             : new ConfigurationException(

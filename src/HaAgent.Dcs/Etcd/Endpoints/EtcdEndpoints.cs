@@ -14,7 +14,7 @@ internal sealed class EtcdEndpoints : IDisposable
     private ImmutableArray<Uri> _addresses;
     private EtcdEndpoint _current;
     private CancellationTokenSource _switchSource = new();
-    private int _memberCount;
+    private int _serverCount;
 
     public EtcdEndpoints(ImmutableArray<Uri> configured, Func<Uri, IGrpcChannel> connect, Random random)
     {
@@ -22,7 +22,7 @@ internal sealed class EtcdEndpoints : IDisposable
         _connect = connect;
         _random = random;
         _addresses = configured;
-        _memberCount = configured.Length;
+        _serverCount = configured.Length;
         _current = GetOrAddEndpoint(configured[0]);
     }
 
@@ -56,13 +56,13 @@ internal sealed class EtcdEndpoints : IDisposable
     /// <summary>
     /// The number of distinct etcd servers. The time budget of an operation is divided among this many servers.
     /// </summary>
-    public int Count
+    public int ServerCount
     {
         get
         {
             lock (_lock)
             {
-                return _memberCount;
+                return _serverCount;
             }
         }
     }
@@ -124,7 +124,7 @@ internal sealed class EtcdEndpoints : IDisposable
             }
 
             _addresses = [.. new[] { responder.Address }.Concat(shuffled).Concat(_configured).Distinct()];
-            _memberCount = Math.Max(1, memberCount);
+            _serverCount = Math.Max(1, memberCount);
             if (!_addresses.Contains(_current.Address))
             {
                 // The current endpoint is not in the new list, but calls may still be using it. Keep it open, and put
@@ -149,7 +149,7 @@ internal sealed class EtcdEndpoints : IDisposable
         lock (_lock)
         {
             _addresses = [.. discovered.Concat(_addresses.Except(_configured)).Concat(_configured).Distinct()];
-            _memberCount = discovered.Length;
+            _serverCount = discovered.Length;
             if (_configured.Contains(_current.Address))
             {
                 _current = GetOrAddEndpoint(discovered[0]);

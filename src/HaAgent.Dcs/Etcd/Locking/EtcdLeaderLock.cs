@@ -36,7 +36,7 @@ internal sealed class EtcdLeaderLock(
 )
 {
     /// <summary>Before the lock is acquired, the lease is renewed if its last renewal is older than this.</summary>
-    private static readonly TimeSpan RecentRenewalAge = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxRenewalAge = TimeSpan.FromSeconds(1);
 
     private readonly EtcdConnection _connection = client.Connection;
     private readonly KeyCache _cache = refresher.Cache;
@@ -55,7 +55,7 @@ internal sealed class EtcdLeaderLock(
     /// Whether this process has ever held the lock. If so, a leader key that is attached to an unknown lease cannot
     /// have been written by an earlier agent process of this node, unless etcd was restored.
     /// </summary>
-    private bool _hasHeld;
+    private bool _hasEverHeldLock;
 
     /// <summary>The <see cref="RaftTermTracker.Epoch"/> in which this process last held the lock.</summary>
     private long _heldInEpoch;
@@ -121,7 +121,7 @@ internal sealed class EtcdLeaderLock(
         }
 
         return StartTenureAsync(
-            id => EtcdRequests.SetIfVersion(_keys.LeaderPath, _self.Value, expectedVersion.Value, id),
+            id => EtcdRequests.SetIfModRevision(_keys.LeaderPath, _self.Value, expectedVersion.Value, id),
             deadline,
             cancellationToken
         );
@@ -212,7 +212,7 @@ internal sealed class EtcdLeaderLock(
             return true;
         }
 
-        return !WasEtcdRestoredSinceHeld && (_hasHeld || IsLeaseOfLaterAgent(key.Lease));
+        return !WasEtcdRestoredSinceHeld && (_hasEverHeldLock || IsLeaseOfOtherAgent(key.Lease));
     }
 
     /// <summary>
@@ -229,7 +229,7 @@ internal sealed class EtcdLeaderLock(
     /// That can happen when two agents with the same name start at the same time: both pass the check, because neither
     /// has written a key yet.
     /// </remarks>
-    private bool IsLeaseOfLaterAgent(long leaseId) =>
+    private bool IsLeaseOfOtherAgent(long leaseId) =>
         _inheritedLeases is { } inherited && !inherited.Contains(leaseId) && _cache.WasMemberKeyAttachedTo(leaseId);
 
     private async Task<LeaseResult> RunAsync(
@@ -299,7 +299,7 @@ internal sealed class EtcdLeaderLock(
         if (MayBelongToOtherAgent(key))
         {
             return GrpcReply<LeaseResult>.Success(
-                _hasHeld
+                _hasEverHeldLock
                     ? LeaseResult.NotHeld(
                         $"another agent with the same name has moved the leader key to its lease {key.Lease:x}; give each member a unique name"
                     )
@@ -338,7 +338,7 @@ internal sealed class EtcdLeaderLock(
         return RunAsync(
             async attempt =>
             {
-                var fresh = await lease.EnsureFreshAsync(RecentRenewalAge, attempt, cancellationToken);
+                var fresh = await lease.EnsureFreshAsync(MaxRenewalAge, attempt, cancellationToken);
                 return fresh.Message is { } current
                     ? await PutLeaderKeyAsync(current, buildTransaction, attempt, cancellationToken)
                     : GrpcReply<LeaseResult>.Failed(fresh.Status);
@@ -431,7 +431,7 @@ internal sealed class EtcdLeaderLock(
 
         _createRevision = key.CreateRevision;
         _tenure = new LeaderTenure(current.Id, key.CreateRevision);
-        (_hasHeld, _heldInEpoch) = (true, _connection.TermTracker.Epoch);
+        (_hasEverHeldLock, _heldInEpoch) = (true, _connection.TermTracker.Epoch);
         return GrpcReply<LeaseResult>.Success(
             new LeaseResult(LeaseOutcome.Held, current.SentAt, current.GuaranteedTtl, $"lease {current.Id:x}")
             {

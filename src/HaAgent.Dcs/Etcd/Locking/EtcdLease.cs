@@ -166,16 +166,16 @@ internal sealed class EtcdLease(EtcdConnection connection, ILogger log)
         {
             Epoch = epoch,
         };
-        var found = Interlocked.CompareExchange(ref _current, lease, previous);
-        if (ReferenceEquals(found, previous))
+        var stored = Interlocked.CompareExchange(ref _current, lease, previous);
+        if (ReferenceEquals(stored, previous))
         {
             return GrpcReply<EtcdLeaseState>.Success(lease);
         }
 
-        if (found?.RequestedTtl == connection.Timing.Ttl)
+        if (stored?.RequestedTtl == connection.Timing.Ttl)
         {
             // A concurrent call has already stored a suitable lease. The lease granted here expires unused.
-            return GrpcReply<EtcdLeaseState>.Success(found);
+            return GrpcReply<EtcdLeaseState>.Success(stored);
         }
 
         _current = lease;

@@ -134,9 +134,9 @@ internal sealed class EtcdOptionsReader(JsonObject section, string sectionName)
                 : throw CreateError("hosts", "is empty. Specify host:port entries as a list or separated by commas.");
         }
 
-        if (GetText("host") is { } single)
+        if (GetText("host") is { } singleHost)
         {
-            return [ParseHost("host", single)];
+            return [ParseHost("host", singleHost)];
         }
 
         foreach (var name in DiscoverySettings)
@@ -182,8 +182,8 @@ internal sealed class EtcdOptionsReader(JsonObject section, string sectionName)
     private Uri ParseHost(string name, string text)
     {
         var protocol = ReadProtocol();
-        var defaultPort = ValueParsers.ParseInteger(section["port"]) is > 0 and <= 65535 and var given
-            ? given
+        var defaultPort = ValueParsers.ParseInteger(section["port"]) is > 0 and <= 65535 and var configuredPort
+            ? configuredPort
             : DefaultPort;
         if (
             ValueParsers.ParseHostAndPort(text, (int)defaultPort) is not var (host, port)

@@ -12,7 +12,7 @@ public sealed record EtcdTiming(TimeSpan Ttl, TimeSpan LoopWait, TimeSpan RetryT
         TimeSpan.FromSeconds(10)
     );
 
-    private static readonly TimeSpan MaxLoopWait = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan LoopWaitCapForRefresh = TimeSpan.FromSeconds(10);
 
     /// <summary>
     /// The time between two reads of the cluster's keys. Each read confirms that the cache is current.
@@ -23,7 +23,8 @@ public sealed record EtcdTiming(TimeSpan Ttl, TimeSpan LoopWait, TimeSpan RetryT
     /// interval is also short enough that the other nodes detect a failed etcd member before the leader's lease
     /// expires. That matters when the etcd member and the leader ran on the same failed host.
     /// </remarks>
-    public TimeSpan RefreshInterval => (LoopWait < MaxLoopWait ? LoopWait : MaxLoopWait) + TimeSpan.FromSeconds(1);
+    public TimeSpan RefreshInterval =>
+        (LoopWait < LoopWaitCapForRefresh ? LoopWait : LoopWaitCapForRefresh) + TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// The minimum time allowed for retries. It covers one failed attempt with the shortest timeout and a switch to

@@ -55,7 +55,7 @@ internal static class EtcdRequests
         params ReadOnlySpan<(string Path, long Revision)> unchangedKeys
     ) =>
         Transaction(
-            [IsAbsent(path), .. unchangedKeys.ToArray().Select(record => HasModRevision(record.Path, record.Revision))],
+            [IsAbsent(path), .. unchangedKeys.ToArray().Select(key => HasModRevision(key.Path, key.Revision))],
             [PutOp(path, value, lease), ReadOp(path)],
             [ReadOp(path)]
         );
@@ -82,7 +82,7 @@ internal static class EtcdRequests
     /// <summary>
     /// Writes a key, provided that it has the given revision. Revision 0 means that the key is absent.
     /// </summary>
-    public static TxnRequest SetIfVersion(string path, string value, long modRevision, long lease = 0) =>
+    public static TxnRequest SetIfModRevision(string path, string value, long modRevision, long lease = 0) =>
         Transaction([HasModRevision(path, modRevision)], [PutOp(path, value, lease), ReadOp(path)], [ReadOp(path)]);
 
     /// <summary>
@@ -100,13 +100,13 @@ internal static class EtcdRequests
         string? value,
         long modRevision,
         string leaderPath,
-        string name,
+        string leaderName,
         LeaderTenure tenure
     ) =>
         Transaction(
             [
                 HasModRevision(path, modRevision),
-                HasValue(leaderPath, name),
+                HasValue(leaderPath, leaderName),
                 HasLease(leaderPath, tenure.Lease),
                 HasCreateRevision(leaderPath, tenure.CreateRevision),
             ],
@@ -138,7 +138,7 @@ internal static class EtcdRequests
     public static TxnRequest Delete(string path) => Transaction([], [DeleteOp(path)], []);
 
     /// <summary>Deletes a key, provided that it has the given revision.</summary>
-    public static TxnRequest DeleteIfVersion(string path, long modRevision) =>
+    public static TxnRequest DeleteIfModRevision(string path, long modRevision) =>
         Transaction([HasModRevision(path, modRevision)], [DeleteOp(path)], [ReadOp(path)]);
 
     /// <summary>

@@ -88,8 +88,8 @@ internal sealed class RaftTermTracker
             }
 
             var isOtherCluster = _clusterId != 0 && header.ClusterId != _clusterId;
-            var isReplaced = isOtherCluster || (isLinearizableRead && header.RaftTerm < knownAtSend.Term);
-            if (!isReplaced && header.RaftTerm < _known.Term)
+            var isRestoredOrReplaced = isOtherCluster || (isLinearizableRead && header.RaftTerm < knownAtSend.Term);
+            if (!isRestoredOrReplaced && header.RaftTerm < _known.Term)
             {
                 return GrpcStatus.StaleMember(
                     $"etcd member {header.MemberId:x} is lagging: its Raft term is {header.RaftTerm}, but term {_known.Term} has been seen"
@@ -97,7 +97,7 @@ internal sealed class RaftTermTracker
             }
 
             _clusterId = header.ClusterId;
-            _known = new KnownTerm(isReplaced ? _known.Epoch + 1 : _known.Epoch, header.RaftTerm);
+            _known = new KnownTerm(isRestoredOrReplaced ? _known.Epoch + 1 : _known.Epoch, header.RaftTerm);
             return null;
         }
     }

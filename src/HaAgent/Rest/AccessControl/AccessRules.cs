@@ -68,10 +68,10 @@ internal sealed class AccessRules
             return HttpReply.Text(403, "Cross-origin requests are refused");
         }
 
-        var members = _options.AllowlistIncludeMembers && includeMembers ? cluster : null;
+        var allowedCluster = _options.AllowlistIncludeMembers && includeMembers ? cluster : null;
         if (
             RequiresAddressCheck(includeMembers)
-            && !await IsAddressAllowedAsync(request.RemoteAddress, members, cancellationToken)
+            && !await IsAddressAllowedAsync(request.RemoteAddress, allowedCluster, cancellationToken)
         )
         {
             return HttpReply.Text(403, "Access is denied");
@@ -127,7 +127,7 @@ internal sealed class AccessRules
         var skipsAddressCheck = !IsProtected || RequiresCredentials || _allowlist.IsConfigured;
         var isAdmitted =
             skipsAddressCheck
-            || await _memberAddresses.IsSourceOfAsync(request.RemoteAddress, urls, request.StoppingToken);
+            || await _memberAddresses.MatchesAnyHostAsync(request.RemoteAddress, urls, request.StoppingToken);
         return isAdmitted
             ? null
             : HttpReply.Text(403, $"Access is denied: {request.RemoteAddress} is not an address of this member");
@@ -199,7 +199,7 @@ internal sealed class AccessRules
     private static HttpReply Unauthorized(string text) =>
         HttpReply.Text(401, text) with
         {
-            ExtraHeader = "WWW-Authenticate: Basic realm=\"Patroni\"",
+            AdditionalHeaderLines = "WWW-Authenticate: Basic realm=\"Patroni\"",
         };
 
     private static byte[] ComputeDigest(string header) => SHA256.HashData(Encoding.Latin1.GetBytes(header));

@@ -89,7 +89,7 @@ internal sealed class MemberAddressCache(TimeProvider clock, ILogger logger)
     /// Whether <paramref name="source"/> matches the host in any of the URLs. See
     /// <see cref="MemberAddressCache.CanConnectFrom"/>.
     /// </summary>
-    public async ValueTask<bool> IsSourceOfAsync(
+    public async ValueTask<bool> MatchesAnyHostAsync(
         IPAddress? source,
         IEnumerable<string> urls,
         CancellationToken cancellationToken
@@ -117,9 +117,9 @@ internal sealed class MemberAddressCache(TimeProvider clock, ILogger logger)
     /// </summary>
     private static bool CanConnectFrom(IPAddress host, IPAddress source)
     {
-        var isLocal = IPAddress.IsLoopback(host) || host.Equals(IPAddress.Any) || host.Equals(IPAddress.IPv6Any);
-        var isFromLocal = source.Equals(IPAddress.Loopback) || source.Equals(IPAddress.IPv6Loopback);
-        return host.Equals(source) || (isLocal && isFromLocal);
+        var isHostLocal = IPAddress.IsLoopback(host) || host.Equals(IPAddress.Any) || host.Equals(IPAddress.IPv6Any);
+        var isSourceLocal = source.Equals(IPAddress.Loopback) || source.Equals(IPAddress.IPv6Loopback);
+        return host.Equals(source) || (isHostLocal && isSourceLocal);
     }
 
     public async ValueTask<ImmutableArray<IPAddress>> GetAddressesAsync(

@@ -103,7 +103,7 @@ internal sealed class FailsafeEndpoint(
     private HttpReply Acknowledge(RequestStatus.Finished done, TimeSpan ttl) =>
         OutcomeReply.Create(done.Outcome, done.Text) with
         {
-            ExtraHeader = BuildHeaders(ttl),
+            AdditionalHeaderLines = BuildHeaders(ttl),
         };
 
     /// <summary>

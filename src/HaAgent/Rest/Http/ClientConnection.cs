@@ -46,7 +46,7 @@ internal sealed class ClientConnection : ConnectionContext
     /// How many times a new connection may be scheduled ahead of other clients. The number is enough for a TLS
     /// handshake and a short request, such as a health check.
     /// </summary>
-    private const int HealthCheckTimeSlices = 10;
+    private const int MaxUrgentYields = 10;
 
     private static readonly TimeSpan LingerTimeout = TimeSpan.FromSeconds(2);
 
@@ -60,7 +60,7 @@ internal sealed class ClientConnection : ConnectionContext
     private long _requestBytes;
     private long _previousRequestBytes;
     private int _replyBytes;
-    private int _urgentTimeSlices;
+    private int _urgentYieldsLeft;
     private long _lastActive;
 
     /// <summary>Registers the connection in the table, which evicts connections if a limit is now exceeded.</summary>
@@ -72,7 +72,7 @@ internal sealed class ClientConnection : ConnectionContext
         Stream = new SocketStream(this);
         MarkActive();
         _entry = table.Add(this);
-        _urgentTimeSlices = _entry.IsFromQuietAddress ? HealthCheckTimeSlices : 0;
+        _urgentYieldsLeft = _entry.HasInitialPriority ? MaxUrgentYields : 0;
         UpdateMemoryCharge();
     }
 
@@ -118,8 +118,8 @@ internal sealed class ClientConnection : ConnectionContext
     /// </remarks>
     public RestScheduler.YieldAwaitable YieldToScheduler()
     {
-        var isUrgent = IsAborted || _urgentTimeSlices > 0;
-        _urgentTimeSlices = Math.Max(0, _urgentTimeSlices - 1);
+        var isUrgent = IsAborted || _urgentYieldsLeft > 0;
+        _urgentYieldsLeft = Math.Max(0, _urgentYieldsLeft - 1);
         return _scheduler.Yield(isUrgent ? null : _entry.Client.Lane, this);
     }
 
@@ -147,7 +147,7 @@ internal sealed class ClientConnection : ConnectionContext
         // Kestrel keeps the strings of a request until the next request replaces them, so this request's bytes stay
         // counted.
         (_previousRequestBytes, _requestBytes, _replyBytes) = (_requestBytes, 0, replyBytes);
-        _urgentTimeSlices = 0;
+        _urgentYieldsLeft = 0;
         MarkActive();
         UpdateMemoryCharge();
     }
@@ -162,7 +162,7 @@ internal sealed class ClientConnection : ConnectionContext
             return;
         }
 
-        _table.Close(_entry);
+        _table.RecordClosed(_entry);
         _scheduler.Expedite(_entry.Client.Lane, this);
         _socket.Dispose();
     }

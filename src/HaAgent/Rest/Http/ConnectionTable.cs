@@ -33,12 +33,12 @@ internal sealed class ConnectionTable : IDisposable
     private const int BodyBytesPerAction = 64 << 10;
 
     /// <summary>A connection that holds more memory than this, in bytes, counts as busy rather than idle.</summary>
-    private const int MaxIdleCost = ClientConnection.BaseCost + (4 << 10);
+    private const int MaxIdleBytes = ClientConnection.BaseCost + (4 << 10);
 
     /// <summary>A new connection gets priority if its address has fewer open connections than this.</summary>
-    private const int QuietAddressConnections = 4;
+    private const int PriorityConnectionsPerAddress = 4;
 
-    private const int MaxClosing = 256;
+    private const int MaxClosingConnections = 256;
     private const int DisplacementsPerPause = 16;
 
     /// <summary>Unused memory is returned to the kernel only after a peak of at least this many bytes.</summary>
@@ -98,7 +98,7 @@ internal sealed class ConnectionTable : IDisposable
         {
             if (_displacedCount < DisplacementsPerPause)
             {
-                return _closingCount > MaxClosing;
+                return _closingCount > MaxClosingConnections;
             }
 
             _displacedCount = 0;
@@ -127,7 +127,7 @@ internal sealed class ConnectionTable : IDisposable
 
             var entry = new Entry(connection, client)
             {
-                IsFromQuietAddress = client.OpenEntries.Count < QuietAddressConnections,
+                HasInitialPriority = client.OpenEntries.Count < PriorityConnectionsPerAddress,
             };
             client.OpenEntries.Add(entry);
             _openCount++;
@@ -156,7 +156,7 @@ internal sealed class ConnectionTable : IDisposable
     }
 
     /// <summary>Records that the socket is closed. May be called more than once.</summary>
-    public void Close(Entry entry)
+    public void RecordClosed(Entry entry)
     {
         lock (_lock)
         {
@@ -226,7 +226,7 @@ internal sealed class ConnectionTable : IDisposable
             var victim = client.OpenEntries.MinBy(entry => (entry.Actions, entry.Connection.LastActive))!;
             _displacedCount += client.OpenEntries.Count == 1 ? 1 : 0;
             var now = Instant.Now(_context.Clock);
-            _reconnects.RecordEviction(client.Address, wasBusy: victim.Bytes > MaxIdleCost, now);
+            _reconnects.RecordEviction(client.Address, wasBusy: victim.Bytes > MaxIdleBytes, now);
             MarkClosed(victim);
             LogEviction(client, now);
             return victim;
@@ -342,6 +342,6 @@ internal sealed class ConnectionTable : IDisposable
         /// <summary>
         /// Whether the connection gets priority because its address had few other connections when it was accepted.
         /// </summary>
-        public bool IsFromQuietAddress { get; init; }
+        public bool HasInitialPriority { get; init; }
     }
 }

@@ -34,7 +34,7 @@ internal sealed record HttpReply(int Code, ReplyShape Shape, string ContentType,
     /// Header lines that only this response has, such as <c>WWW-Authenticate: ...</c>, separated by CRLF; null for
     /// none.
     /// </summary>
-    public string? ExtraHeader { get; init; }
+    public string? AdditionalHeaderLines { get; init; }
 
     /// <summary>Whether the connection is closed after this response.</summary>
     public bool ClosesConnection { get; init; }
@@ -55,7 +55,10 @@ internal sealed record HttpReply(int Code, ReplyShape Shape, string ContentType,
         var body = Encoding.UTF8.GetBytes(text);
         return text.All(c => c is >= ' ' and <= '~' and not ('<' or '>' or '&'))
             ? new HttpReply(code, ReplyShape.Full, "text/html", body)
-            : new HttpReply(code, ReplyShape.Full, "text/plain; charset=utf-8", body) { ExtraHeader = NoSniff };
+            : new HttpReply(code, ReplyShape.Full, "text/plain; charset=utf-8", body)
+            {
+                AdditionalHeaderLines = NoSniff,
+            };
     }
 
     public static HttpReply ErrorPage(int code) => ErrorPages.Create(code);

@@ -21,7 +21,7 @@ internal sealed class ReconnectLimiter
     private static readonly TimeSpan MaxDebt = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan IdleCost = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan BusyCost = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan Penalty = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RefusalPeriod = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<IPAddress, Instant> _evictedAt = [];
     private Instant _debtPaidAt;
@@ -31,7 +31,7 @@ internal sealed class ReconnectLimiter
     {
         var cost = wasBusy ? BusyCost : IdleCost;
         var paidAt = (_debtPaidAt > now ? _debtPaidAt : now) + cost;
-        _debtPaidAt = Instant.Min(paidAt, now + MaxDebt + Penalty);
+        _debtPaidAt = Instant.Min(paidAt, now + MaxDebt + RefusalPeriod);
         if (_evictedAt.Count >= MaxAddresses)
         {
             _evictedAt.Clear();
@@ -45,5 +45,7 @@ internal sealed class ReconnectLimiter
     /// second.
     /// </summary>
     public bool ShouldRefuse(IPAddress address, Instant now) =>
-        _debtPaidAt - now > MaxDebt && _evictedAt.TryGetValue(address, out var evictedAt) && now - evictedAt < Penalty;
+        _debtPaidAt - now > MaxDebt
+        && _evictedAt.TryGetValue(address, out var evictedAt)
+        && now - evictedAt < RefusalPeriod;
 }

@@ -44,7 +44,7 @@ internal sealed class ReplyWriter
     }
 
     private string FormatCommonHeaders(HttpReply reply) =>
-        $"Server: {_headers.Server}\r\nDate: {_clock.GetUtcNow():R}\r\n{(reply.ExtraHeader is { } header ? header + "\r\n" : "")}";
+        $"Server: {_headers.Server}\r\nDate: {_clock.GetUtcNow():R}\r\n{(reply.AdditionalHeaderLines is { } header ? header + "\r\n" : "")}";
 
     private sealed record ConfiguredHeaders(string Server, string ExtraHeaders)
     {

@@ -20,7 +20,7 @@ internal sealed class RestScheduler : IDisposable
     private readonly object _lock = new();
     private readonly Queue<Lane> _readyLanes = new();
     private readonly Queue<Action> _urgent = new();
-    private bool _wasUrgent;
+    private bool _lastWorkWasUrgent;
     private bool _isDisposed;
 
     public RestScheduler() => new Thread(Run) { IsBackground = true, Name = "haagent-rest" }.Start();
@@ -114,8 +114,8 @@ internal sealed class RestScheduler : IDisposable
             while (true)
             {
                 // Urgent work alternates with normal work, so that urgent work cannot starve the lanes.
-                _wasUrgent = _urgent.Count > 0 && (!_wasUrgent || _readyLanes.Count == 0);
-                if (_wasUrgent)
+                _lastWorkWasUrgent = _urgent.Count > 0 && (!_lastWorkWasUrgent || _readyLanes.Count == 0);
+                if (_lastWorkWasUrgent)
                 {
                     return _urgent.Dequeue();
                 }

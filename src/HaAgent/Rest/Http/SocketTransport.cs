@@ -23,7 +23,7 @@ internal sealed class SocketTransport(int backlog, ListenerContext context) : IC
     /// </summary>
     private const int SocketBufferSize = 32 << 10;
 
-    private static readonly TimeSpan AcceptDelay = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan AcceptRetryDelay = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(1);
 
     private readonly RestScheduler _scheduler = new();
@@ -110,12 +110,12 @@ internal sealed class SocketTransport(int backlog, ListenerContext context) : IC
         /// <remarks>Never throws, because Kestrel would stop accepting connections permanently.</remarks>
         public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
         {
-            var backoff = AcceptDelay;
+            var backoff = AcceptRetryDelay;
             while (!_isUnbound)
             {
                 if (transport._table.ShouldPauseAccepting())
                 {
-                    await Task.Delay(AcceptDelay, CancellationToken.None);
+                    await Task.Delay(AcceptRetryDelay, CancellationToken.None);
                     continue;
                 }
 

@@ -47,7 +47,7 @@ internal static class HaAgentMetrics
         metrics.WriteGauge(
             "haagent_commits_delayed",
             "Value is 1 while commits wait because no synchronous standby is left, and strict mode is on.",
-            Format(status?.AreCommitsDelayed == true ? 1 : 0)
+            Format(status?.AreCommitsBlocked == true ? 1 : 0)
         );
         metrics.WriteGauge(
             "haagent_has_problem",
@@ -153,7 +153,7 @@ internal static class HaAgentMetrics
 
     private static void WriteLoop(MetricsWriter metrics, LoopStatistics statistics)
     {
-        metrics.WriteHistogram("haagent_loop_seconds", "Duration of HA cycles.", statistics.Cycles);
+        metrics.WriteHistogram("haagent_loop_seconds", "Duration of HA cycles.", statistics.CycleDurations);
         metrics.WriteCounter(
             "haagent_internal_errors_total",
             "Unexpected exceptions in the HA loop that were retried.",
@@ -164,7 +164,7 @@ internal static class HaAgentMetrics
             "counter",
             "Iterations of the HA loop by the reason for their decision.",
             "reason",
-            statistics.Decisions.Select(decision => (decision.Key.ToString(), Format(decision.Value)))
+            statistics.DecisionCounts.Select(decision => (decision.Key.ToString(), Format(decision.Value)))
         );
         metrics.WriteLabeled(
             "haagent_last_handover_milliseconds",

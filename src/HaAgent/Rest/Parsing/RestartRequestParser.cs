@@ -77,7 +77,7 @@ internal static class RestartRequestParser
     /// <summary>Collects the fields of one request. Each setter returns a rejection, or null on success.</summary>
     private sealed class RequestBuilder(DateTimeOffset now)
     {
-        private readonly JsonObject _published = [];
+        private readonly JsonObject _fieldsToPublish = [];
         private RestartFilter _filter;
         private TimeSpan? _timeout;
         private DateTimeOffset? _scheduledAt;
@@ -89,7 +89,7 @@ internal static class RestartRequestParser
 
             // The body of a scheduled restart is published in this node's member key, which must stay small and
             // readable. If a value is not short, printable text, publish the JSON value true instead.
-            _published[field.Name] = value is null or JsonValue && PrintableText.IsName(text) ? value : true;
+            _fieldsToPublish[field.Name] = value is null or JsonValue && PrintableText.IsName(text) ? value : true;
             return field.Name switch
             {
                 "schedule" => SetSchedule(text),
@@ -103,7 +103,9 @@ internal static class RestartRequestParser
 
         public OperatorRequest Build() =>
             _scheduledAt is { } scheduledAt
-                ? new OperatorRequest.ScheduleRestart(new(scheduledAt, _filter, _timeout, JsonText.Compact(_published)))
+                ? new OperatorRequest.ScheduleRestart(
+                    new(scheduledAt, _filter, _timeout, JsonText.Compact(_fieldsToPublish))
+                )
                 : new OperatorRequest.Restart(_filter, _timeout);
 
         private ParsedRequest? SetSchedule(string text)
@@ -121,7 +123,7 @@ internal static class RestartRequestParser
             }
 
             _scheduledAt = schedule;
-            _published["schedule"] = IsoTime.Format(schedule);
+            _fieldsToPublish["schedule"] = IsoTime.Format(schedule);
             return null;
         }
 
@@ -164,7 +166,7 @@ internal static class RestartRequestParser
             }
 
             _timeout = TimeSpan.FromSeconds(seconds);
-            _published["timeout"] = seconds;
+            _fieldsToPublish["timeout"] = seconds;
             return null;
         }
 

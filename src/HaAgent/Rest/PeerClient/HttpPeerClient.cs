@@ -92,7 +92,7 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
         {
             if (Uri.TryCreate(member.ApiUrl, UriKind.Absolute, out var url))
             {
-                _client.CheckCredentials(url);
+                _client.LogIfPasswordWithheld(url);
             }
         }
     }
@@ -152,7 +152,7 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
     {
         using var deadline = new CancellationTokenSource(timeout, _clock);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
-        var responses = await Task.WhenAll(peers.Select(peer => RequestAcknowledgementAsync(peer, body, linked.Token)))
+        var responses = await Task.WhenAll(peers.Select(peer => SendFailsafeRequestAsync(peer, body, linked.Token)))
             .ConfigureAwait(false);
         cancellationToken.ThrowIfCancellationRequested();
         return [.. responses];
@@ -177,7 +177,7 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
     private static bool IsRequestFailure(Exception e) =>
         e is HttpRequestException or SocketException or IOException or OperationCanceledException;
 
-    private async Task<FailsafeResponse> RequestAcknowledgementAsync(
+    private async Task<FailsafeResponse> SendFailsafeRequestAsync(
         PeerAddress peer,
         string requestBody,
         CancellationToken cancellationToken

@@ -106,7 +106,7 @@ internal sealed class MemberClient : IDisposable
     /// <summary>
     /// Logs an error, once per address, if the REST password would be withheld because the URL does not use TLS.
     /// </summary>
-    public void CheckCredentials(Uri url) => _ = GetCredentials(url, _state.Settings);
+    public void LogIfPasswordWithheld(Uri url) => _ = GetCredentials(url, _state.Settings);
 
     public void Dispose() => _state.Client.Dispose();
 

@@ -121,7 +121,7 @@ internal static class StatusDocument
             extension["problem"] = SecretMask.MaskCredentials(problem);
         }
 
-        if (status.AreCommitsDelayed)
+        if (status.AreCommitsBlocked)
         {
             extension["commits_wait"] =
                 "no synchronous standby is available to acknowledge commits, and synchronous_mode_strict is on";

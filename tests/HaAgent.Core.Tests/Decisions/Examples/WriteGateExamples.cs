@@ -204,7 +204,7 @@ internal static class WriteGateExamples
             "The restored DCS holds an older configuration",
             Given
                 .Primary()
-                .WithState(s => s.With(new() { Rollback = Rollback with { StaleConfig = DcsVersion.Absent } }))
+                .WithState(s => s.With(new() { Rollback = Rollback with { StaleConfigVersion = DcsVersion.Absent } }))
         ),
         Expect<ClearFailoverRequest>(
             ReasonId.RequestFromRollback,
@@ -212,7 +212,7 @@ internal static class WriteGateExamples
             Given
                 .Primary()
                 .WithFailoverRequest("a", "b")
-                .WithState(s => s.With(new() { Rollback = Rollback with { StaleRequest = new(99) } }))
+                .WithState(s => s.With(new() { Rollback = Rollback with { StaleFailoverVersion = new(99) } }))
         ),
         Expect<Wait>(
             ReasonId.NewerHistoryKept,
@@ -270,7 +270,7 @@ internal static class WriteGateExamples
             s.With(
                 new()
                 {
-                    Record = new() { Reached = new(new(1), new(DefaultLsn + 8)) },
+                    Record = new() { HighestPosition = new(new(1), new(DefaultLsn + 8)) },
                     WalEndIfBehind = new(new(1), Given.DefaultLsn),
                 }
             )

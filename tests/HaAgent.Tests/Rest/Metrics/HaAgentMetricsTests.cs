@@ -16,8 +16,10 @@ public class HaAgentMetricsTests
             RenewalDelays = DelayHistogram.Empty.With(TimeSpan.FromMilliseconds(12)),
             Statistics = new()
             {
-                Cycles = DelayHistogram.Empty.With(TimeSpan.FromMilliseconds(2)),
-                Decisions = LoopStatistics.None.Decisions.Add(ReasonId.Leading, 5).Add(ReasonId.RenewalDue, 4),
+                CycleDurations = DelayHistogram.Empty.With(TimeSpan.FromMilliseconds(2)),
+                DecisionCounts = LoopStatistics
+                    .None.DecisionCounts.Add(ReasonId.Leading, 5)
+                    .Add(ReasonId.RenewalDue, 4),
                 LastHandover =
                 [
                     new(HandoverPhase.Elect, TimeSpan.FromMilliseconds(20)),

@@ -433,7 +433,7 @@ public class HealthCheckTests
         await using var api = await TestApiServer.StartAsync(
             NodeStatusBuilder.Replica(TestApiServer.Clock).WithDcsUnreachable(TestApiServer.Clock) with
             {
-                LastClusterUntil = expiresAt,
+                LastClusterValidUntil = expiresAt,
             }
         );
         await Eventually.HoldsAsync(

@@ -100,7 +100,7 @@ public class StatusDocumentsTests
     [Fact]
     public async Task StatusReportsCommitsWaitingForSynchronousStandby()
     {
-        var node = NodeStatusBuilder.Primary(TestApiServer.Clock) with { AreCommitsDelayed = true };
+        var node = NodeStatusBuilder.Primary(TestApiServer.Clock) with { AreCommitsBlocked = true };
         await using var api = await TestApiServer.StartAsync(node);
         Assert.Contains(
             "\"commits_wait\": \"no synchronous standby is available",
@@ -228,7 +228,7 @@ public class StatusDocumentsTests
         api.PublishedStatus.Publish(
             node.WithDcsUnreachable(TestApiServer.Clock) with
             {
-                LastClusterUntil = Instant.Zero,
+                LastClusterValidUntil = Instant.Zero,
             }
         );
         foreach (var path in (string[])["/cluster", "/config", "/history"])
