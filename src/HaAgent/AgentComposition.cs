@@ -331,7 +331,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             IsApiListening = () => _rest.IsListening,
             IsServerRunning = () => _postgres.Latest.IsRunning,
         };
-        return new DuplicateNameCheck(_dcs, leases: _dcs, _peers, node, Clock, _logger);
+        return new DuplicateNameCheck(_dcs, conflictDcs: _dcs, _peers, node, Clock, _logger);
     }
 
     private async Task<ClusterJoinCheck> CreateJoinCheckAsync(DuplicateNameCheck nameCheck)

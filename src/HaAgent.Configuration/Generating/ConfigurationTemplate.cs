@@ -115,8 +115,8 @@ public static class ConfigurationTemplate
         MergePatch.Apply(root, overlay.Patch);
         foreach (var user in root["postgresql"]!["authentication"]!.AsObject().Select(pair => pair.Value!.AsObject()))
         {
-            // If the password comes from a file or a systemd credential, remove the placeholder. Setting both is an
-            // error.
+            // Remove the placeholder if the password comes from a file or a systemd credential. The key "password" must
+            // not be set together with either of them.
             var hasPasswordFile = SecretFiles.GetKeyVariants("password").Skip(1).Any(user.ContainsKey);
             if (hasPasswordFile && ValueParsers.GetText(user["password"]) == Placeholder.Text)
             {

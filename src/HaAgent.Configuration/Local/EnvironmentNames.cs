@@ -86,7 +86,7 @@ internal static class EnvironmentNames
 
         Add(names, "", "", VariableType.Text, "NAME NAMESPACE SCOPE THREAD_POOL_SIZE THREAD_STACK_SIZE");
         AddLogVariables(names);
-        AddRestVariables(names);
+        AddRestApiAndCtlVariables(names);
         AddPostgresVariables(names);
         AddRaftVariables(names);
         return names;
@@ -101,7 +101,7 @@ internal static class EnvironmentNames
         Add(names, "LOG_", "log.", VariableType.Bool, "DEDUPLICATE_HEARTBEAT_LOGS");
     }
 
-    private static void AddRestVariables(Dictionary<string, VariableTarget> names)
+    private static void AddRestApiAndCtlVariables(Dictionary<string, VariableTarget> names)
     {
         Add(names, "RESTAPI_", "restapi.", VariableType.Text, "LISTEN CONNECT_ADDRESS SERVER_TOKENS");
         Add(names, "RESTAPI_", "restapi.", VariableType.Text, "CERTFILE KEYFILE KEYFILE_PASSWORD");

@@ -37,7 +37,7 @@ public sealed class LocalConfiguration
     /// <summary>Like <see cref="Root"/>, but with the names of password files in place of their contents.</summary>
     internal JsonObject UnresolvedRoot { get; private init; } = [];
 
-    private bool HasFile { get; init; }
+    private bool WasLoadedFromFile { get; init; }
 
     /// <summary>
     /// The names of the recognized environment variables, which must be removed from the environment of child
@@ -132,7 +132,7 @@ public sealed class LocalConfiguration
         return new LocalConfiguration(path, environment, resolved, overlay.RecognizedNames, [.. warnings])
         {
             UnresolvedRoot = root,
-            HasFile = pathExists,
+            WasLoadedFromFile = pathExists,
         };
     }
 
@@ -147,7 +147,7 @@ public sealed class LocalConfiguration
     {
         // Fail if the file has disappeared. The environment variables might form a valid configuration without the
         // file, but the file's security settings would be lost.
-        if (HasFile && !ConfigurationFiles.Exists(_path!))
+        if (WasLoadedFromFile && !ConfigurationFiles.Exists(_path!))
         {
             throw new ConfigurationException($"'{_path}' no longer exists, or this user cannot access it. Restore it.");
         }
@@ -181,8 +181,9 @@ public sealed class LocalConfiguration
     }
 
     /// <summary>
-    /// Throws if an environment variable sets a TLS setting that the inline YAML lacks. With inline YAML, all other
-    /// variables are ignored, and ignoring this one could silently disable TLS or certificate verification.
+    /// Throws if an environment variable sets a TLS setting that the inline YAML lacks. Inline YAML replaces the
+    /// individual environment variables. Ignoring a TLS variable could silently disable TLS or certificate
+    /// verification.
     /// </summary>
     private static void RejectIgnoredTlsVariables(EnvironmentOverlay overlay, JsonObject inline)
     {

@@ -11,8 +11,8 @@ using Microsoft.Extensions.Logging;
 namespace HaAgent.Core.Housekeeping;
 
 /// <summary>
-/// Runs the due housekeeping tasks in the background, so that they do not block the event loop. The tasks that are due
-/// together form a round and run in sequence; only one round runs at a time.
+/// Runs the due housekeeping tasks in the background, so that they do not block the event loop. Tasks that are due at
+/// the same time form a round and run in sequence. Only one round runs at a time.
 /// </summary>
 internal sealed class HousekeepingRunner(
     IDcs dcs,
@@ -31,7 +31,8 @@ internal sealed class HousekeepingRunner(
     private static readonly TimeSpan LongRetryDelay = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// How often to check whether paused WAL replay can be resumed. An operator may keep replay paused for days.
+    /// How often to check whether paused WAL replay can be resumed. The interval is long because an operator may keep
+    /// replay paused for days.
     /// </summary>
     private static readonly TimeSpan PausedReplayCheckInterval = TimeSpan.FromSeconds(30);
 
@@ -84,8 +85,8 @@ internal sealed class HousekeepingRunner(
 
     /// <summary>
     /// Returns the timeout of one task. The member's DCS session is renewed in the same round as the other tasks, so a
-    /// task that hangs on the server or the disk delays the renewal. The timeout is short enough that two tasks can
-    /// time out before the session expires.
+    /// task that hangs while waiting for PostgreSQL or the disk delays the renewal. The timeout is short enough that
+    /// two tasks can time out before the session expires.
     /// </summary>
     internal static TimeSpan GetTaskTimeout(HaSettings settings) => (settings.Ttl - settings.LoopWait) / 2;
 
@@ -113,14 +114,14 @@ internal sealed class HousekeepingRunner(
                 break;
             case HousekeepingTask.RenewSession:
                 HandleResult(task, await dcs.RenewSessionAsync(deadline, cancellationToken));
-                loop.Node.Apply(new SessionRenewed(view.At));
+                loop.Node.Apply(new SessionRenewalAttempted(view.At));
                 break;
             case HousekeepingTask.WriteStatus status:
                 HandleResult(
                     task,
                     await dcs.WriteAsync(DcsRecord.Status, status.Json, expected: null, deadline, cancellationToken)
                 );
-                loop.Node.Apply(new StatusWritten(view.At));
+                loop.Node.Apply(new StatusWriteAttempted(view.At));
                 break;
             case HousekeepingTask.WriteFailsafe failsafe:
                 await WriteFailsafeAsync(failsafe, deadline, cancellationToken);
@@ -128,7 +129,7 @@ internal sealed class HousekeepingRunner(
             case HousekeepingTask.WriteHistory history:
                 await WriteHistoryAsync(view, history, deadline, cancellationToken);
                 break;
-            case HousekeepingTask.RepairRecreatedSlots repair:
+            case HousekeepingTask.RepairRecreatedSlotsRecord repair:
                 HandleResult(
                     task,
                     await dcs.WriteAsync(
@@ -145,7 +146,7 @@ internal sealed class HousekeepingRunner(
                 break;
             case HousekeepingTask.ChangeSlots slots:
                 HandleResult(task, await postgres.ChangeSlotsAsync(slots.Changes, cancellationToken));
-                loop.Node.Apply(new SlotsChanged(view.At));
+                loop.Node.Apply(new SlotChangeAttempted(view.At));
                 postgres.RequestProbe();
                 break;
             case HousekeepingTask.Checkpoint:
@@ -209,11 +210,12 @@ internal sealed class HousekeepingRunner(
         CancellationToken cancellationToken
     )
     {
-        var (history, timelines) = await _history.WriteAsync(view, task, deadline, cancellationToken);
-        HandleResult(task, history);
-        if (timelines != WriteOutcome.Written)
+        var (historyOutcome, timelinesOutcome) = await _history.WriteAsync(view, task, deadline, cancellationToken);
+        HandleResult(task, historyOutcome);
+        if (timelinesOutcome != WriteOutcome.Written)
         {
-            HandleFailure(task, $"could not record the used timeline IDs: {timelines.Describe()}", LongRetryDelay);
+            var detail = $"could not record the used timeline IDs: {timelinesOutcome.Describe()}";
+            HandleFailure(task, detail, LongRetryDelay);
         }
     }
 
@@ -224,7 +226,7 @@ internal sealed class HousekeepingRunner(
     )
     {
         var previous = loop.Node.State.Server.AppliedConfiguration;
-        loop.Node.Apply(new ConfigurationStarted());
+        loop.Node.Apply(new ConfigurationApplyStarted());
         var result = await postgres.ApplyAsync(task.Plan, cancellationToken);
         HandleResult(task, new StepResult(result.Succeeded, result.Detail, Duration: default));
         loop.Node.Apply(

@@ -32,7 +32,7 @@ internal abstract record HousekeepingTask(string Name)
         : HousekeepingTask("history record");
 
     /// <summary>Overwrites the unreadable DCS record of recreated slots with its last readable content.</summary>
-    public sealed record RepairRecreatedSlots(string Json, DcsVersion ExpectedVersion)
+    public sealed record RepairRecreatedSlotsRecord(string Json, DcsVersion ExpectedVersion)
         : HousekeepingTask("record of recreated slots");
 
     public sealed record ApplyConfiguration(ApplyPlan Plan, AppliedConfiguration Applied)

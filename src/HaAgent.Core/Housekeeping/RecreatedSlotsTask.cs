@@ -17,7 +17,7 @@ internal static class RecreatedSlotsTask
         }
 
         return cluster.IsUnreadable(DcsRecord.RecreatedSlots)
-            ? new HousekeepingTask.RepairRecreatedSlots(RecreatedSlots.Write(lastGood.Slots), lastGood.Version)
+            ? new HousekeepingTask.RepairRecreatedSlotsRecord(RecreatedSlots.Write(lastGood.Slots), lastGood.Version)
             : null;
     }
 }

@@ -28,8 +28,8 @@ internal static partial class SyncLog
     public static partial void StandbyNamesNotSet(ILogger logger, string detail);
 
     /// <summary>
-    /// Logged if <c>synchronous_mode</c> is <c>on</c> rather than <c>quorum</c>. Every listed standby then has every
-    /// commit.
+    /// Logged when synchronous standbys are assigned and <c>synchronous_mode</c> is <c>on</c>. In that mode, unlike
+    /// <c>quorum</c>, a commit waits for every listed standby.
     /// </summary>
     [LoggerMessage(
         EventId = 2073,
@@ -62,7 +62,7 @@ internal static partial class SyncLog
         EventId = 2078,
         Level = LogLevel.Warning,
         Message = "The synchronous standby {Standby} is connected but has confirmed no WAL for 10 s. "
-            + "Waiting commits will continue when another standby replaces this one"
+            + "Commits are blocked until it responds or another standby replaces it"
     )]
     public static partial void StandbyStalled(ILogger logger, string standby);
 
@@ -84,15 +84,15 @@ internal static partial class SyncLog
     [LoggerMessage(
         EventId = 2082,
         Level = LogLevel.Warning,
-        Message = "A name cannot be used as a synchronous standby: {Problem}. Give each other replication client an "
-            + "application_name of its own"
+        Message = "A name cannot be used as a synchronous standby: {Problem}. "
+            + "Give every replication client a unique application_name"
     )]
-    public static partial void StandbyNameDistrusted(ILogger logger, string problem);
+    public static partial void StandbyNameAmbiguous(ILogger logger, string problem);
 
     [LoggerMessage(
         EventId = 2081,
         Level = LogLevel.Warning,
-        Message = "/sync was changed by something other than the leader, which will correct any invalid content. "
+        Message = "/sync was changed by something other than the leader. The leader will correct any invalid content. "
             + "The key now contains: {Content}"
     )]
     public static partial void SyncEditedExternally(ILogger logger, string content);

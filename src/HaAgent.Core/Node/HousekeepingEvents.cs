@@ -16,13 +16,13 @@ namespace HaAgent.Core.Node;
 public sealed record MemberRecordWritten(string Json, bool IsWritten, Timing? DcsTiming, Instant At) : NodeEvent;
 
 /// <summary>An attempt to renew the lease of the member key has ended, successfully or not.</summary>
-public sealed record SessionRenewed(Instant At) : NodeEvent;
+public sealed record SessionRenewalAttempted(Instant At) : NodeEvent;
 
 /// <summary>An attempt to write <c>/status</c> has ended, successfully or not.</summary>
-public sealed record StatusWritten(Instant At) : NodeEvent;
+public sealed record StatusWriteAttempted(Instant At) : NodeEvent;
 
 /// <summary>An attempt to create, advance or drop replication slots has ended, successfully or not.</summary>
-public sealed record SlotsChanged(Instant At) : NodeEvent;
+public sealed record SlotChangeAttempted(Instant At) : NodeEvent;
 
 /// <summary>The leader has recomputed which member slots it keeps even if their members are absent.</summary>
 /// <param name="Slots">For each slot name, when the slot's member was last seen.</param>

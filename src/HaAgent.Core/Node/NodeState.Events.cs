@@ -160,7 +160,7 @@ public sealed partial record NodeState
             },
             SyncStepStarted started => this with { Replication = Replication.WithStepStarted(started) },
             SyncStepEnded ended => this with { Replication = Replication.WithStepEnded(ended) },
-            ConfigurationStarted => this with { Server = Server.WithConfigurationPossiblyStale() },
+            ConfigurationApplyStarted => this with { Server = Server.WithConfigurationPossiblyStale() },
             ConfigurationApplied applied => this with { Server = Server.WithConfigurationResult(applied) },
             _ => null,
         };
@@ -169,13 +169,13 @@ public sealed partial record NodeState
         nodeEvent switch
         {
             MemberRecordWritten written => ApplyMemberKeyWrite(written),
-            SessionRenewed renewed => this with { Housekeeping = Housekeeping.WithSessionRenewed(renewed.At) },
-            StatusWritten written => this with { Housekeeping = Housekeeping.WithStatusWritten(written.At) },
+            SessionRenewalAttempted renewed => this with { Housekeeping = Housekeeping.WithSessionRenewed(renewed.At) },
+            StatusWriteAttempted written => this with { Housekeeping = Housekeeping.WithStatusWritten(written.At) },
             StandbysCounted counted => this with
             {
                 Housekeeping = Housekeeping.WithStandbyShortfall(counted.Shortfall),
             },
-            SlotsChanged changed => this with { Housekeeping = Housekeeping.WithSlotsChanged(changed.At) },
+            SlotChangeAttempted changed => this with { Housekeeping = Housekeeping.WithSlotsChanged(changed.At) },
             SlotsCompared compared => this with { Housekeeping = Housekeeping.WithSlotsToCopy(compared.ToCopy) },
             SlotCreationFailed failed => this with { Housekeeping = Housekeeping.WithFailedSlots(failed.Names) },
             SlotCopiesVerified verified => this with { Housekeeping = Housekeeping.WithVerifiedSlots(verified) },

@@ -29,14 +29,17 @@ public sealed record Switchover(NodeName Candidate, bool ForShutdown) : Operatio
     /// </summary>
     public Instant? ShutDownAt { get; private init; }
 
-    /// <summary>The LSN that a candidate must have reached. It is unknown until the server has shut down.</summary>
+    /// <summary>
+    /// The LSN that a candidate must have reached to have every commit: the shutdown checkpoint, or the WAL switch
+    /// record just before it. Unknown until the server has shut down.
+    /// </summary>
     public Lsn FinalPosition { get; private init; }
 
     /// <summary>
     /// The end of the shutdown checkpoint record, or unknown if it could not be read. No server on the same timeline
     /// can be beyond this LSN.
     /// </summary>
-    public Lsn WalEnd { get; private init; }
+    public Lsn ShutdownCheckpointEnd { get; private init; }
 
     /// <summary>The timeline on which the server shut down.</summary>
     public Timeline Timeline { get; private init; }
@@ -64,7 +67,7 @@ public sealed record Switchover(NodeName Candidate, bool ForShutdown) : Operatio
                 Step = SwitchoverStep.Confirming,
                 ShutDownAt = at,
                 FinalPosition = down.Facts.FinalPosition,
-                WalEnd = down.Facts.EndOfCheckpoint,
+                ShutdownCheckpointEnd = down.Facts.EndOfCheckpoint,
                 Timeline = down.Facts.Checkpoint.Timeline,
                 StreamingMembers = down.StreamingStandbys,
             },
@@ -103,10 +106,11 @@ public sealed record Switchover(NodeName Candidate, bool ForShutdown) : Operatio
         return view.State.Leadership.Authority is WriteAuthority.None ? ApplyLockRelease() : this;
     }
 
-    /// <summary>
-    /// Records that the lock was released. If the shutdown was not clean, ends the operation instead by returning null.
-    /// The rules for a stopped server then repair and start the server.
-    /// </summary>
+    /// <summary>Records that the lock was released.</summary>
+    /// <returns>
+    /// Null, which ends the switchover, if the shutdown was not clean. The HA loop then treats the server like any
+    /// other that has crashed.
+    /// </returns>
     private Switchover? ApplyLockRelease() =>
         Step == SwitchoverStep.StopFailed ? null : this with { Step = SwitchoverStep.Released };
 }

@@ -34,9 +34,9 @@ internal static class AbandonedBranch
 
     /// <summary>Returns whether this replica must omit its position from REST responses during an election.</summary>
     /// <remarks>
-    /// It must do so if it has diverged or, except in a standby cluster, if it has missed a promotion or its lease
-    /// guard has failed to start. Such a replica will not acquire the lock, so the other candidates must not yield to
-    /// it.
+    /// A replica omits its position if it has diverged. Outside a standby cluster, a replica also omits its position if
+    /// it has missed a promotion or if its lease guard has failed to start. Such a replica will not acquire the lock,
+    /// so the other candidates must not yield to it.
     /// </remarks>
     public static bool MustWithholdPosition(NodeView view)
     {
@@ -54,9 +54,12 @@ internal static class AbandonedBranch
     /// a peer on a newer timeline with a lower LSN than this node's.
     /// </summary>
     /// <remarks>
-    /// A promotion is missing from <c>/history</c> if the new leader stopped before it could update that key. The
-    /// result is true for at most one <c>ttl</c> after the loss of the leader, because the peer might instead have been
-    /// promoted by hand and be waiting for this node.
+    /// A promotion is missing from <c>/history</c> if the new leader stopped before it could update that key.
+    /// <para>
+    /// The evidence can mislead: the peer may have been promoted by hand, and may be waiting for this node to acquire
+    /// the lock. The two must not wait for each other forever, so the result is true for at most one <c>ttl</c> after
+    /// the loss of the leader.
+    /// </para>
     /// </remarks>
     private static bool HasMissedPromotion(NodeView view)
     {
@@ -78,11 +81,11 @@ internal static class AbandonedBranch
         return view.State.Peers.Readings.Values.Any(reading => ShowsUnrecordedPromotion(view, loss, reading, timeline));
     }
 
-    /// <summary>
-    /// Returns whether this node could have missed a promotion. That applies to a former primary that has not streamed
-    /// yet, to a server whose divergence check is still due, and to every replica if the last leader's lock expired
-    /// before that leader published the primary role.
-    /// </summary>
+    /// <summary>Returns whether this node could have missed a promotion.</summary>
+    /// <remarks>
+    /// There are three cases. This node was the primary and has not streamed from a leader since then. Or its
+    /// divergence check is pending. Or the last leader's lock expired before that leader published the primary role.
+    /// </remarks>
     private static bool MayHaveMissedPromotion(NodeView view) =>
         view.State.Divergence.LastPrimaryTimeline.IsKnown
         || view.State.Divergence.State == RewindState.CheckDue
@@ -103,7 +106,8 @@ internal static class AbandonedBranch
             return false;
         }
 
-        // Ignore a peer that has just released the lock, and one that was already on its timeline while this node led.
+        // Ignore a peer that has just released the lock, and a peer that was already on the newer timeline while this
+        // node was the leader.
         var hasReleasedLock = loss.Leader == reading.Name && loss.ByExpiry == false;
         var wasAlreadyOnTimeline =
             loss.Leader == view.Self
@@ -117,8 +121,8 @@ internal static class AbandonedBranch
     /// primary role. Any newer timeline is then assumed to come from that leader's promotion.
     /// </summary>
     /// <remarks>
-    /// After an expiry, there is no way to know whether that leader accepted a write. If the leader released the lock
-    /// instead, its agent was working, and the usual comparison of positions applies.
+    /// After an expiry, there is no way to know whether that leader accepted a write. The assumption is not made if the
+    /// leader released the lock. WAL positions are then compared as usual.
     /// </remarks>
     private static bool HasLockExpiredDuringPromotion(NodeView view) =>
         view.State.Dcs

@@ -19,8 +19,8 @@ internal static class LockReclaim
     }
 
     /// <summary>
-    /// Makes this node wait for one <c>ttl</c> after a DCS rollback. The DCS has lost the primary's lease, but the
-    /// primary might still rely on that lease for up to one <c>ttl</c>.
+    /// Keeps a candidate from acquiring the leader lock for one <c>ttl</c> after a DCS rollback. The DCS has lost the
+    /// primary's lease, but the primary might still rely on that lease for up to one <c>ttl</c>.
     /// </summary>
     /// <returns>
     /// The decision to wait, or null if there was no rollback or it was noticed at least one <c>ttl</c> ago.

@@ -222,7 +222,8 @@ internal static class HandoverRules
         // streaming may report the wrong ID. So also check the position. A position beyond the end of the local WAL
         // proves that the candidate is on a different timeline.
         var isOnLocalTimeline =
-            peer.Timeline == handover.Timeline && (!handover.WalEnd.IsKnown || peer.Position <= handover.WalEnd);
+            peer.Timeline == handover.Timeline
+            && (!handover.ShutdownCheckpointEnd.IsKnown || peer.Position <= handover.ShutdownCheckpointEnd);
         return reading.PolledAt >= handover.ShutDownAt
             && (handover.StreamingMembers.Contains(candidate) || isOnLocalTimeline);
     }

@@ -34,7 +34,7 @@ public sealed record FenceEnded(bool DuringDcsOutage, bool MayKeepLease, Instant
 /// An attempt to apply the PostgreSQL configuration is starting. Even if the attempt fails, PostgreSQL's configuration
 /// files may contain the new values from now on.
 /// </summary>
-public sealed record ConfigurationStarted : NodeEvent;
+public sealed record ConfigurationApplyStarted : NodeEvent;
 
 /// <summary>An attempt to apply the PostgreSQL configuration has ended, whether or not it succeeded.</summary>
 /// <param name="ReloadCount">

@@ -72,7 +72,7 @@ internal sealed class FlushCommand : CtlCommand
         {
             if (RestartCancellation.HasScheduledRestart(member))
             {
-                await RestartCancellation.DeleteAsync(context, report, member, quiet: false, cancellationToken);
+                await RestartCancellation.CancelAsync(context, report, member, quiet: false, cancellationToken);
             }
             else
             {

@@ -16,7 +16,7 @@ internal static class RestartCancellation
 
     /// <summary>Cancels the member's scheduled restart.</summary>
     /// <param name="quiet">Whether to omit the success message.</param>
-    public static async Task DeleteAsync(
+    public static async Task CancelAsync(
         CtlContext context,
         ActionReport report,
         Member member,

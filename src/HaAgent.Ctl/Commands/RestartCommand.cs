@@ -22,7 +22,7 @@ internal sealed class RestartCommand : CtlCommand
     private static readonly OptionSpec Scheduled = new(
         ["--scheduled"],
         OptionKind.Text,
-        "Time of the restart in an unambiguous format (e.g. ISO 8601), or now.",
+        "Time of the restart in an unambiguous format (e.g. ISO 8601), or \"now\".",
         "TIME"
     );
 
@@ -67,8 +67,9 @@ internal sealed class RestartCommand : CtlCommand
             Topic = CommandTopic.MemberManagement,
             Details =
             [
-                "The command prompts for the time and the version limit unless they are given as options. The "
-                    + "member's agent stores a scheduled restart. Use list to show it and flush to cancel it.",
+                "Without --force, the command prompts for --scheduled and --pg-version if they are not given.",
+                "If the restart is scheduled, the member's agent stores the schedule. "
+                    + "The \"list\" command shows it, and the \"flush\" command cancels it.",
                 "The exit status is 0 even if a member refuses, so check the output for \"Success\".",
             ],
             Examples =
@@ -226,7 +227,7 @@ internal sealed class RestartCommand : CtlCommand
             // A member can have only one scheduled restart. With --force, the new one replaces the old one.
             if (isScheduled && force && RestartCancellation.HasScheduledRestart(member))
             {
-                await RestartCancellation.DeleteAsync(context, report, member, quiet: true, cancellationToken);
+                await RestartCancellation.CancelAsync(context, report, member, quiet: true, cancellationToken);
             }
 
             var response = await context.Api.SendAsync(

@@ -21,7 +21,7 @@ internal sealed class SwitchoverCommand : CtlCommand
     private static readonly OptionSpec Scheduled = new(
         ["--scheduled"],
         OptionKind.Text,
-        "Time of the switchover in an unambiguous format (e.g. ISO 8601), or now.",
+        "Time of the switchover in an unambiguous format (e.g. ISO 8601), or \"now\".",
         "TIME"
     );
 

@@ -7,9 +7,9 @@ namespace HaAgent.Postgres.Slots;
 /// server must be stopped.
 /// </summary>
 /// <remarks>
-/// At startup, PostgreSQL reads the slots and removes directories that end in <c>.tmp</c>, so an interrupted change
-/// leaves nothing behind. A state file can be copied from another server of the same major version, because the format
-/// is the same. The file has a checksum.
+/// Changes go through directories that end in <c>.tmp</c>, which PostgreSQL removes at startup. An interrupted change
+/// may lose the slot, but never leaves a partial one. A state file can be copied from another server of the same major
+/// version. It must be copied unchanged, because PostgreSQL verifies its checksum.
 /// </remarks>
 internal sealed class SlotFiles(string dataDirectory)
 {

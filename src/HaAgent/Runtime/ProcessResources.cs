@@ -25,6 +25,7 @@ internal static class ProcessResources
     public static void ReleaseMemory()
     {
         GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
-        _ = Libc.malloc_trim(0); // Frees the memory of closed OpenSSL sessions.
+        // Return freed native memory, such as that of closed OpenSSL sessions, to the kernel.
+        _ = Libc.malloc_trim(0);
     }
 }

@@ -13,12 +13,15 @@ internal interface ISettingsListener
     void OnReloadStarted();
 
     /// <summary>
-    /// Passes new settings to PostgreSQL. The caller holds the lock that protects the settings, so this method must not
-    /// block.
+    /// Passes new settings to the component that manages PostgreSQL. The caller holds the lock that protects the
+    /// settings, so this method must not block.
     /// </summary>
     void ConfigurePostgres(PostgresOptions local, JsonObject dynamicConfig);
 
-    /// <summary>Applies a reload to the other components, such as the log, the REST API and the DCS client.</summary>
+    /// <summary>
+    /// Applies the reloaded options to the components that do not manage PostgreSQL, such as the log, the REST API and
+    /// the DCS client.
+    /// </summary>
     Task ApplyReloadedOptionsAsync(AgentOptions reloaded);
 
     void OnReloadFinished();

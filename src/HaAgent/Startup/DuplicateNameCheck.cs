@@ -18,7 +18,7 @@ namespace HaAgent.Startup;
 /// </remarks>
 internal sealed class DuplicateNameCheck(
     IDcs dcs,
-    INameConflictDcs leases,
+    INameConflictDcs conflictDcs,
     HttpPeerClient peers,
     LocalNode node,
     TimeProvider clock,
@@ -30,8 +30,9 @@ internal sealed class DuplicateNameCheck(
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
     /// <summary>
-    /// The shorter probe timeout that applies if a previous agent recorded the leases in the local run directory. The
-    /// probe then only has to detect a machine that was cloned together with that directory.
+    /// The shorter probe timeout that applies if the lease IDs of the keys are recorded in the local run directory. The
+    /// keys then belong to this node's previous agent, unless this machine is a clone of another. The probe only has to
+    /// rule out that the original machine is still running.
     /// </summary>
     private static readonly TimeSpan ProbeTimeoutAfterRestart = TimeSpan.FromMilliseconds(300);
 
@@ -104,7 +105,7 @@ internal sealed class DuplicateNameCheck(
 
     private async Task<bool> DecideAsync(CancellationToken cancellationToken)
     {
-        leases.IsNameUnverified = true;
+        conflictDcs.IsNameUnverified = true;
         var cluster = await ReadClusterAsync(cancellationToken);
         ReportSlotNameConflicts(cluster);
         while (true)
@@ -117,7 +118,7 @@ internal sealed class DuplicateNameCheck(
                     : (await CollectEvidenceAsync(member, leaseIds, cancellationToken)).Owner;
             if (owner == NameOwner.ThisNode)
             {
-                leases.InheritLeases(leaseIds);
+                conflictDcs.InheritLeases(leaseIds);
                 return false;
             }
 
@@ -190,7 +191,7 @@ internal sealed class DuplicateNameCheck(
         };
         if (areRecorded)
         {
-            // Comparing the listen addresses cannot change the result, and needs DNS, which may be slow.
+            // Skip the address checks below. They cannot change the owner, and their DNS lookups may be slow.
             return evidence;
         }
 
@@ -210,7 +211,7 @@ internal sealed class DuplicateNameCheck(
         {
             var requestedAt = Instant.Now(clock);
             if (
-                await leases.ReadTimeToLiveAsync(lease, requestedAt + DcsTimeout, cancellationToken) is { } reading
+                await conflictDcs.ReadTimeToLiveAsync(lease, requestedAt + DcsTimeout, cancellationToken) is { } reading
                 && _renewals.ShowsRenewal(lease, reading, requestedAt, Instant.Now(clock))
             )
             {

@@ -182,7 +182,7 @@ public class HandoverRuleTests
                                 {
                                     Operation = StateOverrides.CopyWith(
                                         s.Operation!,
-                                        nameof(Switchover.WalEnd),
+                                        nameof(Switchover.ShutdownCheckpointEnd),
                                         new Lsn(FinalLsn.Value + 120)
                                     ),
                                 }

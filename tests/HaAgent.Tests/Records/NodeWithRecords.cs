@@ -262,7 +262,7 @@ internal sealed class NodeWithRecords
             case HousekeepingTask.WriteFailsafe failsafe:
                 Write("failsafe", failsafe.Json);
                 break;
-            case HousekeepingTask.RepairRecreatedSlots repair:
+            case HousekeepingTask.RepairRecreatedSlotsRecord repair:
                 Write("haagent/recreated_slots", repair.Json);
                 break;
             case HousekeepingTask.WriteHistory history:

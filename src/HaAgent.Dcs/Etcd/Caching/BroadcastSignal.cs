@@ -12,8 +12,8 @@ internal sealed class BroadcastSignal
 
     public void Signal() => Interlocked.Exchange(ref _next, CreateSource()).TrySetResult();
 
-    // The wrapper task completes on the waiter's synchronization context. Continuations such as the timeout of
-    // WaitAsync therefore run on the waiter's event loop, if it has one.
+    // The wrapper task completes on the waiter's synchronization context, if there is one. Continuations of the
+    // wrapper, such as the one that WaitAsync adds, therefore run there too.
     private static async Task WaitOnCallerContextAsync(Task signal) => await signal;
 
     // Continuations run asynchronously, so that the signaling thread does not run the waiters' code.
