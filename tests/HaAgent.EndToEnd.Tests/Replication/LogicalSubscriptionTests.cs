@@ -89,6 +89,9 @@ public class LogicalSubscriptionTests : ClusterTestBase
         await writer.WaitForCommitAsync(LongTimeout);
         second.Start();
         await Cluster.WaitForReplicasAsync(2, LongTimeout);
+
+// The returning node restarts its server once more to copy the slot, which would interrupt the comparison.
+await WaitForUsableSlotCopiesAsync(third);
         await AssertNoRowsLostAsync(writer, Cluster.Nodes);
 
         var written = await third.QueryAsync($"SELECT count(*) FROM {WriterClient.Table}");
