@@ -90,8 +90,8 @@ public class LogicalSubscriptionTests : ClusterTestBase
         second.Start();
         await Cluster.WaitForReplicasAsync(2, LongTimeout);
 
-// The returning node restarts its server once more to copy the slot, which would interrupt the comparison.
-await WaitForUsableSlotCopiesAsync(third);
+        // The returning node restarts its server once more to copy the slot, which would interrupt the comparison.
+        await WaitForUsableSlotCopiesAsync(third);
         await AssertNoRowsLostAsync(writer, Cluster.Nodes);
 
         var written = await third.QueryAsync($"SELECT count(*) FROM {WriterClient.Table}");

@@ -52,7 +52,9 @@ public class RestLoadTests
         await AssertConnectionsAtMostAsync(api, 513);
         await oldest.SendAsync(Encoding.ASCII.GetBytes(RawClients.HealthCheck));
         Assert.Equal(200, (await TestApiServer.ReadToEndAsync(oldest)).Code);
-        Assert.Single(log.GetLines(LogLevel.Warning), line => line.Contains("of 127.1.0.1,", StringComparison.Ordinal));
+        Assert.Single(log.GetLines(LogLevel.Warning), line =>
+            line.Contains("from 127.1.0.1,", StringComparison.Ordinal)
+        );
     }
 
     [Fact]
