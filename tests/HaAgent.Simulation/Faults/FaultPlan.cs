@@ -19,7 +19,7 @@ internal sealed record FaultPlan(ImmutableArray<(TimeSpan At, FaultKind Kind)> F
         .. OperatorFaults.All,
     ];
 
-    public static readonly ImmutableArray<FaultKind> Kinds = [.. Ordinary, .. RollbackFaults.All];
+    public static readonly ImmutableArray<FaultKind> Kinds = [.. Ordinary, .. RollbackFaults.All, .. ServiceFaults.All];
 
     /// <summary>
     /// Returns true if the seed's history includes rollback faults: seeds 7, 11, 15 and so on. <c>eng/mutants.txt</c>
@@ -27,24 +27,34 @@ internal sealed record FaultPlan(ImmutableArray<(TimeSpan At, FaultKind Kind)> F
     /// </summary>
     public static bool HasRollbacks(ulong seed) => seed > 3 && seed % 4 == 3;
 
+    /// <summary>Returns true if the seed's history includes service faults: seeds 5, 9, 13 and so on.</summary>
+    public static bool HasServiceFaults(ulong seed) => seed > 1 && seed % 4 == 1 && !ServiceFaults.All.IsEmpty;
+
     public static FaultPlan FromSeed(ulong seed, TimeSpan from, TimeSpan to)
     {
         var plan = PlanOrdinaryFaults(seed, from, to);
-        return HasRollbacks(seed) ? plan.WithRollbacks(SimRandom.Create(seed, "rollbacks"), from, to) : plan;
+        if (HasRollbacks(seed))
+        {
+            return plan.WithFaults(RollbackFaults.All, SimRandom.Create(seed, "rollbacks"), from, to);
+        }
+
+        return HasServiceFaults(seed)
+            ? plan.WithFaults(ServiceFaults.All, SimRandom.Create(seed, "service faults"), from, to)
+            : plan;
     }
 
     /// <summary>
-    /// Adds rollback faults. Other faults often suspend the invariants that a rollback tests, so half of the plans drop
-    /// most or all of the other faults.
+    /// Adds faults of the given kinds. Ordinary faults often suspend the invariants that these kinds test, so half of
+    /// the plans drop most or all of the ordinary faults.
     /// </summary>
-    private FaultPlan WithRollbacks(SimRandom random, TimeSpan from, TimeSpan to)
+    private FaultPlan WithFaults(ImmutableArray<FaultKind> kinds, SimRandom random, TimeSpan from, TimeSpan to)
     {
         var keptFraction = random.Pick([0, 0.25, 1, 1]);
         var faults = Faults.Where(_ => random.NextBool(keptFraction)).ToList();
         var count = keptFraction == 0 ? 1 + random.NextInt(3) : 2 + random.NextInt(4);
         for (var i = 0; i < count; i++)
         {
-            faults.Add((random.Between(from, to), PickKind(RollbackFaults.All, random)));
+            faults.Add((random.Between(from, to), PickKind(kinds, random)));
         }
 
         return new([.. faults.OrderBy(fault => fault.At)]);
