@@ -154,8 +154,20 @@ internal static class BuildCommandLine
               --bin DIR    measure the programs in DIR instead of artifacts/publish
             """
         );
-        footprint.WithAction(result => programs.BenchAsync(GetValues(result, "arguments")));
+        footprint.WithAction(result => programs.BenchAsync(["footprint", .. GetValues(result, "arguments")]));
+        var failover = CreateVerbWithArguments(
+            "failover",
+            """
+            Compare the write gaps of switchovers and failovers with those of Patroni.
+              --ours       omit Patroni
+              --rounds N   measure each case N times instead of 5
+              --only TEXT  measure only the cases whose name contains TEXT
+              --bin DIR    measure the programs in DIR instead of artifacts/publish
+            """
+        );
+        failover.WithAction(result => programs.BenchAsync(["failover", .. GetValues(result, "arguments")]));
         var bench = CreateVerb("bench", "Run a benchmark.");
+        bench.Add(failover);
         bench.Add(footprint);
         return bench;
     }

@@ -1,42 +1,80 @@
 using System.Globalization;
+using HaAgent.Bench.Failover;
 
 namespace HaAgent.Bench;
 
-/// <summary>The command-line options of <c>./build.sh bench footprint</c>.</summary>
-/// <param name="SkipPatroni">Whether to measure only HaAgent.</param>
-/// <param name="IdleTime">How long to measure the idle clusters.</param>
-/// <param name="BinDirectory">
-/// The directory with the executables to measure, or null for the most recently published ones.
-/// </param>
-internal sealed record BenchmarkOptions(bool SkipPatroni, TimeSpan IdleTime, string? BinDirectory)
+/// <summary>The command-line options of <c>./build.sh bench</c>.</summary>
+/// <param name="Benchmark"><see cref="Failover"/> or <see cref="Footprint"/>.</param>
+internal sealed record BenchmarkOptions(string Benchmark)
 {
+    public const string Failover = "failover";
+    public const string Footprint = "footprint";
+
     public const string Usage = """
-        Usage: ./build.sh bench footprint [--ours] [--minutes N] [--bin DIR]
+        Usage: ./build.sh bench failover [--ours] [--rounds N] [--only TEXT] [--bin DIR]
+               ./build.sh bench footprint [--ours] [--minutes N] [--bin DIR]
           --ours       Measure only HaAgent, without Patroni.
+          --rounds N   Measure each case N times (default 5).
+          --only TEXT  Measure only the cases whose name contains TEXT: switchover, crash, hung, "lost host", ...
           --minutes N  Measure idle resource usage for N minutes (default 2).
           --bin DIR    Measure the haagent and haagentctl executables in DIR.
         """;
 
+    /// <summary>Whether to measure only HaAgent.</summary>
+    public bool SkipPatroni { get; private init; }
+
+    /// <summary>How long the footprint benchmark measures the idle clusters.</summary>
+    public TimeSpan IdleTime { get; private init; } = TimeSpan.FromMinutes(2);
+
+    /// <summary>How often the failover benchmark measures each case.</summary>
+    public int Rounds { get; private init; } = 5;
+
+    public IReadOnlyList<FailoverCase> Cases { get; private init; } = FailoverCase.All;
+
+    /// <summary>The directory with the executables to measure, or null for the most recently published ones.</summary>
+    public string? BinDirectory { get; private init; }
+
     /// <summary>Parses the arguments. Returns null if they are invalid.</summary>
     public static BenchmarkOptions? Parse(ReadOnlySpan<string> arguments) =>
+        arguments is [Failover or Footprint, .. var rest] ? new BenchmarkOptions(arguments[0]).With(rest) : null;
+
+    private BenchmarkOptions? With(ReadOnlySpan<string> arguments) =>
         arguments switch
         {
-            [] => new BenchmarkOptions(SkipPatroni: false, TimeSpan.FromMinutes(2), BinDirectory: null),
-            ["--ours", .. var rest] when Parse(rest) is { } others => others with { SkipPatroni = true },
-            ["--minutes", var text, .. var rest]
-                when int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var minutes)
-                    && minutes > 0
-                    && Parse(rest) is { } others => others with
-            {
-                IdleTime = TimeSpan.FromMinutes(minutes),
-            },
-            ["--bin", var directory, .. var rest] when Parse(rest) is { } others && HasExecutables(directory) =>
-                others with
+            [] => this,
+            ["--ours", .. var rest] => (this with { SkipPatroni = true }).With(rest),
+            ["--minutes", var text, .. var rest] when Benchmark == Footprint && ParseCount(text) is { } minutes => (
+                this with
+                {
+                    IdleTime = TimeSpan.FromMinutes(minutes),
+                }
+            ).With(rest),
+            ["--rounds", var text, .. var rest] when Benchmark == Failover && ParseCount(text) is { } rounds => (
+                this with
+                {
+                    Rounds = rounds,
+                }
+            ).With(rest),
+            ["--only", var text, .. var rest] when Benchmark == Failover && FindCases(text) is [_, ..] cases => (
+                this with
+                {
+                    Cases = cases,
+                }
+            ).With(rest),
+            ["--bin", var directory, .. var rest] when HasExecutables(directory) => (
+                this with
                 {
                     BinDirectory = Path.GetFullPath(directory),
-                },
+                }
+            ).With(rest),
             _ => null,
         };
+
+    private static int? ParseCount(string text) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var count) && count > 0 ? count : null;
+
+    private static FailoverCase[] FindCases(string text) =>
+        [.. FailoverCase.All.Where(c => c.Name.Contains(text, StringComparison.OrdinalIgnoreCase))];
 
     private static bool HasExecutables(string directory) =>
         File.Exists(Path.Combine(directory, "haagent")) && File.Exists(Path.Combine(directory, "haagentctl"));

@@ -1,11 +1,13 @@
 using System.Globalization;
 using HaAgent.Bench;
+using HaAgent.Bench.Agents;
+using HaAgent.Bench.Failover;
+using HaAgent.Bench.Footprint;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Processes;
 
-// Compares the idle resource usage and the response times of HaAgent and Patroni. The result table is printed and also
-// saved in artifacts/.
+// Runs one benchmark that compares HaAgent with Patroni. The report is printed and also saved in artifacts/.
 if (BenchmarkOptions.Parse(args) is not { } options)
 {
     Console.Error.WriteLine(BenchmarkOptions.Usage);
@@ -23,41 +25,25 @@ return await ConsoleRunner.RunAsync(async cancellationToken =>
     var repository = AgentBinaries.RepositoryDirectory
         ?? throw new InvalidOperationException("The benchmark must be run from a checkout of the repository.");
     using var directory = TempDirectory.Create("patroni");
-    var (patroni, skipMessage) = options.SkipPatroni
-        ? (null, "Skipping Patroni because of --ours.")
-        : await PatroniInstallation.UnpackAsync(directory, repository).WaitAsync(cancellationToken);
-    var version = (await CommandRunner.RunAsync(AgentBinaries.Agent, ["--version"], TimeSpan.FromMinutes(1)))
-        .EnsureSuccess()
-        .Out.Trim();
-    Console.WriteLine($"Starting a three-node cluster with {version}.");
-    await using var haAgent = await BenchmarkCluster.StartAsync(
-        version,
-        agent: null,
-        AgentBinaries.Ctl,
-        cancellationToken
-    );
-    Console.WriteLine(patroni is null ? skipMessage : $"Starting a three-node cluster with {patroni.Name}.");
-    await using var other = patroni is null
+    var haAgent = await MeasuredAgent.FindHaAgentAsync();
+    var patroni = options.SkipPatroni
         ? null
-        : await BenchmarkCluster.StartAsync(patroni.Name, patroni.Agent, patroni.Ctl, cancellationToken);
+        : await PatroniInstallation.UnpackAsync(directory, repository).WaitAsync(cancellationToken);
+    var report =
+        options.Benchmark == BenchmarkOptions.Footprint
+            ? await FootprintBenchmark.RunAsync(haAgent, patroni, options.IdleTime, cancellationToken)
+            : await new FailoverBenchmark(
+                patroni is null ? [haAgent] : [haAgent, patroni],
+                options.Rounds,
+                cancellationToken
+            ).RunAsync(options.Cases);
+    Console.WriteLine($"\n{report.ToPlainText()}");
 
-    var notes = await new FootprintBenchmark(
-        other is null ? [haAgent] : [haAgent, other],
-        cancellationToken
-    ).MeasureAsync(options.IdleTime);
-    var table = new ComparisonTable(haAgent, other);
-    Console.WriteLine($"\n{table.ToPlainText()}\n\n{string.Join('\n', notes)}");
     var file = Path.Combine(
-        repository,
-        "artifacts",
-        string.Create(CultureInfo.InvariantCulture, $"footprint-{DateTime.UtcNow:yyyyMMdd-HHmmss}.md")
+        Directory.CreateDirectory(Path.Combine(repository, "artifacts")).FullName,
+        string.Create(CultureInfo.InvariantCulture, $"{options.Benchmark}-{DateTime.UtcNow:yyyyMMdd-HHmmss}.md")
     );
-    Directory.CreateDirectory(Path.GetDirectoryName(file)!);
-    await File.WriteAllTextAsync(
-        file,
-        $"{table.ToMarkdown()}\n\n{string.Concat(notes.Select(note => $"- {note}\n"))}",
-        cancellationToken
-    );
+    await File.WriteAllTextAsync(file, report.ToMarkdown(), cancellationToken);
     Console.WriteLine($"\nSaved as Markdown: {Path.GetRelativePath(repository, file)}");
     return 0;
 });

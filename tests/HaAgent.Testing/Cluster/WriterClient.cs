@@ -11,17 +11,18 @@ public sealed class WriterClient : IAsyncDisposable
 {
     private static readonly TimeProvider Clock = TimeProvider.System;
 
-    private readonly IReadOnlyList<string> _targets;
     private readonly CancellationTokenSource _stop = new();
     private readonly Lock _lock = new();
     private readonly List<AcknowledgedRow> _rows = [];
     private readonly TimeSpan _interval;
+    private readonly bool _waitsForPromotion;
     private Task _writeLoop = Task.CompletedTask;
+    private long _lastId;
     private string _lastFailure = "";
     private string _firstFailure = "";
 
-    private WriterClient(IReadOnlyList<string> targets, TimeSpan interval) =>
-        (_targets, _interval) = (targets, interval);
+    private WriterClient(TimeSpan interval, bool waitsForPromotion) =>
+        (_interval, _waitsForPromotion) = (interval, waitsForPromotion);
 
     public const string Table = "ledger";
 
@@ -30,8 +31,21 @@ public sealed class WriterClient : IAsyncDisposable
     /// <param name="interval">The delay after each commit.</param>
     public static WriterClient Start(IReadOnlyList<string> targets, TimeSpan interval)
     {
-        var writer = new WriterClient(targets, interval);
-        writer._writeLoop = Task.Run(writer.WriteAsync);
+        var writer = new WriterClient(interval, waitsForPromotion: false);
+        writer._writeLoop = Task.Run(() => writer.WriteAsync(targets));
+        return writer;
+    }
+
+    /// <summary>
+    /// Starts writing to all servers at once, with one session each. An interruption then measures how long no server
+    /// accepted writes, and does not include the client's timeouts on a server that does not respond.
+    /// </summary>
+    /// <param name="targets">The connection strings of the servers.</param>
+    /// <param name="interval">The delay after each commit, and after each attempt that a standby has rejected.</param>
+    public static WriterClient StartOnEach(IReadOnlyList<string> targets, TimeSpan interval)
+    {
+        var writer = new WriterClient(interval, waitsForPromotion: true);
+        writer._writeLoop = Task.WhenAll(targets.Select(target => Task.Run(() => writer.WriteAsync([target]))));
         return writer;
     }
 
@@ -152,14 +166,13 @@ public sealed class WriterClient : IAsyncDisposable
         _stop.Dispose();
     }
 
-    private async Task WriteAsync()
+    private async Task WriteAsync(IReadOnlyList<string> targets)
     {
-        long id = 0;
-        for (var target = 0; !_stop.IsCancellationRequested; target = (target + 1) % _targets.Count)
+        for (var target = 0; !_stop.IsCancellationRequested; target = (target + 1) % targets.Count)
         {
             try
             {
-                await using var connection = new NpgsqlConnection(_targets[target]);
+                await using var connection = new NpgsqlConnection(targets[target]);
                 // Do not pass the cancellation token. If a command is canceled while its connection breaks, Npgsql
                 // throws from the cancellation callback. The timeouts in the connection string limit each call instead.
                 await connection.OpenAsync();
@@ -171,10 +184,14 @@ public sealed class WriterClient : IAsyncDisposable
                 while (!_stop.IsCancellationRequested)
                 {
                     // Each attempt uses a new id, because a row whose response was lost may or may not be committed.
-                    parameter.TypedValue = ++id;
+                    var id = parameter.TypedValue = Interlocked.Increment(ref _lastId);
                     warning = "";
                     var sentAt = Clock.GetTimestamp();
-                    await insert.ExecuteNonQueryAsync();
+                    if (!await TryInsertAsync(insert))
+                    {
+                        await Task.Delay(_interval, Clock, _stop.Token);
+                        continue;
+                    }
 
                     // If the wait for a synchronous standby is canceled, the commit succeeds with a warning. Such a
                     // commit may not be replicated, so it does not count as acknowledged.
@@ -195,6 +212,20 @@ public sealed class WriterClient : IAsyncDisposable
             {
                 await RecordFailureAndDelayAsync(e);
             }
+        }
+    }
+
+    /// <summary>Returns false if the server is a standby and the session should wait for its promotion.</summary>
+    private async Task<bool> TryInsertAsync(NpgsqlCommand insert)
+    {
+        try
+        {
+            await insert.ExecuteNonQueryAsync();
+            return true;
+        }
+        catch (PostgresException e) when (_waitsForPromotion && e.SqlState == PostgresErrorCodes.ReadOnlySqlTransaction)
+        {
+            return false;
         }
     }
 

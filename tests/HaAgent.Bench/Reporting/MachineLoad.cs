@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace HaAgent.Bench;
+namespace HaAgent.Bench.Reporting;
 
 /// <summary>
 /// The busy time and the total time of all CPUs since the machine booted, in the ticks of <c>/proc/stat</c>.

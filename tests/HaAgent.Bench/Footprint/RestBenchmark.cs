@@ -1,7 +1,8 @@
 using System.Globalization;
+using HaAgent.Bench.Reporting;
 using HaAgent.Testing.Cluster;
 
-namespace HaAgent.Bench;
+namespace HaAgent.Bench.Footprint;
 
 /// <summary>Measures the throughput and latency of each leader's REST API with 32 concurrent clients.</summary>
 internal static class RestBenchmark

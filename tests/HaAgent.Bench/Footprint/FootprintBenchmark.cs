@@ -1,8 +1,10 @@
 using System.Globalization;
+using HaAgent.Bench.Agents;
+using HaAgent.Bench.Reporting;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Postgres;
 
-namespace HaAgent.Bench;
+namespace HaAgent.Bench.Footprint;
 
 /// <summary>
 /// Measures the resource usage and the response times of idle agents, and adds the values to each cluster's results.
@@ -19,10 +21,24 @@ internal sealed class FootprintBenchmark(IReadOnlyList<BenchmarkCluster> cluster
         "An etcd call is a unary gRPC call or one message on a gRPC stream, such as a lease renewal.",
     ];
 
-    /// <summary>Runs all measurements.</summary>
+    /// <summary>Starts a cluster for each agent and runs all measurements.</summary>
     /// <param name="idleTime">How long to measure the idle clusters.</param>
-    /// <returns>The notes to print below the result table.</returns>
-    public async Task<IReadOnlyList<string>> MeasureAsync(TimeSpan idleTime)
+    public static async Task<BenchmarkReport> RunAsync(
+        MeasuredAgent haAgent,
+        MeasuredAgent? patroni,
+        TimeSpan idleTime,
+        CancellationToken cancellationToken
+    )
+    {
+        await using var ours = await BenchmarkCluster.StartAsync(haAgent, cancellationToken);
+        await using var other = patroni is null ? null : await BenchmarkCluster.StartAsync(patroni, cancellationToken);
+        var benchmark = new FootprintBenchmark(other is null ? [ours] : [ours, other], cancellationToken);
+        var notes = await benchmark.MeasureAsync(idleTime);
+        return new BenchmarkReport(ComparisonTable.BuildRows(ours, other), notes);
+    }
+
+    /// <summary>Runs all measurements, and returns the notes to print below the result table.</summary>
+    private async Task<IReadOnlyList<string>> MeasureAsync(TimeSpan idleTime)
     {
         Console.WriteLine("Waiting about 30 s for the clusters to become idle.");
         await Task.WhenAll(clusters.Select(cluster => cluster.WaitUntilIdleAsync())).WaitAsync(cancellationToken);

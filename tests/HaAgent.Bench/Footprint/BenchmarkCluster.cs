@@ -1,8 +1,9 @@
 using System.Globalization;
+using HaAgent.Bench.Agents;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Processes;
 
-namespace HaAgent.Bench;
+namespace HaAgent.Bench.Footprint;
 
 /// <summary>
 /// An idle three-node cluster with its own etcd. It runs one of the agents being compared, HaAgent or Patroni.
@@ -30,30 +31,14 @@ internal sealed class BenchmarkCluster : IAsyncDisposable
     public IReadOnlyList<TestNode> Nodes => _cluster.Nodes;
 
     /// <summary>Starts the cluster and waits for its leader.</summary>
-    /// <param name="agent">The agent's executable, or null for HaAgent.</param>
-    /// <param name="ctl">The executable of the agent's command-line tool.</param>
-    public static async Task<BenchmarkCluster> StartAsync(
-        string name,
-        string? agent,
-        string ctl,
-        CancellationToken cancellationToken
-    )
+    public static async Task<BenchmarkCluster> StartAsync(MeasuredAgent agent, CancellationToken cancellationToken)
     {
-        var options = new ClusterOptions
-        {
-            Scope = "bench",
-            UseWitness = false,
-            AgentProgram = agent,
-            Password = "bench", // Patroni fails on the non-ASCII default password
-            TtlSeconds = 30,
-            LoopWaitSeconds = 10,
-            RetryTimeoutSeconds = 10,
-        };
-        var cluster = await TestCluster.StartAsync(options, cancellationToken);
+        Console.WriteLine($"Starting a three-node cluster with {agent.Name}.");
+        var cluster = await TestCluster.StartAsync(agent.ClusterOptions, cancellationToken);
         return new BenchmarkCluster(
-            name,
+            agent.Name,
             cluster,
-            ctl,
+            agent.Ctl,
             await cluster.WaitForLeaderAsync(WaitTimeout, cancellationToken: cancellationToken)
         );
     }

@@ -1,4 +1,4 @@
-namespace HaAgent.Bench;
+namespace HaAgent.Bench.Reporting;
 
 internal static class Median
 {

@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Runtime.InteropServices;
 using HaAgent.Linux;
 
-namespace HaAgent.Bench;
+namespace HaAgent.Bench.Footprint;
 
 /// <summary>The CPU time and the wake-ups of a process since it started.</summary>
 /// <param name="CpuTime">

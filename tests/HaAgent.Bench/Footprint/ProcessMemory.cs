@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace HaAgent.Bench;
+namespace HaAgent.Bench.Footprint;
 
 /// <summary>The memory usage of one or more processes, in mebibytes.</summary>
 /// <param name="Resident">The resident set size (RSS). A shared page counts fully for each process.</param>

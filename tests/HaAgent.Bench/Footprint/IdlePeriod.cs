@@ -1,4 +1,4 @@
-namespace HaAgent.Bench;
+namespace HaAgent.Bench.Footprint;
 
 /// <summary>Measures the resources that the agents of one cluster use while they receive no requests.</summary>
 internal sealed class IdlePeriod

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using HaAgent.Testing.Etcd;
 
-namespace HaAgent.Bench;
+namespace HaAgent.Bench.Footprint;
 
 /// <summary>The number of calls that an etcd cluster has received, by gRPC method.</summary>
 /// <remarks>

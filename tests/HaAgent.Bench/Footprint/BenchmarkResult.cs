@@ -1,4 +1,4 @@
-namespace HaAgent.Bench;
+namespace HaAgent.Bench.Footprint;
 
 /// <summary>One measurement of one agent. It fills one cell of the result table.</summary>
 /// <param name="Label">The row label. Results with the same label appear in the same row.</param>

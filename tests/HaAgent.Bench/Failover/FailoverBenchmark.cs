@@ -1,0 +1,155 @@
+using System.Globalization;
+using HaAgent.Bench.Agents;
+using HaAgent.Bench.Reporting;
+using HaAgent.Testing.Postgres;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.Bench.Failover;
+
+/// <summary>Measures for how long no server accepts writes after each kind of outage.</summary>
+/// <param name="agents">The agents to compare. The first one is HaAgent.</param>
+/// <param name="rounds">How often each case is measured with each agent.</param>
+internal sealed class FailoverBenchmark(
+    IReadOnlyList<MeasuredAgent> agents,
+    int rounds,
+    CancellationToken cancellationToken
+)
+{
+    private readonly List<(Trial Trial, OutageResult Result)> _results = [];
+
+    public async Task<BenchmarkReport> RunAsync(IReadOnlyList<FailoverCase> cases)
+    {
+        await MeasureInTurnAsync([.. cases.Where(c => !c.WaitsForTimeout)]);
+        for (var round = 0; round < rounds; round++)
+        {
+            await MeasureTogetherAsync([.. cases.Where(c => c.WaitsForTimeout)], round);
+        }
+
+        string[] header =
+        [
+            "Write gap",
+            .. agents.SelectMany(agent =>
+                new[] { agent.IsPatroni ? "Patroni median" : "HaAgent median", "maximum", "rows lost" }
+            ),
+        ];
+        return new BenchmarkReport([header, .. cases.Select(BuildRow)], await BuildNotesAsync());
+    }
+
+    /// <summary>
+    /// Measures the cases that depend on the CPU, in one cluster for each agent. The agents take turns, so that other
+    /// load on the machine affects them equally.
+    /// </summary>
+    private async Task MeasureInTurnAsync(IReadOnlyList<FailoverCase> cases)
+    {
+        if (cases.Count == 0)
+        {
+            return;
+        }
+
+        await WithClustersAsync([.. agents.Select(agent => new Trial(agent, cases[0]))], async clusters =>
+        {
+            foreach (var failoverCase in cases)
+            {
+                for (var round = 0; round < rounds; round++)
+                {
+                    await MeasureEachAgentAsync(clusters, failoverCase, round);
+                }
+            }
+        });
+    }
+
+    private async Task MeasureEachAgentAsync(
+        IReadOnlyList<FailoverCluster> clusters,
+        FailoverCase failoverCase,
+        int round
+    )
+    {
+        // Patroni notices a crash only in its next cycle, so the rounds are spread over its loop_wait.
+        if (failoverCase.Outage == Outage.CrashUnderLoad && agents.Any(agent => agent.IsPatroni))
+        {
+            await Task.Delay(TimeSpan.FromSeconds(10.0 * round / rounds), cancellationToken);
+        }
+
+        foreach (var (agent, cluster) in agents.Zip(clusters))
+        {
+            await MeasureAsync(new Trial(agent, failoverCase), cluster, round);
+            await cluster.WaitUntilHealthyAsync();
+        }
+    }
+
+    /// <summary>Measures one round of the cases that wait for a timeout, all at once and each in a new cluster.</summary>
+    private Task MeasureTogetherAsync(IReadOnlyList<FailoverCase> cases, int round)
+    {
+        Trial[] trials = [.. cases.SelectMany(_ => agents, (failoverCase, agent) => new Trial(agent, failoverCase))];
+        return WithClustersAsync(trials, clusters =>
+            Task.WhenAll(trials.Zip(clusters, (trial, cluster) => MeasureAsync(trial, cluster, round)))
+        );
+    }
+
+    /// <summary>Starts a cluster for each trial, runs the action, and stops the clusters.</summary>
+    private async Task WithClustersAsync(Trial[] trials, Func<IReadOnlyList<FailoverCluster>, Task> action)
+    {
+        Task<FailoverCluster>[] starts =
+        [
+            .. trials.Select(trial => FailoverCluster.StartAsync(trial.Agent, trial.Case, cancellationToken)),
+        ];
+        try
+        {
+            await action(await Task.WhenAll(starts));
+        }
+        finally
+        {
+            foreach (var start in starts.Where(start => start.IsCompletedSuccessfully))
+            {
+                await (await start).DisposeAsync();
+            }
+        }
+    }
+
+    private async Task MeasureAsync(Trial trial, FailoverCluster cluster, int round)
+    {
+        var result = await cluster.MeasureAsync(trial.Case, phase: (round + 0.5) / rounds);
+        lock (_results)
+        {
+            _results.Add((trial, result));
+        }
+
+        Console.WriteLine(
+            $"{trial.Case.Name}, {trial.Agent.Name}, round {round + 1}: {FormatGap(result.GapSeconds)}, {result.LostRows} rows lost"
+        );
+    }
+
+    private string[] BuildRow(FailoverCase failoverCase) =>
+        [failoverCase.Name, .. agents.SelectMany(agent => BuildCells(new Trial(agent, failoverCase)))];
+
+    private string[] BuildCells(Trial trial)
+    {
+        var results = _results.Where(entry => entry.Trial == trial).Select(entry => entry.Result).ToList();
+        return
+        [
+            FormatGap(Median.Compute(results.Select(result => result.GapSeconds))),
+            FormatGap(results.Max(result => result.GapSeconds)),
+            results.Sum(result => result.LostRows).ToString(CultureInfo.InvariantCulture),
+        ];
+    }
+
+    private async Task<IReadOnlyList<string>> BuildNotesAsync() =>
+        [
+            $"{string.Join(" and ", agents.Select(agent => agent.Name))}, PostgreSQL {PostgresInstallation.Major}, {rounds} rounds. Each cluster has three nodes and one etcd member, all on one machine with {Environment.ProcessorCount} CPUs.",
+            $"The write gap is the longest time between two acknowledged commits. The client tries each server directly, every {FailoverCluster.WriteInterval.Milliseconds} ms.",
+            $"Crash under load: SIGKILL to the postmaster after {PgbenchLoad.Seconds} s of pgbench with {PgbenchLoad.Clients} clients, scale {PgbenchLoad.Scale} and shared_buffers={PgbenchLoad.SharedBuffers}.",
+            "Hung primary: SIGSTOP to all PostgreSQL processes, in asynchronous mode.",
+            await TestNetwork.GetUnavailableReasonAsync() is { } reason
+                ? $"Lost host: all processes are killed, in asynchronous mode. Packets are not dropped. {reason}"
+                : "Lost host: all processes are killed and the host's packets are dropped, in asynchronous mode.",
+            "Default timing: ttl=30, loop_wait=10, retry_timeout=10. Shortest timing: the fast failover profile for HaAgent, and ttl=20, loop_wait=1, retry_timeout=3 for Patroni.",
+        ];
+
+    private static string FormatGap(double seconds) =>
+        double.IsFinite(seconds)
+            ? seconds.ToString("0.00 s", CultureInfo.InvariantCulture)
+            : string.Create(CultureInfo.InvariantCulture, $"over {FailoverCluster.OutageLimit.TotalSeconds} s");
+
+    /// <summary>A case and the agent with which it is measured.</summary>
+    private sealed record Trial(MeasuredAgent Agent, FailoverCase Case);
+}
