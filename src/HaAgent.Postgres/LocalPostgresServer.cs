@@ -213,8 +213,8 @@ public sealed class LocalPostgresServer : IPostgresServer
     public Task<string> DescribeShutdownWaitAsync(Instant deadline, CancellationToken cancellationToken) =>
         Task.Run(() => _waiter.DescribeShutdownBlockerAsync(deadline), cancellationToken);
 
-    public Task TerminateHungWalSendersAsync(CancellationToken cancellationToken) =>
-        Task.Run(() => _waiter.TerminateHungWalSendersAsync(cancellationToken), cancellationToken);
+    public Task TerminateHungWalSendersAsync(bool keepLast, CancellationToken cancellationToken) =>
+        Task.Run(() => _waiter.TerminateHungWalSendersAsync(keepLast, cancellationToken), cancellationToken);
 
     public Task<ControlFacts?> ReadControlAsync(CancellationToken cancellationToken) =>
         Task.Run(() => _context.ControlData.ReadFactsAsync(cancellationToken), CancellationToken.None);

@@ -275,6 +275,12 @@ public sealed record ClusterStatus(
     /// </summary>
     public ImmutableDictionary<string, Lsn> Flushed { get; init; } = ImmutableDictionary<string, Lsn>.Empty;
 
+    /// <summary>
+    /// The timeline on which the last primary stopped before it released the leader lock. If this timeline is known,
+    /// <see cref="Optime"/> is that primary's final LSN, and no server continues the timeline.
+    /// </summary>
+    public Timeline FinalTimeline { get; init; }
+
     /// <summary>The stored JSON, which is used to skip redundant writes; null if the key is absent.</summary>
     public string? Raw { get; init; }
 }

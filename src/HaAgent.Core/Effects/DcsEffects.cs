@@ -289,7 +289,8 @@ internal sealed class DcsEffects(
 
         if (release.FinalPosition.IsKnown)
         {
-            var status = StatusRecordWriter.WithOptime(view.Cluster?.Status.Raw, release.FinalPosition);
+            var timeline = (view.State.Operation as Switchover)?.Timeline ?? Timeline.Unknown;
+            var status = StatusRecordWriter.WithOptime(view.Cluster?.Status.Raw, release.FinalPosition, timeline);
             LogIfNotWritten(
                 "status",
                 await dcs.WriteAsync(

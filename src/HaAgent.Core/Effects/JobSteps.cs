@@ -247,12 +247,9 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
             );
 
             // Terminating hung WAL senders is safe in a switchover: if no candidate has all WAL, this server restarts
-            // as primary. When the agent is exiting, the lock is released even if the replicas lack WAL, so give them
-            // the full wal_sender_timeout to receive the rest.
-            if (!stop.ForShutdown)
-            {
-                await postgres.TerminateHungWalSendersAsync(CancellationToken.None);
-            }
+            // as primary. When the agent is exiting, the lock is released even if the replicas lack WAL, so give the
+            // most advanced replica the full wal_sender_timeout to receive the rest.
+            await postgres.TerminateHungWalSendersAsync(keepLast: stop.ForShutdown, CancellationToken.None);
         }
 
         if (
@@ -320,7 +317,7 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
                 Now - startedAt,
                 await postgres.DescribeShutdownWaitAsync(Now + ProbeTimeout, CancellationToken.None)
             );
-            await postgres.TerminateHungWalSendersAsync(CancellationToken.None);
+            await postgres.TerminateHungWalSendersAsync(keepLast: false, CancellationToken.None);
         }
 
         // The shutdown checkpoint is on disk. Clients are waiting, so give the archiver and the WAL senders only a
@@ -354,6 +351,12 @@ internal sealed class JobSteps(IPostgresServer postgres, BeforeStopScript before
         CancellationToken cancellationToken
     )
     {
+        // After the handover, a replica that lacks WAL receives it from the new leader.
+        if (stop.IsLockReleased && !await postgres.WaitForExitAsync(Now + ProbeTimeout, cancellationToken))
+        {
+            await postgres.TerminateHungWalSendersAsync(keepLast: false, cancellationToken);
+        }
+
         if (stop.IsCheckpointComplete)
         {
             return await WaitWhileProgressingAsync(cancellationToken)

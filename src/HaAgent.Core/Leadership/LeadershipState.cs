@@ -198,6 +198,13 @@ public sealed record LeadershipState
     }
 
     /// <summary>
+    /// Ends the abstention because another member runs as primary. The abstention only gives the other members a chance
+    /// to take over, and must not delay the election if the new primary fails too. An exiting agent keeps abstaining.
+    /// </summary>
+    internal LeadershipState WithSuccessor() =>
+        AbstainUntil == Instant.Never ? this : this with { AbstainUntil = default };
+
+    /// <summary>
     /// Whether the write authority comes from a confirmed lease or from failsafe promises. No other member can become
     /// leader while such an authority is valid. This property does not check whether the authority has expired.
     /// </summary>

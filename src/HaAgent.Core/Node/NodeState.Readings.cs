@@ -137,7 +137,7 @@ public sealed partial record NodeState
             return view.IsStartingUp() ? this with { Server = Server.WithConnectionsRejected(view.At) } : this;
         }
 
-        var state = this with { Server = Server.WithQuerySucceeded(sql.InRecovery) };
+        var state = this with { Server = Server.WithQuerySucceeded(sql) };
         return sql.InRecovery
             ? state
             : state with
@@ -404,7 +404,12 @@ public sealed partial record NodeState
             return state with { Dcs = dcsState, Peers = dcsState.Loss == Dcs.Loss ? Peers : Peers.WithoutReadings() };
         }
 
-        state = state with { Dcs = state.Dcs.WithLeader(cluster, view.At), Peers = Peers.WithLeaderSeen() };
+        state = state with
+        {
+            Dcs = state.Dcs.WithLeader(cluster, view.At),
+            Peers = Peers.WithLeaderSeen(),
+            Leadership = view.IsLeaderRunningPrimary() ? Leadership.WithSuccessor() : Leadership,
+        };
         var (leaderTimeline, localTimeline) = (cluster.LeaderMember?.Timeline ?? Timeline.Unknown, view.Timeline());
         var canCompare = leaderTimeline.IsKnown && (localTimeline.IsKnown || IsStartupOverdue(view));
         if (cluster.LeaderName == view.Self || !canCompare)

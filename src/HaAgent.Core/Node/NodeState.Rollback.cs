@@ -225,9 +225,21 @@ public sealed partial record NodeState
                     isLeading || isCaughtUp ? view.Timeline() : GetLastLeaderTimeline(view, record, cluster),
                 IsUnverified = record.IsUnverified && !isLeading && MustStayUnverified(view, data, record.Sync),
                 HasNewerHistory = record.HasNewerHistory && !isLeading,
+                Upstream = GetLastUpstream(view, record),
             }
         );
         return isCaughtUp && record.HighestPosition.Timeline > view.Timeline() ? data.WithoutPosition() : data;
+    }
+
+    private static Upstream? GetLastUpstream(NodeView view, NodeRecord record)
+    {
+        if (view.HasLeaderKey())
+        {
+            return null;
+        }
+
+        // The leader's member key may be missing for a moment.
+        return view.GetLeaderUpstream() is null ? record.Upstream : view.GetUpstream();
     }
 
     private Timeline GetLastLeaderTimeline(NodeView view, NodeRecord record, ClusterState cluster)

@@ -228,6 +228,12 @@ internal static class WriteGate
             return "the end of the local WAL cannot be read";
         }
 
+        // The candidates take a published final LSN as proof that the timeline has no later commit.
+        if (view.Cluster?.Status.FinalTimeline == end.Timeline)
+        {
+            return "this timeline has ended at the final LSN in /status";
+        }
+
         var unreachable = GetOtherMembers(view)
             .Where(peer => Candidates.GetReading(view, peer.Name)?.Response is not PeerResponse.Answered);
         return unreachable.Select(peer => $"{peer.Name} did not report its WAL position").FirstOrDefault();

@@ -162,7 +162,7 @@ internal static class Candidates
                     CandidateRanking.CanTakeOver(
                         GetReading(view, name),
                         target,
-                        view.Cluster?.Status.Optime ?? Lsn.Unknown,
+                        GetLagReference(view, name),
                         view.Settings.MaximumLagOnFailover,
                         GetRequiredTimeline(view)
                     )
@@ -197,6 +197,16 @@ internal static class Candidates
     }
 
     public static bool IsOtherCandidate(NodeView view, NodeName name) => GetOthers(view).Any(peer => peer.Name == name);
+
+    /// <summary>
+    /// Returns the LSN from which a candidate's lag is measured, or unknown if its lag is not limited. The lag is always
+    /// limited while the local primary responds, because a switchover would have to wait for the candidate to catch up.
+    /// </summary>
+    private static Lsn GetLagReference(NodeView view, NodeName candidate)
+    {
+        var isExempt = view.Sql() is not { InRecovery: false } && SyncElection.IsExemptFromLagLimit(view, candidate);
+        return isExempt ? Lsn.Unknown : view.Cluster?.Status.Optime ?? Lsn.Unknown;
+    }
 
     /// <summary>
     /// Adds the snapshot's other members to <paramref name="candidates"/>. Members with <c>nofailover</c> are skipped,

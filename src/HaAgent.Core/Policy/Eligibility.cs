@@ -86,7 +86,8 @@ internal static class Eligibility
         // In a standby cluster the lag is not checked, because the last leader may have been rewound after it published
         // its position.
         var cluster = view.Cluster!;
-        var optime = view.Settings.Standby is null ? cluster.Status.Optime : Lsn.Unknown;
+        var isLagLimited = view.Settings.Standby is null && !SyncElection.IsExemptFromLagLimit(view, view.Self);
+        var optime = isLagLimited ? cluster.Status.Optime : Lsn.Unknown;
         if (optime.IsKnown && optime.AheadOf(view.Position()) > view.Settings.MaximumLagOnFailover)
         {
             var facts = new Facts

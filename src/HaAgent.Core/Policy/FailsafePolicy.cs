@@ -4,6 +4,7 @@ using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
+using HaAgent.Core.Server;
 
 namespace HaAgent.Core.Policy;
 
@@ -28,6 +29,22 @@ internal static class FailsafePolicy
     /// <remarks>The positions in the DCS are stale while this node or the leader cannot reach the DCS.</remarks>
     public static bool UsesFailsafeSlotPositions(NodeView view) =>
         view.IsDcsUnavailable() || (view.IsLeaderless() && view.GetFailsafePromise() is not null);
+
+    /// <summary>
+    /// Returns the member that a stopped replica streams from if it is started while the DCS is unavailable or shows no
+    /// leader. Returns null outside failsafe mode, and for a server that was not a healthy replica.
+    /// </summary>
+    /// <remarks>The primary may still be running, and its commits may be waiting for this replica.</remarks>
+    public static Upstream? GetUpstreamWithoutLeaderKey(NodeView view)
+    {
+        if (!view.Settings.Failsafe || view.Cluster?.Leader is not null || view.Settings.Tags.NoStream)
+        {
+            return null;
+        }
+
+        var isReplica = view.Directory() is { HasStandbySignal: true } && view.CanBeStarted() && !view.HasLease();
+        return isReplica ? view.State.Data.Record.Upstream : null;
+    }
 
     /// <summary>Checks whether another leader may be running in failsafe mode.</summary>
     /// <returns>The reason why this node must not acquire or keep the lock, or null.</returns>

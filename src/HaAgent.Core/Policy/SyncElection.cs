@@ -43,6 +43,24 @@ internal static class SyncElection
         IsSyncKeyBinding(view) && view.Cluster is { Sync: { Quorum: 0 } sync } && !sync.Lists(name);
 
     /// <summary>
+    /// Returns whether <c>maximum_lag_on_failover</c> is irrelevant for a candidate, because <c>/sync</c> already
+    /// ensures that the candidate can be elected only with every acknowledged commit.
+    /// </summary>
+    /// <remarks>
+    /// The WAL that such a candidate lacks belongs to unfinished transactions, or to sessions that chose not to wait
+    /// for a standby. The limit still applies if no session waits by default, and to the leader that wrote the key.
+    /// </remarks>
+    public static bool IsExemptFromLagLimit(NodeView view, NodeName candidate)
+    {
+        if (!IsSyncKeyBinding(view) || view.State.Server.CommitsLocallyByDefault || MayLackCommits(view, candidate))
+        {
+            return false;
+        }
+
+        return view.Cluster?.Sync.Leader != candidate;
+    }
+
+    /// <summary>
     /// Returns whether the peer is the leader that wrote <c>/sync</c> and has not followed a later leader.
     /// </summary>
     /// <remarks>
@@ -107,9 +125,26 @@ internal static class SyncElection
             return view.Settings.Sync.IsOn ? CountMissingVotesAfterRollback(view) : 0;
         }
 
-        return IsSyncKeyBinding(view) && view.Cluster is { Sync: { Quorum: > 0 } sync }
+        return IsSyncKeyBinding(view) && view.Cluster is { Sync: { Quorum: > 0 } sync } && !HasReachedFinalLsn(view)
             ? CountMissingVotes(view, sync)
             : 0;
+    }
+
+    /// <summary>
+    /// Returns whether this node has all WAL up to the final LSN that the last primary published when it stopped. That
+    /// primary had every acknowledged commit, so its final LSN is the only vote that this node needs.
+    /// </summary>
+    private static bool HasReachedFinalLsn(NodeView view)
+    {
+        if (view.Cluster is not { Status: { FinalTimeline.IsKnown: true, Optime.IsKnown: true } status } cluster)
+        {
+            return false;
+        }
+
+        // A Patroni member reserves no timeline ID, so the name of the last leader must be checked too.
+        var hadLaterLeader =
+            MayHaveHadLaterLeader(view) || (view.State.Dcs.Loss is { } loss && loss.Leader != cluster.Sync.Leader);
+        return !hadLaterLeader && view.Timeline() == status.FinalTimeline && view.Position() >= status.Optime;
     }
 
     private static int CountMissingVotes(NodeView view, SyncState sync)

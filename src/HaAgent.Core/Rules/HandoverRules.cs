@@ -90,7 +90,7 @@ internal static class HandoverRules
         }
 
         return new StartJob(
-            new JobSpec.Stop("waiting for PostgreSQL to exit", IsCheckpointComplete: true),
+            new JobSpec.Stop("waiting for PostgreSQL to exit", IsCheckpointComplete: true) { IsLockReleased = true },
             ReasonId.WaitingForServerExit
         );
     }

@@ -43,7 +43,7 @@ internal static class StoppedServerRules
         ),
         new(
             "X50",
-            "While the DCS is unavailable, start a fenced primary as read-only and leave any other server stopped.",
+            "While the DCS is unavailable, start a fenced primary as read-only and leave any other server stopped, except a replica in failsafe mode.",
             HandleDcsOutage
         ),
         .. RepairRules.ForStoppedServer,
@@ -142,7 +142,7 @@ internal static class StoppedServerRules
 
     private static Decision? HandleDcsOutage(NodeView view)
     {
-        if (!view.IsDcsUnavailable())
+        if (!view.IsDcsUnavailable() || FailsafePolicy.GetUpstreamWithoutLeaderKey(view) is not null)
         {
             return null;
         }
@@ -170,11 +170,12 @@ internal static class StoppedServerRules
 
     private static Decision? StartAsReplica(NodeView view)
     {
+        var upstream = view.GetUpstream() ?? FailsafePolicy.GetUpstreamWithoutLeaderKey(view);
         var expectedDirectory = view.HasLease() ? view.GetExpectedDirectory() : default;
         if (IsRequestedRestart(view))
         {
             var restart = new JobSpec.StartReplica(
-                view.GetUpstream(),
+                upstream,
                 JobDecisions.GetStartTimeout(view),
                 JobSpec.Restart,
                 expectedDirectory
@@ -183,7 +184,7 @@ internal static class StoppedServerRules
         }
 
         var start = new JobSpec.StartReplica(
-            view.GetUpstream(),
+            upstream,
             view.Settings.PgCtlTimeout,
             JobDecisions.GetStandbyStartLabel(view),
             expectedDirectory

@@ -107,7 +107,8 @@ public interface IPostgresServer : IAsyncDisposable
     /// PostgreSQL itself would wait for <c>wal_sender_timeout</c>, and the cluster would accept no writes during that
     /// time.
     /// </remarks>
-    Task TerminateHungWalSendersAsync(CancellationToken cancellationToken);
+    /// <param name="keepLast">Whether to spare the only remaining WAL sender, whose standby may yet recover.</param>
+    Task TerminateHungWalSendersAsync(bool keepLast, CancellationToken cancellationToken);
 
     /// <summary>
     /// Reads what a handover or a rewind needs to know from <c>pg_control</c> and the last WAL records.

@@ -202,6 +202,9 @@ public abstract record JobSpec
     /// </param>
     public sealed record Stop(string Description, bool Immediate = false, bool IsCheckpointComplete = false) : JobSpec
     {
+        /// <summary>Whether a handover is complete, so that the shutdown need not wait for a hung replica.</summary>
+        public bool IsLockReleased { get; init; }
+
         public override string Label => Description;
     }
 

@@ -44,6 +44,12 @@ public sealed record NodeRecord
     /// was rolled back.
     /// </summary>
     public SyncState Sync { get; init; } = SyncState.Off;
+
+    /// <summary>
+    /// The member that this replica streamed from under the last leader; null if this node was that leader. In failsafe
+    /// mode, a replica that is started while the DCS shows no leader streams from this member again.
+    /// </summary>
+    public Upstream? Upstream { get; init; }
 }
 
 /// <summary>Persists the <see cref="NodeRecord"/> across agent restarts and reboots.</summary>

@@ -71,6 +71,12 @@ public sealed record ServerState
     public bool HasResponded { get; private init; }
 
     /// <summary>
+    /// Whether the last probe found <c>synchronous_commit</c> set to <c>local</c> or <c>off</c>, so that commits do not
+    /// wait for a standby unless the session asks for it.
+    /// </summary>
+    public bool CommitsLocallyByDefault { get; private init; }
+
+    /// <summary>
     /// When the running server was first seen rejecting connections (SQLSTATE 57P03); null once it answers a probe or
     /// exits.
     /// </summary>
@@ -162,17 +168,18 @@ public sealed record ServerState
     internal ServerState WithConnectionsRejected(Instant at) => this with { RejectingSince = RejectingSince ?? at };
 
     /// <summary>Records that the server answered the probe query.</summary>
-    internal ServerState WithQuerySucceeded(bool inRecovery)
+    internal ServerState WithQuerySucceeded(SqlReading.Answered sql)
     {
         var next = this with
         {
             HasResponded = true,
+            CommitsLocallyByDefault = sql.SynchronousCommit is "local" or "off",
             IsStopExpected = false,
             LastStartFailure = null,
             RejectingSince = null,
             CreationBackoff = default,
         };
-        if (!inRecovery)
+        if (!sql.InRecovery)
         {
             return next with { Role = LocalRole.Primary, IsPromotionIssued = false, MayBePromoting = false };
         }

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Cluster.Records;
 using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
 
@@ -39,7 +40,7 @@ internal static class StatusRecord
 
         if (problems.ReadObject(key, Validate) is not { } record)
         {
-            return lastGood with { Raw = raw };
+            return lastGood with { Raw = raw, FinalTimeline = default };
         }
 
         var extension = record.GetStructure("haagent", JsonValueKind.Object);
@@ -47,6 +48,7 @@ internal static class StatusRecord
         {
             Timeline = TolerantJson.GetTimeline(extension?.GetField("timeline")),
             Flushed = ReadFlushedLsns(extension),
+            FinalTimeline = TolerantJson.GetTimeline(record.GetField(StatusRecordWriter.FinalTimelineField)),
             Raw = raw,
         };
     }

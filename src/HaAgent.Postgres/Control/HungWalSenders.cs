@@ -31,12 +31,14 @@ internal static class HungWalSenders
             return [];
         }
 
-        var senders = children.Where(child => child.Title.Contains("walsender ", StringComparison.Ordinal)).ToList();
+        var senders = children.Where(IsWalSender).ToList();
         var highestLsn = senders.Select(ParseLsn).DefaultIfEmpty().Max();
         return highestLsn.IsKnown
             ? [.. senders.Where(sender => senders.Count == 1 || ParseLsn(sender) < highestLsn)]
             : [];
     }
+
+    public static bool IsWalSender(ProcEntry child) => child.Title.Contains("walsender ", StringComparison.Ordinal);
 
     private static Lsn ParseLsn(ProcEntry sender) =>
         sender.Title.IndexOf(Streaming, StringComparison.Ordinal) is >= 0 and var index

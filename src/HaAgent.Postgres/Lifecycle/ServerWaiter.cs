@@ -122,30 +122,18 @@ internal sealed class ServerWaiter(ServerContext context)
     /// <summary>Terminates the walsenders that block a shutdown and make no progress.</summary>
     /// <remarks>
     /// Acts only while a primary is waiting for nothing but its walsenders: its clients are gone, and its shutdown
-    /// checkpoint has not begun.
+    /// checkpoint has not begun or is complete.
     /// </remarks>
-    public async Task TerminateHungWalSendersAsync(CancellationToken cancellationToken)
+    public async Task TerminateHungWalSendersAsync(bool keepLast, CancellationToken cancellationToken)
     {
-        var candidates = HungWalSenders.FindCandidates(context.Postmaster.GetChildren(), context.Options.Scope);
-        if (
-            candidates.IsEmpty
-            || await ReadControlStateAsync(context.Now + WalSenderStallTimeout) != ControlState.InProduction
-        )
+        var candidates = await FindBlockingWalSendersAsync(keepLast);
+        if (candidates.IsEmpty)
         {
             return;
         }
 
         await Task.Delay(WalSenderStallTimeout, context.Clock, cancellationToken);
-        if (await ReadControlStateAsync(context.Now + WalSenderStallTimeout) != ControlState.InProduction)
-        {
-            return;
-        }
-
-        foreach (
-            var sender in candidates.Intersect(
-                HungWalSenders.FindCandidates(context.Postmaster.GetChildren(), context.Options.Scope)
-            )
-        )
+        foreach (var sender in candidates.Intersect(await FindBlockingWalSendersAsync(keepLast)))
         {
             PgLog.HungWalSenderTerminated(context.PostmasterLog, sender.Title);
             using var process = PidFd.TryOpen(sender.Pid);
@@ -154,10 +142,29 @@ internal sealed class ServerWaiter(ServerContext context)
             // makes it exit immediately.
             if (process is not null && ProcScan.GetTitle(sender.Pid) == sender.Title && process.Send(PidFd.SigTerm))
             {
+                process.Send(PidFd.SigCont); // A stopped process handles no signal.
                 await Task.Delay(SecondSignalDelay, context.Clock, cancellationToken);
                 process.Send(PidFd.SigTerm);
             }
         }
+    }
+
+    private async Task<ImmutableArray<ProcEntry>> FindBlockingWalSendersAsync(bool keepLast)
+    {
+        var state = await ReadControlStateAsync(context.Now + WalSenderStallTimeout);
+        var children = context.Postmaster.GetChildren();
+        var senders = children.Where(HungWalSenders.IsWalSender).ToImmutableArray();
+        return state switch
+        {
+            ControlState.InProduction when !keepLast || senders.Length > 1 => HungWalSenders.FindCandidates(
+                children,
+                context.Options.Scope
+            ),
+
+            // After the shutdown checkpoint, a walsender exits as soon as its standby has confirmed all WAL.
+            ControlState.ShutDown when !keepLast => senders,
+            _ => [],
+        };
     }
 
     private static string DescribeProcess(ProcEntry child) =>

@@ -97,6 +97,11 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
             ["sync_quorum"] = record.Sync.Quorum,
             ["sync_standbys"] = new JsonArray([.. record.Sync.Voters.Select(name => JsonValue.Create(name))]),
         };
+        if (record.Upstream is { } upstream)
+        {
+            json["upstream"] = new JsonObject { ["name"] = upstream.Name.Value, ["conn_url"] = upstream.ConnUrl };
+        }
+
         _file.Write(json.ToJsonString() + "\n");
         return true;
     }
@@ -126,8 +131,14 @@ public sealed class NodeRecordFile : INodeRecordFile, IDisposable
                 [.. root.GetProperty("sync_standbys").EnumerateArray().Select(ParseString)],
                 DcsVersion.Absent
             ),
+            Upstream = root.TryGetProperty("upstream", out var upstream) ? ParseUpstream(upstream) : null,
         };
     }
+
+    private static Upstream? ParseUpstream(JsonElement value) =>
+        ParseString(value.GetProperty("conn_url")) is var url && MemberUrl.IsSafeConnUrl(url)
+            ? new Upstream(new(ParseString(value.GetProperty("name"))), url)
+            : null;
 
     private static Timeline ParseTimeline(JsonElement value) =>
         value.GetUInt32() is <= Timeline.MaxId and var id

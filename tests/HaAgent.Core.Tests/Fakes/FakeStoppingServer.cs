@@ -86,12 +86,12 @@ internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : IPostgresSe
     public Task<string> DescribeShutdownWaitAsync(Instant deadline, CancellationToken cancellationToken) =>
         Task.FromResult(WaitDescriptions.Count > 1 ? WaitDescriptions.Dequeue() : WaitDescriptions.Peek());
 
-    /// <summary>Whether the hung WAL senders were terminated.</summary>
+    /// <summary>Whether all hung WAL senders were terminated, including the last one.</summary>
     public bool HasTerminatedWalSenders { get; private set; }
 
-    public Task TerminateHungWalSendersAsync(CancellationToken cancellationToken)
+    public Task TerminateHungWalSendersAsync(bool keepLast, CancellationToken cancellationToken)
     {
-        HasTerminatedWalSenders = true;
+        HasTerminatedWalSenders |= !keepLast;
         return Task.CompletedTask;
     }
 

@@ -136,7 +136,7 @@ public class PrimaryShutdownTests
                 TestServer.Cancellation
             );
 
-            await a.Server.TerminateHungWalSendersAsync(TestServer.Cancellation);
+            await a.Server.TerminateHungWalSendersAsync(keepLast: false, TestServer.Cancellation);
 
             Assert.True(
                 await a.Server.WaitForControlStateAsync(

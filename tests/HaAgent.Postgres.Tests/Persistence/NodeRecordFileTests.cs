@@ -19,6 +19,7 @@ public sealed class NodeRecordFileTests
         HighestPosition = new(new(3), new(0xF000_0000_0000_0028)),
         IsUnverified = true,
         HasNewerHistory = true,
+        Upstream = new(new("b"), "postgres://10.0.0.2:5432/postgres"),
         ClusterTimeline = new(4),
         Dcs = new(ulong.MaxValue, 17),
         Sync = new(new("a"), 1, ["b", "c \"é\""], new(9)),

@@ -41,7 +41,7 @@ internal sealed class HandoverChecker(SimCluster cluster, InvariantExemptions ex
         {
             CheckCount++;
             var lag = last - (long)node.Server.Directory.Flushed.Value;
-            if (lag > cluster.MaximumLag)
+            if (lag > cluster.MaximumLag && !IsCoveredBySyncKey(node))
             {
                 cluster.Violations.Add(
                     "lag",
@@ -81,4 +81,11 @@ internal sealed class HandoverChecker(SimCluster cluster, InvariantExemptions ex
             );
         }
     }
+
+    /// <summary>Returns true if invariant S4 applies to the node's election instead of the limit on its lag.</summary>
+    private bool IsCoveredBySyncKey(SimNode node) =>
+        cluster.Etcd.Find(SimCluster.Prefix + "sync") is { } stored
+        && SyncKeyValue.Parse(stored.Value) is var sync
+        && sync.Leader != node.Name
+        && (sync.Quorum > 0 || sync.Standbys.Contains(node.Name));
 }

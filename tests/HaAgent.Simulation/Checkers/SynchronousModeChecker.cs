@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using HaAgent.Core.Cluster.Records;
 using HaAgent.Core.Election;
 using HaAgent.Core.Model;
 using HaAgent.Simulation.Agents;
@@ -109,7 +110,8 @@ internal sealed class SynchronousModeChecker
             .Append(winner.Name)
             .ToHashSet();
         // The former primary has every commit, even if it could not write its name to /sync.
-        if (!polled.Contains(sync.Leader) && winner.Name != _lastPrimary)
+        // If it has published its final LSN, only the check for an actual loss applies.
+        if (!polled.Contains(sync.Leader) && winner.Name != _lastPrimary && !IsFinalLsnPublished())
         {
             _cluster.World.Count("synchronous elections checked");
             var quorum =
@@ -148,6 +150,10 @@ internal sealed class SynchronousModeChecker
         && _exemptions.IsLockUnreliable
         && !_exemptions.AreTwoWritersAllowed
         && _cluster.Find(server.Name) is { HasJustThawed: false, IsUnguarded: false };
+
+    private bool IsFinalLsnPublished() =>
+        _cluster.Etcd.Find(SimCluster.Prefix + "status") is { } status
+        && status.Value.Contains(StatusRecordWriter.FinalTimelineField, StringComparison.Ordinal);
 
     private void ClearRevertedFlags(CommitAck ack)
     {

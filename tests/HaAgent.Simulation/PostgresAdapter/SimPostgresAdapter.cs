@@ -16,6 +16,7 @@ internal sealed class SimPostgresAdapter : IPostgresServer
     private static readonly TimeSpan CommandTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ApplyTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan SyncNamesTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan WalSenderStallTimeout = TimeSpan.FromSeconds(2);
 
     private readonly SimAdapterContext _context;
     private readonly SimReadingCache _cache = new();
@@ -137,10 +138,26 @@ internal sealed class SimPostgresAdapter : IPostgresServer
     }
 
     /// <remarks>
-    /// This does nothing, because a simulated shutdown waits for standbys only after the shutdown checkpoint.
+    /// A simulated shutdown waits for standbys only after the shutdown checkpoint.
     /// </remarks>
-    public async Task TerminateHungWalSendersAsync(CancellationToken cancellationToken) =>
+    public async Task TerminateHungWalSendersAsync(bool keepLast, CancellationToken cancellationToken)
+    {
         await _context.SwitchToThreadPoolAsync().ConfigureAwait(false);
+        if (
+            keepLast
+            || _context.Directory.State != ControlState.ShutDown
+            || _context.MonitoredInstance is not { } instance
+        )
+        {
+            return;
+        }
+
+        await _context.DelayAsync(WalSenderStallTimeout, cancellationToken).ConfigureAwait(false);
+        foreach (var stream in instance.Senders.Streams.ToArray())
+        {
+            instance.Backends.Deliver(stream.TerminateSender);
+        }
+    }
 
     public async Task<string> DescribeShutdownWaitAsync(Instant deadline, CancellationToken cancellationToken)
     {

@@ -141,6 +141,7 @@ internal sealed partial class ScenarioRunner
             ["failsafe", "mode"] => plan with { Failsafe = true },
             ["synchronous"] => plan with { SyncMode = "on" },
             ["strict", "synchronous"] => plan with { SyncMode = "on", IsStrict = true },
+            ["quorum"] => plan with { SyncMode = "quorum" },
             ["watchdogs"] => plan with { WatchdogMargin = 5 },
             ["etcd", "authentication"] => plan with { HasEtcdAuthentication = true },
             ["check_timeline"] => plan with { CheckTimeline = true },

@@ -93,7 +93,7 @@ internal sealed class ProbeOnlyPostgres(TimeProvider clock) : IPostgresServer
     public Task<string> DescribeShutdownWaitAsync(Instant deadline, CancellationToken cancellationToken) =>
         throw Unexpected();
 
-    public Task TerminateHungWalSendersAsync(CancellationToken cancellationToken) => throw Unexpected();
+    public Task TerminateHungWalSendersAsync(bool keepLast, CancellationToken cancellationToken) => throw Unexpected();
 
     public Task<ControlFacts?> ReadControlAsync(CancellationToken cancellationToken) => throw Unexpected();
 

@@ -9,6 +9,9 @@ namespace HaAgent.Core.Cluster.Records;
 /// </summary>
 public static class StatusRecordWriter
 {
+    /// <summary>The JSON field for <see cref="ClusterStatus.FinalTimeline"/>. Patroni ignores it.</summary>
+    public const string FinalTimelineField = "haagent_final_timeline";
+
     /// <summary>Returns the JSON for the key.</summary>
     /// <param name="optime">The leader's LSN, which must be known.</param>
     /// <param name="slots">
@@ -63,9 +66,17 @@ public static class StatusRecordWriter
     /// Returns the stored record with a new LSN. The leader writes the result just before it releases the leader lock.
     /// </summary>
     /// <param name="stored">The stored value. If it is not a JSON object, the result contains only the LSN.</param>
-    public static string WithOptime(string? stored, Lsn optime)
+    /// <param name="finalTimeline">
+    /// The timeline on which the primary stopped at <paramref name="optime"/>. Omitted from the JSON if unknown.
+    /// </param>
+    public static string WithOptime(string? stored, Lsn optime, Timeline finalTimeline = default)
     {
         var record = new JsonObject { ["optime"] = optime.Value };
+        if (finalTimeline.IsKnown)
+        {
+            record[FinalTimelineField] = finalTimeline.Value;
+        }
+
         if (JsonInput.ParseObject(stored, allowDuplicates: true) is { } old)
         {
             foreach (var field in (ReadOnlySpan<string>)["slots", "retain_slots", "haagent"])

@@ -23,6 +23,7 @@ public class RuleTests
         .. LogicalSlotExamples.All,
         .. StandbyClusterExamples.All,
         .. WriteGateExamples.All,
+        .. TakeoverExamples.All,
     ];
 
     /// <summary>The rule sets whose last rule always returns a decision.</summary>
