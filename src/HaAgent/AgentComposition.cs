@@ -124,7 +124,7 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
 
         // Open the guard before the DCS client starts, because the guard must record each lease that the member key
         // uses.
-        _guard = LeaseGuard.Open(options, () => _settings.Current.Ttl, Clock, log.CreateLogger("HaAgent.Guard"));
+        _guard = LeaseGuard.Open(options, GetTtlInForce, Clock, log.CreateLogger("HaAgent.Guard"));
         _dcs = StartDcsClient();
         _dcs.WritingMemberKey += _guard.RecordMemberLease;
 
@@ -285,10 +285,15 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
         );
     }
 
+    private TimeSpan GetTtlInForce() => (_publishedStatus.Latest?.Settings ?? _settings.Current).Ttl;
+
     private EtcdDcs StartDcsClient()
     {
         var current = _settings.Current;
-        var timing = new EtcdTiming(current.Ttl, current.LoopWait, current.RetryTimeout);
+
+        // A primary that was left with a short lease cannot wait long for an unreachable etcd member.
+        var retryTimeout = (current.ShortTiming ?? current.Timing).RetryTimeout;
+        var timing = new EtcdTiming(current.Ttl, current.LoopWait, retryTimeout);
         return EtcdDcs.Start(
             _options.Etcd,
             timing,

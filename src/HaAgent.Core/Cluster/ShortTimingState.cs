@@ -6,24 +6,16 @@ namespace HaAgent.Core.Cluster;
 
 /// <summary>
 /// Tracks whether this node may use short timing: <c>ttl</c>, <c>loop_wait</c> and <c>retry_timeout</c> below Patroni's
-/// minimums.
+/// minimums, whether they are configured directly or through a <see cref="FailoverProfile"/>.
 /// </summary>
 /// <param name="Others">The last sighting of each other member, by name.</param>
-/// <param name="SupportedSince">
-/// Since when all other members have supported short timing. Null if a member does not support it, or if the DCS became
-/// unavailable before short timing was active.
-/// </param>
 /// <param name="IsActive">Whether this node currently uses short timing.</param>
 /// <remarks>
 /// Every member seen in the last hour must have declared support in its member key; an unreadable key does not count as
 /// support. Patroni silently raises short values to its minimums, so the members would otherwise disagree about the
-/// length of a lease. See docs/adr/0012-short-ttls.md.
+/// length of a lease. See docs/adr/0012-short-ttls.md and docs/adr/0040-failover-profile.md.
 /// </remarks>
-public sealed record ShortTimingState(
-    ImmutableSortedDictionary<string, MemberSighting> Others,
-    Instant? SupportedSince,
-    bool IsActive
-)
+public sealed record ShortTimingState(ImmutableSortedDictionary<string, MemberSighting> Others, bool IsActive)
 {
     /// <summary>
     /// How long a member is remembered after its key has disappeared. The member may return, so if it lacks support, it
@@ -31,15 +23,8 @@ public sealed record ShortTimingState(
     /// </summary>
     public static readonly TimeSpan MemberRetention = TimeSpan.FromHours(1);
 
-    /// <summary>
-    /// The waiting period: how long all members must have supported short timing before the leader switches to short
-    /// timing. The unit is the <c>ttl</c> that is in effect before the switch.
-    /// </summary>
-    public const int WaitingPeriodInTtls = 10;
-
     public static readonly ShortTimingState Unknown = new(
         ImmutableSortedDictionary.Create<string, MemberSighting>(StringComparer.Ordinal),
-        null,
         IsActive: false
     );
 
@@ -62,11 +47,25 @@ public sealed record ShortTimingState(
         }
     }
 
-    /// <summary>
-    /// Returns the earliest time at which a leader can switch to short timing; null if not all members are known to
-    /// support short timing.
-    /// </summary>
-    public Instant? GetActivationTime(TimeSpan currentTtl) => SupportedSince + (WaitingPeriodInTtls * currentTtl);
+    /// <summary>Returns the settings that are in force on this node.</summary>
+    /// <remarks>
+    /// The failsafe mode of a profile does not wait for <see cref="IsActive"/>, so that an agent that restarts during a
+    /// DCS outage still acknowledges the leader. It is off while a member lacks support, because such a member ignores
+    /// the profile and would not respect <c>/failsafe</c>.
+    /// </remarks>
+    public HaSettings ApplyTo(HaSettings configured)
+    {
+        ArgumentNullException.ThrowIfNull(configured);
+        if (configured.ShortTiming is not { } shortTiming || !BlockingMember.IsNone)
+        {
+            return configured;
+        }
+
+        return (IsActive ? configured.With(shortTiming) : configured) with
+        {
+            Failsafe = configured.IsFailsafeConfigured,
+        };
+    }
 
     /// <summary>Returns the state after a new DCS reading.</summary>
     /// <param name="cluster">The snapshot; null while the DCS is unavailable.</param>
@@ -77,33 +76,34 @@ public sealed record ShortTimingState(
         ArgumentNullException.ThrowIfNull(settings);
         if (cluster is null)
         {
-            // Keep the timing that is in effect. If short timing is not active yet, restart the waiting period, because
-            // support must be observed without interruption.
-            return IsActive ? this : this with { SupportedSince = null };
+            return this with { IsActive = IsActive && settings.ShortTiming is not null };
         }
 
         var next = this with { Others = UpdateSightings(cluster, self, now) };
-        var isSupported = next.BlockingMember.IsNone;
-        next = next with { SupportedSince = isSupported ? SupportedSince ?? now : null };
         return next with
         {
             IsActive =
-                settings.ShortTiming is not null && isSupported && next.ShouldBeActive(cluster, settings, self, now),
+                settings.ShortTiming is { } wanted
+                && next.BlockingMember.IsNone
+                && ShouldBeActive(cluster, wanted, self),
         };
     }
 
     /// <summary>
-    /// Decides whether to use short timing, given that all members support it. The leader switches after the waiting
-    /// period. A replica switches only after the leader has, so that the replica never assumes a shorter lease than the
-    /// leader holds. Without a leader, nothing changes.
+    /// Decides whether to use short timing, given that all members support it. The leader switches at once. A replica
+    /// switches only after the leader has, so that the replica never assumes a shorter lease than the leader holds.
+    /// Without a leader, nothing changes.
     /// </summary>
-    private bool ShouldBeActive(ClusterState cluster, HaSettings settings, NodeName self, Instant now) =>
-        cluster.LeaderMember switch
+    private bool ShouldBeActive(ClusterState cluster, Timing wanted, NodeName self)
+    {
+        if (cluster.LeaderName == self)
         {
-            null => IsActive,
-            { } leader when leader.Name == self => IsActive || now >= GetActivationTime(settings.Ttl),
-            { } leader => leader.ShortTtl <= settings.ShortTiming?.Ttl, // false if the leader has no short ttl
-        };
+            return true;
+        }
+
+        // The comparison is false if the leader has published no short ttl.
+        return cluster.LeaderMember is { } leader ? leader.ShortTtl <= wanted.Ttl : IsActive;
+    }
 
     private ImmutableSortedDictionary<string, MemberSighting> UpdateSightings(
         ClusterState cluster,

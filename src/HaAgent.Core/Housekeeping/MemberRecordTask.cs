@@ -74,7 +74,10 @@ internal static partial class MemberRecordTask
             ClusterTimeline = view.State.Data.Record.HasNewerHistory ? default : view.State.Data.Record.ClusterTimeline,
             RollbackReports = view.HasLease() ? CountRollbackReports(view) : 0,
             IsDataUnverified = view.State.Data.Record.IsUnverified,
-            ShortTtl = view.State.Dcs.ShortTiming.IsActive ? view.Settings.Ttl : null,
+            ShortTtl = GetShortTtl(view),
+            ShortTimingBlocker = view.Settings.ShortTiming is null
+                ? default
+                : view.State.Dcs.ShortTiming.BlockingMember,
         };
         return MemberRecordWriter.Write(
             ShouldPublishPositions(view, state) && view.Sql() is { } sql ? WithPositions(fields, sql) : fields
@@ -90,6 +93,16 @@ internal static partial class MemberRecordTask
     /// </summary>
     private static bool IsOverwritten(Member own) =>
         own.IsUnreadable || (own.LeaseId == 0 && own.KeyVersion != DcsVersion.Absent);
+
+    /// <summary>
+    /// Returns the short <c>ttl</c> to publish. While a reduction is postponed, the DCS client still requests the
+    /// longer lease, and the other members must not assume a shorter one.
+    /// </summary>
+    private static TimeSpan? GetShortTtl(NodeView view)
+    {
+        var isPostponed = view.State.Leadership.DcsTiming?.Ttl > view.Settings.Ttl;
+        return view.State.Dcs.ShortTiming.IsActive && !isPostponed ? view.Settings.Ttl : null;
+    }
 
     private static int CountRollbackReports(NodeView view) =>
         view.Cluster?.Members.Count(member => member.ReportsDcsRollback && member.Name != view.Self) ?? 0;

@@ -48,6 +48,9 @@ public sealed record MemberRecordFields
     /// <summary>The <c>ttl</c> if this member uses timing settings below Patroni's minimums; otherwise null.</summary>
     public TimeSpan? ShortTtl { get; init; }
 
+    /// <summary>The member whose lack of support keeps this member from using the configured short timing.</summary>
+    public NodeName ShortTimingBlocker { get; init; }
+
     /// <summary>The logical slots of which this replica has a usable copy.</summary>
     public ImmutableArray<string> UsableLogicalSlots { get; init; } = [];
 
@@ -146,6 +149,11 @@ public static class MemberRecordWriter
         if (fields.ShortTtl is { } ttl)
         {
             section["ttl"] = (long)ttl.TotalSeconds;
+        }
+
+        if (!fields.ShortTimingBlocker.IsNone)
+        {
+            section["short_ttl_blocked_by"] = fields.ShortTimingBlocker.Value;
         }
 
         if (!fields.UsableLogicalSlots.IsEmpty)

@@ -108,7 +108,7 @@ public sealed record FailsafeState
         };
 
     /// <summary>Updates the state from a DCS snapshot.</summary>
-    /// <param name="isFailsafeOn">Whether failsafe mode is on in this node's settings.</param>
+    /// <param name="isFailsafeOn">Whether this node's settings allow a leader to use failsafe mode.</param>
     /// <param name="asOf">When the snapshot was last known to be current.</param>
     /// <param name="wasLockReleased">
     /// Whether the last leader released the lock itself, and so no longer accepts writes.

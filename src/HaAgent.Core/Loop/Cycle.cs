@@ -134,10 +134,7 @@ internal sealed class Cycle(
     /// </summary>
     private HaSettings GetEffectiveSettings(HaSettings settings)
     {
-        settings =
-            loop.Node.State.Dcs.ShortTiming.IsActive && settings.ShortTiming is { } shorter
-                ? settings.With(shorter)
-                : settings;
+        settings = loop.Node.State.Dcs.ShortTiming.ApplyTo(settings);
         settings = SyncRelease.GetPublishedSettings(settings, loop.Node.State);
         return
             !settings.Tags.NoFailover

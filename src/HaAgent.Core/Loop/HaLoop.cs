@@ -380,7 +380,8 @@ public sealed class HaLoop : IDisposable
 
     private void OnJobEnded(JobSpec spec, JobResult result, TimeSpan duration)
     {
-        _node.Apply(new JobEnded(spec, result, _dependencies.Settings.Current, Now, duration));
+        var settings = _node.State.Dcs.ShortTiming.ApplyTo(_dependencies.Settings.Current);
+        _node.Apply(new JobEnded(spec, result, settings, Now, duration));
         _dependencies.Postgres.RequestProbe();
     }
 

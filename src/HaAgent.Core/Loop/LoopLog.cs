@@ -48,35 +48,30 @@ internal static partial class LoopLog
     [LoggerMessage(
         EventId = 1020,
         Level = LogLevel.Warning,
-        Message = "Cannot use {Configured}, because member {Node} does not support it (feature short-ttl). Using {Current}"
+        Message = "Cannot use {Configured}, because {Obstacle}. Using {Current}"
     )]
-    public static partial void ShortTimingBlocked(ILogger logger, Timing configured, NodeName node, Timing current);
-
-    [LoggerMessage(
-        EventId = 1021,
-        Level = LogLevel.Information,
-        Message = "{Configured} will take effect after all members have supported it for {Seconds} s. Using {Current}"
-    )]
-    public static partial void ShortTimingPending(ILogger logger, Timing configured, double seconds, Timing current);
+    public static partial void ShortTimingBlocked(ILogger logger, string configured, string obstacle, string current);
 
     [LoggerMessage(
         EventId = 1022,
         Level = LogLevel.Information,
-        Message = "{Configured} will take effect when the leader {Leader} uses it. Using {Current}"
+        Message = "Not using {Configured} yet, because {Obstacle}. Using {Current}"
     )]
-    public static partial void ShortTimingWaitsForLeader(
-        ILogger logger,
-        Timing configured,
-        NodeName leader,
-        Timing current
-    );
+    public static partial void ShortTimingPending(ILogger logger, string configured, string obstacle, string current);
 
     [LoggerMessage(
         EventId = 1023,
         Level = LogLevel.Information,
-        Message = "{Current} is now in effect, because every member seen in the last hour supports it"
+        Message = "Using {Configured}, which every member supports. In force: {Current}"
     )]
-    public static partial void ShortTimingActive(ILogger logger, Timing current);
+    public static partial void ShortTimingActive(ILogger logger, string configured, string current);
+
+    [LoggerMessage(
+        EventId = 1830,
+        Level = LogLevel.Information,
+        Message = "Timing below Patroni's minimums is no longer configured. Using {Current}"
+    )]
+    public static partial void ShortTimingEnded(ILogger logger, string current);
 
     [LoggerMessage(EventId = 2001, Message = "{Reason} (rule {RuleId})")]
     public static partial void Decided(ILogger logger, LogLevel level, string reason, string ruleId, ReasonId reasonId);

@@ -73,6 +73,7 @@ internal sealed class StatusPublisher(
                 Decision = result.Decision,
                 IneligibilityReason = DescribeOrNull(() => DescribeIneligibility(view)),
                 Problem = DescribeOrNull(() => NodeProblem.Describe(view)),
+                TimingObstacle = DescribeOrNull(() => TimingStatus.DescribeObstacle(view)),
                 RuleId = result.RuleId,
                 ReasonText = DescribeOrNull(() =>
                     ReasonText.Render(view.Self, result.Decision.Reason, view.At, view.Settings.Pause)

@@ -1,10 +1,8 @@
-using HaAgent.Core.Cluster;
 using HaAgent.Core.Leadership;
-using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Policy;
 using HaAgent.Core.Server;
-using HaAgent.Core.Settings;
+using HaAgent.Core.Status;
 using Microsoft.Extensions.Logging;
 
 namespace HaAgent.Core.Loop;
@@ -15,7 +13,7 @@ namespace HaAgent.Core.Loop;
 /// </summary>
 internal sealed class TimingUpdater(HaLoopDependencies dependencies, NodeContext node, ILogger logger)
 {
-    private (Timing? Short, NodeName? Blocker) _lastLogged;
+    private (string? Configured, string? Obstacle) _lastLogged;
 
     /// <summary>
     /// Applies the timing settings if they have changed. A shorter <c>ttl</c> is postponed while fencing or a job
@@ -48,48 +46,35 @@ internal sealed class TimingUpdater(HaLoopDependencies dependencies, NodeContext
         return updated;
     }
 
-    /// <summary>Logs why short timing is or is not in use, whenever the reason changes.</summary>
+    /// <summary>Logs whether short timing is in force, and why not, whenever that changes.</summary>
     private void LogShortTiming(NodeView view)
     {
-        var shortTiming = view.State.Dcs.ShortTiming;
-        if (view.Settings.ShortTiming is not { } configured)
-        {
-            _lastLogged = default;
-            return;
-        }
-
-        if (!shortTiming.IsActive && shortTiming.BlockingMember.IsNone && (view.Cluster is null || view.IsLeaderless()))
-        {
-            return; // the reason is not known yet
-        }
-
-        var waitingFor = shortTiming.BlockingMember.IsNone ? view.LeaderName() : shortTiming.BlockingMember;
-        NodeName? blocker = shortTiming.IsActive ? null : waitingFor;
-        if (_lastLogged == (configured, blocker))
+        var (configured, obstacle) = (
+            TimingStatus.DescribeConfigured(view.Settings),
+            TimingStatus.DescribeObstacle(view)
+        );
+        if (_lastLogged == (configured, obstacle))
         {
             return;
         }
 
-        _lastLogged = (configured, blocker);
-        switch (blocker)
+        _lastLogged = (configured, obstacle);
+        var values = TimingStatus.DescribeValues(view.Settings.Timing, view.Settings.Failsafe);
+        if (configured is null)
         {
-            case null:
-                LoopLog.ShortTimingActive(logger, configured);
-                break;
-            case { } member when member == shortTiming.BlockingMember:
-                LoopLog.ShortTimingBlocked(logger, configured, member, view.Settings.Timing);
-                break;
-            case { } leader when leader == view.Self:
-                LoopLog.ShortTimingPending(
-                    logger,
-                    configured,
-                    (ShortTimingState.WaitingPeriodInTtls * view.Settings.Ttl).TotalSeconds,
-                    view.Settings.Timing
-                );
-                break;
-            case { } leader:
-                LoopLog.ShortTimingWaitsForLeader(logger, configured, leader, view.Settings.Timing);
-                break;
+            LoopLog.ShortTimingEnded(logger, values);
+        }
+        else if (obstacle is null)
+        {
+            LoopLog.ShortTimingActive(logger, configured, values);
+        }
+        else if (view.State.Dcs.ShortTiming.BlockingMember.IsNone)
+        {
+            LoopLog.ShortTimingPending(logger, configured, obstacle, values);
+        }
+        else
+        {
+            LoopLog.ShortTimingBlocked(logger, configured, obstacle, values);
         }
     }
 

@@ -393,7 +393,7 @@ public sealed partial record NodeState
             Failsafe = Failsafe.WithSnapshot(
                 cluster,
                 view.Self,
-                view.Settings.Failsafe,
+                view.Settings.IsFailsafeConfigured,
                 asOf,
                 wasLockReleased: Dcs.WasLockReleased(cluster)
             ),

@@ -6,6 +6,7 @@ using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
 using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
 
 namespace HaAgent.Core.Policy;
 
@@ -26,6 +27,13 @@ internal static class Candidates
     /// because that leader has probably failed.
     /// </summary>
     private static readonly TimeSpan FormerLeaderTimeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// Replaces <see cref="FormerLeaderTimeout"/> after a short lease has expired. A lost host never responds, so the
+    /// whole wait is added to the outage. A host that is up responds or refuses the connection within a few round
+    /// trips, and short timing presupposes a fast network.
+    /// </summary>
+    private static readonly TimeSpan ExpiredShortLeaseTimeout = TimeSpan.FromMilliseconds(150);
 
     /// <summary>
     /// Returns the other candidates of an election, sorted by name. They come from the current DCS snapshot and from
@@ -111,13 +119,13 @@ internal static class Candidates
     /// <summary>
     /// Returns whether the election can be decided: the local server and all electable peers have been polled at or
     /// after <paramref name="since"/>. A poll that failed also counts. The previous leader is skipped after
-    /// <see cref="FormerLeaderTimeout"/>.
+    /// <see cref="GetFormerLeaderTimeout"/>.
     /// </summary>
     public static bool HaveAllBeenPolled(NodeView view, Instant since)
     {
         var formerLeader = view.State.Dcs.Loss?.Leader ?? NodeName.None;
         var hasFormerLeaderTimedOut =
-            view.State.Peers.PollingSince is { } pollStart && view.At >= pollStart + FormerLeaderTimeout;
+            view.State.Peers.PollingSince is { } pollStart && view.At >= pollStart + GetFormerLeaderTimeout(view);
         var members = GetElectable(view);
         return view.Postgres.Sql is SqlReading.Answered sql
             && sql.QueriedAt >= since
@@ -132,9 +140,10 @@ internal static class Candidates
     public static Instant GetNextCheckTime(NodeView view)
     {
         var pollStart = view.State.Peers.PollingSince ?? view.At;
-        if (view.At < pollStart + FormerLeaderTimeout)
+        var formerLeaderDeadline = pollStart + GetFormerLeaderTimeout(view);
+        if (view.At < formerLeaderDeadline)
         {
-            return pollStart + FormerLeaderTimeout;
+            return formerLeaderDeadline;
         }
 
         // A poll that another rule started may outlast PollTimeout. In that case, keep checking at short intervals.
@@ -197,6 +206,12 @@ internal static class Candidates
     }
 
     public static bool IsOtherCandidate(NodeView view, NodeName name) => GetOthers(view).Any(peer => peer.Name == name);
+
+    private static TimeSpan GetFormerLeaderTimeout(NodeView view) =>
+        view.Settings.Ttl < TimingLimits.PatroniMinimums.Ttl
+        && view.State.Dcs.Loss is { ByExpiry: true, ExpiredEarly: false }
+            ? ExpiredShortLeaseTimeout
+            : FormerLeaderTimeout;
 
     /// <summary>
     /// Returns the LSN from which a candidate's lag is measured, or unknown if its lag is not limited. The lag is always

@@ -22,11 +22,15 @@ public sealed record HaSettings
     public TimeSpan RetryTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// The values of <c>ttl</c>, <c>loop_wait</c> and <c>retry_timeout</c> without Patroni's minimums applied; null
-    /// unless one of them is below Patroni's minimum. They replace <see cref="Timing"/> only while every member
-    /// supports such values.
+    /// The timing of the <see cref="Profile"/>, or else the values of <c>ttl</c>, <c>loop_wait</c> and
+    /// <c>retry_timeout</c> if one of them is below Patroni's minimum; otherwise null. These values replace
+    /// <see cref="Timing"/> only while every member supports them.
     /// </summary>
     public Timing? ShortTiming { get; init; }
+
+    /// <summary>The configured <c>haagent.failover_profile</c>, whether or not it is in force.</summary>
+    public FailoverProfile Profile { get; init; } = FailoverProfile.Default;
+
     public ByteCount MaximumLagOnFailover { get; init; } = ByteCount.FromMebibytes(1);
 
     /// <summary>
@@ -52,6 +56,12 @@ public sealed record HaSettings
     /// acknowledges it as the leader. Always off in a standby cluster.
     /// </summary>
     public bool Failsafe { get; init; }
+
+    /// <summary>
+    /// Whether <c>failsafe_mode</c> or the <see cref="Profile"/> asks for failsafe mode. A leader may then be using the
+    /// mode, even if the profile is not in force on this node.
+    /// </summary>
+    public bool IsFailsafeConfigured => Failsafe || (Profile.UsesFailsafe && Standby is null);
 
     /// <summary>
     /// How long a replica stays out of an election if it is still receiving WAL after the leader lock has expired. Zero

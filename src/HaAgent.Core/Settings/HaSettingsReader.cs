@@ -28,6 +28,7 @@ public static class HaSettingsReader
         {
             commands = OperatorCommands.Read(postgresql, local.Postgresql, notices);
             scriptTimeout = ReadScriptTimeout(local.HaAgentSection);
+            RejectLocalProfile(local.HaAgentSection);
         }
         catch (ConfigurationException error)
         {
@@ -37,9 +38,11 @@ public static class HaSettingsReader
         notices.AddRange(TagsReader.FindConflicts(local.Tags));
         var ignoredSlots = IgnoredSlot.ReadAll(document).ToList();
         var permanentSlots = PermanentSlot.Read(document, ignoredSlots, notices);
+        var profile = FailoverProfile.Read(document);
         var settings = ReadClusterSettings(document).With(timing.Patroni) with
         {
-            ShortTiming = timing.Short,
+            Profile = profile,
+            ShortTiming = profile.Timing ?? timing.Short,
             PermanentSlots = permanentSlots,
             IgnoredSlots = ignoredSlots.ToImmutableArray(),
             UsePgRewind = ReadFlag(postgresql["use_pg_rewind"]),
@@ -95,6 +98,18 @@ public static class HaSettingsReader
             MemberSlotsTtl = ReadSeconds(document["member_slots_ttl"], defaults.MemberSlotsTtl, unit: "s"),
             UseSlots = postgresql?.ContainsKey("use_slots") != true || ReadFlag(postgresql["use_slots"]),
         };
+    }
+
+    private static void RejectLocalProfile(JsonObject? section)
+    {
+        if (section?[FailoverProfile.Key] is { } value)
+        {
+            throw new ConfigurationException(
+                "haagent.failover_profile",
+                TextualForm.Format(value),
+                "applies to the whole cluster. Set it with haagentctl edit-config, or under bootstrap.dcs for a new cluster."
+            );
+        }
     }
 
     private static TimeSpan ReadScriptTimeout(JsonObject? section) =>

@@ -103,6 +103,11 @@ public sealed record NodeStatus
     /// <summary>A message about a problem that the agent cannot fix or has not fixed yet, or null.</summary>
     public string? Problem { get; init; }
 
+    /// <summary>
+    /// Why the configured failover profile or short timing is not in force; null if it is, or if none is configured.
+    /// </summary>
+    public string? TimingObstacle { get; init; }
+
     /// <summary>The ID of the rule that made the last decision.</summary>
     public string RuleId { get; init; } = "";
 

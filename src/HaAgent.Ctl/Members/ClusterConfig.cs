@@ -4,6 +4,7 @@ using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
 using HaAgent.Core.Settings.Dynamic;
+using HaAgent.Core.Status;
 using HaAgent.Ctl.DcsAccess;
 
 namespace HaAgent.Ctl.Members;
@@ -74,6 +75,58 @@ internal sealed class ClusterConfig
         _validated
             .Invalid.Select(setting => setting.Message)
             .Union(_cluster.Members.SelectMany(GetInvalidSettingsReportedBy));
+
+    /// <summary>
+    /// Returns whether the leader uses the configured failover profile or short timing, and why not; null if none is
+    /// configured.
+    /// </summary>
+    public string? DescribeShortTiming()
+    {
+        if (Settings is not { ShortTiming: { } timing } settings)
+        {
+            return null;
+        }
+
+        var configured = TimingStatus.DescribeConfigured(settings);
+        if (FindShortTimingObstacle(timing) is { } obstacle)
+        {
+            return $"{configured} is not in force, because {obstacle}";
+        }
+
+        return settings.Profile.Timing is null
+            ? $"{configured} is in force"
+            : $"{configured} is in force ({TimingStatus.DescribeValues(timing, settings.IsFailsafeConfigured)})";
+    }
+
+    private string? FindShortTimingObstacle(Timing timing)
+    {
+        if (_cluster.Members.FirstOrDefault(member => !member.SupportsShortTiming) is { } unsupported)
+        {
+            return TimingStatus.DescribeBlockingMember(unsupported.Name, isRegistered: true);
+        }
+
+        // Only the agents remember a member that has left.
+        if (
+            _cluster.Members.Select(GetBlockerReportedBy).FirstOrDefault(name => !name.IsNone) is
+            { IsNone: false } absent
+        )
+        {
+            return TimingStatus.DescribeBlockingMember(absent, isRegistered: false);
+        }
+
+        if (_cluster.LeaderMember is not { } leader)
+        {
+            return _cluster.Members.Any(member => member.ShortTtl == timing.Ttl) ? null : "the cluster has no leader";
+        }
+
+        return leader.ShortTtl == timing.Ttl ? null : $"the leader {leader.Name} does not use it yet";
+    }
+
+    private static NodeName GetBlockerReportedBy(Member member)
+    {
+        var reported = (LenientJson.ParseObject(member.Raw)["haagent"] as JsonObject)?["short_ttl_blocked_by"];
+        return ValueParsers.GetText(reported) is { } name && PrintableText.IsName(name) ? new NodeName(name) : default;
+    }
 
     private static IEnumerable<string> GetInvalidSettingsReportedBy(Member member)
     {

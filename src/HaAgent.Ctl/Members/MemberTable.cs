@@ -240,6 +240,7 @@ internal sealed class MemberTable
     {
         var footer =
             (_config.IsPaused ? " Maintenance mode: on\n" : "")
+            + (_config.DescribeShortTiming() is { } timing ? $" Timing: {timing}\n" : "")
             + string.Concat(_config.DescribeInvalidSettings().Select(line => $" Invalid setting: {line}\n"))
             + string.Concat(_cluster.RecreatedSlots.Slots.Select(FormatRecreatedSlotWarning))
             + string.Concat(_cluster.Unreadable.Select(record => $" {Describe(record)}\n"))

@@ -1,5 +1,6 @@
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Housekeeping;
+using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Settings;
@@ -19,42 +20,14 @@ public class ShortTimingStateTests
         TimeSpan.FromSeconds(1)
     );
     private static readonly TimeSpan LongerTtl = TimeSpan.FromSeconds(20);
-    private static readonly TimeSpan WaitingPeriod = TimeSpan.FromSeconds(200);
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
     [Fact]
-    public void ActivatesOnLeader_AfterTenTtlsOfSupport()
-    {
-        var first = Leader().Observe();
-        Assert.False(first.Observe(WaitingPeriod - Second).GetShortTiming().IsActive);
-        Assert.True(first.Observe(WaitingPeriod).GetShortTiming().IsActive);
-    }
+    public void ActivatesOnLeader_WithFirstSnapshot() => Assert.True(Leader().Observe().GetShortTiming().IsActive);
 
     [Fact]
-    public void MeasuresWaitingPeriodWithCurrentTtl()
-    {
-        var first = Leader()
-            .WithSettings(s =>
-                s with
-                {
-                    Ttl = TimeSpan.FromSeconds(40),
-                    ShortTiming = Configured with { Ttl = TimeSpan.FromSeconds(40) },
-                }
-            )
-            .Observe();
-        Assert.False(first.Observe(TimeSpan.FromSeconds(399)).GetShortTiming().IsActive);
-        Assert.True(first.Observe(TimeSpan.FromSeconds(400)).GetShortTiming().IsActive);
-    }
-
-    [Fact]
-    public void ActivatesImmediately_WhenMembersSupportedItBeforeItWasConfigured()
-    {
-        var before = Leader().WithSettings(s => s with { ShortTiming = null }).Observe().Observe(WaitingPeriod);
-        Assert.False(before.GetShortTiming().IsActive);
-        Assert.True(
-            before.WithSettings(s => s with { ShortTiming = Configured }).Observe(Second).GetShortTiming().IsActive
-        );
-    }
+    public void StaysInactive_UntilLeaderIsKnown() =>
+        Assert.False(Replica(leaderTtl: null).WithoutLeader().Observe().GetShortTiming().IsActive);
 
     [Fact]
     public void Deactivates_WhenMemberWithoutSupportAppears()
@@ -69,7 +42,7 @@ public class ShortTimingStateTests
     }
 
     [Fact]
-    public void StaysInactive_ForAnHourAndTenTtlsAfterBlockingMemberLeft()
+    public void StaysInactive_ForAnHourAfterBlockingMemberLeft()
     {
         var joined = ActiveLeader()
             .WithCluster(c => c with { Members = [.. c.Members, Given.CreateMember("p", PostgresRole.Replica)] })
@@ -79,13 +52,8 @@ public class ShortTimingStateTests
             .Observe(Second);
         var remembered = gone.Observe(ShortTimingState.MemberRetention - Second);
         Assert.Equal(new NodeName("p"), remembered.GetShortTiming().BlockingMember);
-        var forgotten = remembered.Observe(Second);
-        Assert.Equal(
-            (false, NodeName.None),
-            (forgotten.GetShortTiming().IsActive, forgotten.GetShortTiming().BlockingMember)
-        );
-        Assert.False(forgotten.Observe(WaitingPeriod - Second).GetShortTiming().IsActive);
-        Assert.True(forgotten.Observe(WaitingPeriod).GetShortTiming().IsActive);
+        Assert.False(remembered.GetShortTiming().IsActive);
+        Assert.True(remembered.Observe(Second).GetShortTiming().IsActive);
     }
 
     [Fact]
@@ -98,13 +66,13 @@ public class ShortTimingStateTests
         var replaced = peer.WithCluster(c => c with { Members = [c.Members[0], SupportingMember("b")] })
             .Observe(Second);
         Assert.True(replaced.GetShortTiming().BlockingMember.IsNone);
-        Assert.True(replaced.Observe(WaitingPeriod).GetShortTiming().IsActive);
+        Assert.True(replaced.GetShortTiming().IsActive);
     }
 
     [Fact]
     public void ActivatesOnReplica_WhenLeaderPublishesShortTtl()
     {
-        var replica = Replica(leaderTtl: null).Observe().Observe(WaitingPeriod * 10);
+        var replica = Replica(leaderTtl: null).Observe().Observe(TimeSpan.FromHours(1));
         Assert.False(replica.GetShortTiming().IsActive);
         Assert.True(
             replica
@@ -172,18 +140,25 @@ public class ShortTimingStateTests
     public void DoesNotChange_DuringDcsOutage()
     {
         Assert.True(ActiveLeader().WithDcsUnavailable().Observe(Second).GetShortTiming().IsActive);
-        Assert.False(Leader().Observe().WithDcsUnavailable().Observe(WaitingPeriod).GetShortTiming().IsActive);
+        Assert.False(Leader().WithDcsUnavailable().Observe(Second).GetShortTiming().IsActive);
     }
 
     [Fact]
-    public void RestartsWaitingPeriod_AfterDcsOutage()
+    public void DoesNotPublishShortTtl_WhileDcsClientRequestsLongerLease()
     {
-        var outage = Leader().Observe().WithDcsUnavailable().Observe(WaitingPeriod - Second);
-        var recovered = outage
-            .With(view => view with { Dcs = new DcsReading.Available(((NodeView)Leader()).Cluster!, view.At) })
-            .Observe(Second);
-        Assert.False(recovered.Observe(WaitingPeriod - Second).GetShortTiming().IsActive);
-        Assert.True(recovered.Observe(WaitingPeriod).GetShortTiming().IsActive);
+        var identity = new NodeIdentity(new("a"), "demo", "postgres://a:5432/postgres", "http://a:8008/patroni", null);
+        var view = ActiveLeader().WithSettings(s => s.With(Configured)).Build();
+        string BuildRecord(Timing client) =>
+            MemberRecordTask.BuildJson(
+                view with
+                {
+                    State = view.State.Apply(new TimingConfigured(client, view.At)),
+                },
+                identity
+            );
+
+        Assert.DoesNotContain("\"ttl\"", BuildRecord(Configured with { Ttl = LongerTtl }), StringComparison.Ordinal);
+        Assert.Contains("\"ttl\":5", BuildRecord(Configured), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -192,7 +167,7 @@ public class ShortTimingStateTests
             ActiveLeader().WithSettings(s => s with { ShortTiming = null }).Observe(Second).GetShortTiming().IsActive
         );
 
-    private static Given ActiveLeader() => Leader().Observe().Observe(WaitingPeriod);
+    private static Given ActiveLeader() => Leader().Observe();
 
     private static Given Leader() => WithShortTiming(Given.Primary("a"), null);
 

@@ -12,6 +12,8 @@ namespace HaAgent.Core.Tests.Loop;
 public class ShortTimingLoopTests
 {
     private const string Config = """{"ttl":5,"loop_wait":1,"retry_timeout":1}""";
+    private const string ProfileConfig =
+        """{"ttl":30,"loop_wait":10,"retry_timeout":10,"failsafe_mode":false,"haagent":{"failover_profile":"fast"}}""";
     private static readonly Timing Short = new(
         TimeSpan.FromSeconds(5),
         TimeSpan.FromSeconds(1),
@@ -22,49 +24,48 @@ public class ShortTimingLoopTests
         TimeSpan.FromSeconds(1),
         TimeSpan.FromSeconds(3)
     );
-    private static readonly TimeSpan WaitingPeriod = TimeSpan.FromSeconds(200);
     private static readonly Member MemberWithoutSupport = Given.CreateMember("p", PostgresRole.Replica);
 
     [Fact]
-    public void UsesPatroniMinimumsFirstAndShortTimingAfterTenTtls()
-    {
-        using var node = new VirtualNode(Config).StartAsLeader();
-        Assert.Equal((PatroniMinimums, 20), (node.EffectiveTiming, node.Dcs.LockTtl.TotalSeconds));
-        node.Time.Run(WaitingPeriod - TimeSpan.FromSeconds(3));
-        Assert.Equal((PatroniMinimums, 20), (node.EffectiveTiming, node.Dcs.LockTtl.TotalSeconds));
-        node.Time.Run(TimeSpan.FromSeconds(5));
-        Assert.Equal((Short, 5), (node.EffectiveTiming, node.Dcs.LockTtl.TotalSeconds));
-        Assert.Null(node.Server.StoppedAt);
-    }
-
-    [Fact]
-    public void LogsWaitingPeriodAndActivation()
+    public void UsesAndPublishesShortTiming_RightAfterStart()
     {
         using var node = StartWithShortTiming();
-        Assert.Contains("for 200 s", Assert.Single(node.Log.WithEventId(1021)), StringComparison.Ordinal);
+        Assert.Equal(
+            ("""{"version":"0.0.0","features":["short-ttl"],"ttl":5}""", 5),
+            (node.Dcs.OwnMemberRecord!["haagent"]!.ToJsonString(), node.Dcs.LockTtl.TotalSeconds)
+        );
         Assert.Contains(
-            "ttl=5, loop_wait=1, retry_timeout=1 is now in effect",
+            "Using ttl=5, loop_wait=1, retry_timeout=1,",
             Assert.Single(node.Log.WithEventId(1023)),
             StringComparison.Ordinal
         );
         Assert.Empty(node.Log.WithEventId(1020));
+        Assert.Null(node.Server.StoppedAt);
     }
 
     [Fact]
-    public void PublishesShortTtl_OnlyOnceLeaseIsShort()
+    public void ProfileOverridesExplicitSettings()
     {
-        using var node = new VirtualNode(Config).StartAsLeader();
-        Assert.Equal(
-            """{"version":"0.0.0","features":["short-ttl"]}""",
-            node.Dcs.OwnMemberRecord!["haagent"]!.ToJsonString()
+        using var node = new VirtualNode(ProfileConfig).StartAsLeader();
+        Assert.Equal((FailoverProfile.Fast.Timing, 5), (node.EffectiveTiming, node.Dcs.LockTtl.TotalSeconds));
+        Assert.EndsWith(
+            "Using failover profile \"fast\", which every member supports. In force: ttl=5, loop_wait=1, retry_timeout=2, failsafe_mode=on",
+            Assert.Single(node.Log.WithEventId(1023)),
+            StringComparison.Ordinal
         );
-        node.Time.RunUntil(
-            () => node.Dcs.OwnMemberRecord["haagent"]!["ttl"] is not null,
-            WaitingPeriod + TimeSpan.FromSeconds(5)
-        );
-        Assert.Equal(
-            ("""{"version":"0.0.0","features":["short-ttl"],"ttl":5}""", 5),
-            (node.Dcs.OwnMemberRecord["haagent"]!.ToJsonString(), node.Dcs.LockTtl.TotalSeconds)
+    }
+
+    [Fact]
+    public void ProfileYieldsToExplicitSettings_WhenMemberWithoutSupportJoins()
+    {
+        using var node = new VirtualNode(ProfileConfig).StartAsLeader();
+        node.Time.Run(TimeSpan.FromMilliseconds(100), () => node.Dcs.AddMember(MemberWithoutSupport));
+        Assert.Equal((HaSettings.Default.Timing, 30), (node.EffectiveTiming, node.Dcs.LockTtl.TotalSeconds));
+        Assert.Equal("p", (string?)node.Dcs.OwnMemberRecord!["haagent"]!["short_ttl_blocked_by"]);
+        Assert.EndsWith(
+            "member p does not support it (feature short-ttl). Using ttl=30, loop_wait=10, retry_timeout=10, failsafe_mode=off",
+            Assert.Single(node.Log.WithEventId(1020)),
+            StringComparison.Ordinal
         );
     }
 
@@ -90,11 +91,15 @@ public class ShortTimingLoopTests
             StringComparison.Ordinal
         );
         Assert.Contains(" p ", line, StringComparison.Ordinal);
-        Assert.EndsWith("Using ttl=20, loop_wait=1, retry_timeout=3", line, StringComparison.Ordinal);
+        Assert.EndsWith(
+            "Using ttl=20, loop_wait=1, retry_timeout=3, failsafe_mode=off",
+            line,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
-    public void LowersTimingAgain_AnHourAndTenTtlsAfterBlockingMemberLeft()
+    public void LowersTimingAgain_AnHourAfterBlockingMemberLeft()
     {
         var (configured, raised) = (
             new Timing(TimeSpan.FromSeconds(15), TimeSpan.FromSeconds(10), TimeSpan.FromSeconds(1)),
@@ -103,9 +108,9 @@ public class ShortTimingLoopTests
 
         // A long loop_wait keeps the number of iterations in the simulated hour small.
         using var node = new VirtualNode("""{"ttl":15,"loop_wait":10,"retry_timeout":1}""").StartAsLeader();
-        node.Time.RunUntil(() => node.EffectiveTiming == configured, WaitingPeriod + TimeSpan.FromSeconds(15));
+        node.Time.RunUntil(() => node.EffectiveTiming == configured, TimeSpan.FromSeconds(15));
         node.Time.Run(TimeSpan.FromMinutes(1), () => node.Dcs.AddMember(MemberWithoutSupport));
-        node.Time.Run(TimeSpan.FromHours(1) + WaitingPeriod - TimeSpan.FromSeconds(15), () =>
+        node.Time.Run(TimeSpan.FromHours(1) - TimeSpan.FromSeconds(15), () =>
             node.Dcs.RemoveMember(MemberWithoutSupport.Name)
         );
         Assert.Equal(raised, node.EffectiveTiming.Ttl);
@@ -129,8 +134,9 @@ public class ShortTimingLoopTests
     [Fact]
     public void FencesInTime_WhenResponseForFirstShortLeaseIsLost()
     {
-        using var node = new VirtualNode(Config).StartAsLeader();
-        node.Time.RunUntil(() => node.EffectiveTiming == Short, WaitingPeriod + TimeSpan.FromSeconds(5));
+        using var node = new VirtualNode("""{"ttl":30}""").StartAsLeader();
+        node.Dcs.WriteConfig(Config);
+        node.Time.RunUntil(() => node.EffectiveTiming == Short, TimeSpan.FromSeconds(1));
         node.Dcs.NetworkState = NetworkState.ResponsesAreLost; // the request is in flight
         node.Time.Run(TimeSpan.FromMilliseconds(100));
         Assert.Equal(5, node.Dcs.LockTtl.TotalSeconds);
@@ -157,7 +163,7 @@ public class ShortTimingLoopTests
     private static VirtualNode StartWithShortTiming()
     {
         var node = new VirtualNode(Config).StartAsLeader();
-        node.Time.Run(WaitingPeriod + TimeSpan.FromSeconds(2));
+        node.Time.Run(TimeSpan.FromSeconds(2));
         Assert.Equal(Short, node.EffectiveTiming);
         return node;
     }

@@ -22,7 +22,7 @@ public class RestFloodTests : ClusterTestBase
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// Uses the shortest timing settings that apply immediately. Shorter ones take effect only after 200 s.
+    /// Uses the shortest timing settings that Patroni accepts.
     /// </summary>
     private static readonly ClusterOptions Options = new()
     {

@@ -6,11 +6,10 @@ using HaAgent.Testing.Cluster;
 namespace HaAgent.EndToEnd.Tests.Settings;
 
 /// <summary>Tests what real agents publish and log if the timing settings are below Patroni's minimums.</summary>
-/// <remarks>Such settings take effect only after 200 s. The simulator tests that transition, in virtual time.</remarks>
 public class ShortTtlNegotiationTests : ClusterTestBase
 {
     [Fact]
-    public async Task KeepsLongTtlAndNamesMember_WhenMemberLacksShortTtlSupport()
+    public async Task RaisesTtlAndNamesMember_WhenMemberLacksShortTtlSupport()
     {
         var leader = await StartAsync(
             new ClusterOptions
@@ -23,20 +22,17 @@ public class ShortTtlNegotiationTests : ClusterTestBase
         );
         foreach (var node in Cluster.Nodes)
         {
-            var record = JsonNode.Parse((await Cluster.ReadDcsKeyAsync($"members/{node.Name}"))!.Value)!;
-            Assert.Equal("""["short-ttl"]""", record["haagent"]!["features"]!.ToJsonString());
-            Assert.Null(record["haagent"]!["ttl"]);
+            await Eventually.HoldsAsync($"{node.Name} publishes the short TTL", ShortTimeout, async () =>
+                await Cluster.ReadDcsKeyAsync($"members/{node.Name}") is { } key
+                && (int?)JsonNode.Parse(key.Value)!["haagent"]!["ttl"] == 5
+            );
         }
 
-        // The short TTL applies only after all members have supported it for 200 s. Until then, the leader uses a TTL
-        // that Patroni also accepts.
-        Assert.Contains(
-            "ttl=5, loop_wait=1, retry_timeout=1 will take effect",
-            leader.ReadLogTail(1000),
-            StringComparison.Ordinal
+        Assert.InRange(
+            (await Cluster.Etcd.GetRemainingTtlAsync(await Cluster.ReadLeaderKeyAsync())).TotalSeconds,
+            0,
+            5
         );
-        var remainingTtl = await Cluster.Etcd.GetRemainingTtlAsync(await Cluster.ReadLeaderKeyAsync());
-        Assert.True(remainingTtl > TimeSpan.FromSeconds(10), $"the lease has {remainingTtl} left");
 
         await Cluster.Etcd.WriteAsync(
             $"/service/{Cluster.Scope}/members/peer1",
@@ -57,6 +53,8 @@ public class ShortTtlNegotiationTests : ClusterTestBase
                 StringComparison.Ordinal
             )
         );
+        var remainingTtl = await Cluster.Etcd.GetRemainingTtlAsync(await Cluster.ReadLeaderKeyAsync());
+        Assert.True(remainingTtl > TimeSpan.FromSeconds(10), $"the lease has {remainingTtl} left");
         await AssertWritableAsync(leader.Name);
         await AssertNoSplitBrainAsync();
     }

@@ -32,10 +32,13 @@ internal sealed record ClusterPlan
     public int RetryTimeout { get; init; } = 10;
 
     /// <summary>
-    /// True if <c>ttl</c> is below Patroni's minimum. The agents use the minimum until they have verified that every
-    /// member supports the shorter value.
+    /// Sets <c>haagent.failover_profile: fast</c> beside Patroni's default timing settings. <see cref="Ttl"/>,
+    /// <see cref="LoopWait"/> and <see cref="RetryTimeout"/> then hold the values of the profile.
     /// </summary>
-    public bool HasShortTtl => Ttl < PatroniMinimumTtl;
+    public bool HasFastProfile { get; init; }
+
+    /// <summary>The <c>ttl</c> of an agent that does not use short timing, for example before it knows a leader.</summary>
+    public int FallbackTtl => HasFastProfile ? 30 : Math.Max(Ttl, PatroniMinimumTtl);
     public bool UsePgRewind { get; init; } = true;
 
     /// <summary>
@@ -105,7 +108,8 @@ internal sealed record ClusterPlan
             (20, 1, 3),
             (40, 10, 15),
         ]);
-        if (SimRandom.Create(seed, "short times").NextBool(0.08))
+        var hasShortTtl = SimRandom.Create(seed, "short times").NextBool(0.08);
+        if (hasShortTtl)
         {
             (ttl, loopWait, retryTimeout) = (5, 1, 1);
         }
@@ -113,7 +117,7 @@ internal sealed record ClusterPlan
         // Separate random streams keep these draws from changing the other settings of a seed.
         var sync = SimRandom.Create(seed, "sync");
         var slots = SimRandom.Create(seed, "slots");
-        return new()
+        var plan = new ClusterPlan
         {
             HasPhysicalSlot = slots.NextBool(0.3),
             HasLogicalSlot = slots.NextBool(0.3),
@@ -140,7 +144,17 @@ internal sealed record ClusterPlan
             HasScripts = random.NextBool(0.3),
             HasEtcdAuthentication = random.NextBool(0.5),
         };
+        return hasShortTtl && SimRandom.Create(seed, "profile").NextBool(0.6) ? plan.WithFastProfile() : plan;
     }
+
+    public ClusterPlan WithFastProfile() =>
+        this with
+        {
+            HasFastProfile = true,
+            Ttl = 5,
+            LoopWait = 1,
+            RetryTimeout = 2,
+        };
 
     /// <summary>Builds the JSON value of the <c>/config</c> key.</summary>
     public string BuildDynamicConfig(bool pause = false)
@@ -152,7 +166,7 @@ internal sealed record ClusterPlan
         var json = string.Create(
             CultureInfo.InvariantCulture,
             $$$"""
-            {"ttl":{{{Ttl}}},"loop_wait":{{{LoopWait}}},"retry_timeout":{{{RetryTimeout}}},
+            {{{{TimingJson}}}
             "maximum_lag_on_failover":{{{MaximumLag}}},{{{SyncJson}}}{{{backoff}}}{{{failsafe}}}
             "primary_start_timeout":{{{PrimaryStartTimeout}}},"check_timeline":{{{ToJson(CheckTimeline)}}},
             {{{paused}}}{{{SlotsJson}}}
@@ -165,6 +179,11 @@ internal sealed record ClusterPlan
     }
 
     private static string ToJson(bool value) => value ? "true" : "false";
+
+    private string TimingJson =>
+        HasFastProfile
+            ? """ "ttl":30,"loop_wait":10,"retry_timeout":10,"haagent":{"failover_profile":"fast"},"""
+            : $"\"ttl\":{Ttl},\"loop_wait\":{LoopWait},\"retry_timeout\":{RetryTimeout},";
 
     private string SyncJson =>
         SyncMode == "off"
@@ -193,6 +212,7 @@ internal sealed record ClusterPlan
                 + $"pg_rewind {UsePgRewind}, primary_start_timeout {PrimaryStartTimeout}, "
                 + $"check_timeline {CheckTimeline}, maximum_lag {MaximumLag}, scripts {HasScripts}, "
                 + $"login {HasEtcdAuthentication}, failsafe {Failsafe}, backoff {RaceBackoff}, synchronous {sync}"
+                + $"{(HasFastProfile ? ", fast profile" : "")}"
                 + $"{(HasPhysicalSlot ? ", physical slot" : "")}{(HasLogicalSlot ? ", logical slot" : "")}"
         );
     }

@@ -25,6 +25,8 @@ internal sealed class SimCluster
     private readonly Dictionary<string, SimNode> _byName = [];
     private bool _isPauseRequested;
     private bool _hasHadLeader;
+    private bool _hasFailsafeSetting;
+    private bool _hasFastProfile;
 
     public SimCluster(SimWorld world, ClusterPlan plan)
     {
@@ -32,9 +34,8 @@ internal sealed class SimCluster
         Plan = plan;
         Timing = (plan.Ttl, plan.LoopWait, plan.RetryTimeout);
         Synchronous = (plan.SyncMode, plan.IsStrict, plan.SyncNodeCount);
-        // If ttl is below Patroni's minimum, the agents start with that minimum.
-        LongestTtl = Math.Max(plan.Ttl, ClusterPlan.PatroniMinimumTtl);
-        IsFailsafe = plan.Failsafe;
+        LongestTtl = plan.FallbackTtl;
+        (_hasFailsafeSetting, _hasFastProfile) = (plan.Failsafe, plan.HasFastProfile);
         Violations = new(world);
         Scripts = new(plan.ScriptDuration) { CanFailRandomly = plan.ScriptDuration is null };
         var rates = world.CreateRandom("clock rates");
@@ -86,7 +87,7 @@ internal sealed class SimCluster
     public (string Mode, bool IsStrict, int Nodes) Synchronous { get; private set; }
 
     /// <summary><c>failsafe_mode</c> as last written to <c>/config</c>.</summary>
-    public bool IsFailsafe { get; private set; }
+    public bool IsFailsafe => _hasFailsafeSetting || _hasFastProfile;
 
     /// <summary>
     /// The time of the operator's last request. For a scheduled request, this is the time at which it is due.
@@ -265,7 +266,8 @@ internal sealed class SimCluster
                 SyncMode = Synchronous.Mode,
                 IsStrict = Synchronous.IsStrict,
                 SyncNodeCount = Synchronous.Nodes,
-                Failsafe = IsFailsafe,
+                Failsafe = _hasFailsafeSetting,
+                HasFastProfile = _hasFastProfile,
             }
         ).BuildDynamicConfig(pause);
         Etcd.Faults.Put(Prefix + "config", document);
@@ -292,16 +294,25 @@ internal sealed class SimCluster
         }
     }
 
+    public void SelectFastProfile()
+    {
+        var fast = Plan.WithFastProfile();
+        (Timing, _hasFastProfile) = ((fast.Ttl, fast.LoopWait, fast.RetryTimeout), true);
+        LongestTtl = Math.Max(LongestTtl, fast.FallbackTtl);
+        PutConfig(_isPauseRequested);
+    }
+
+    /// <summary>Sets the timing settings, and removes the fast failover profile if it is set.</summary>
     public void ChangeTiming((int Ttl, int LoopWait, int RetryTimeout) timing)
     {
-        Timing = timing;
+        (Timing, _hasFastProfile) = (timing, false);
         LongestTtl = Math.Max(LongestTtl, timing.Ttl);
         PutConfig(_isPauseRequested);
     }
 
     public void ToggleFailsafe()
     {
-        IsFailsafe = !IsFailsafe;
+        _hasFailsafeSetting = !_hasFailsafeSetting;
         PutConfig(_isPauseRequested);
     }
 

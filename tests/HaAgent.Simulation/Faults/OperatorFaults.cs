@@ -256,6 +256,14 @@ internal static class OperatorFaults
         return new($"{context.Cluster.Synchronous}", TimeSpan.Zero);
     }
 
+    /// <summary>Selects the fast failover profile. A later change of the configuration removes it.</summary>
+    public static ActiveFault SelectFastProfile(FaultContext context)
+    {
+        context.Cluster.SelectFastProfile();
+        context.RecordHit("fast profile selected");
+        return new("", TimeSpan.Zero);
+    }
+
     private static ActiveFault ChangeConfig(FaultContext context)
     {
         context.Cluster.ChangeTiming(context.Random.Pick<(int, int, int)>([(30, 10, 10), (20, 5, 5), (40, 10, 10)]));

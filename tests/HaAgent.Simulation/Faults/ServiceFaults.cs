@@ -8,5 +8,8 @@ namespace HaAgent.Simulation.Faults;
 /// </summary>
 internal static class ServiceFaults
 {
-    public static readonly ImmutableArray<FaultKind> All = [];
+    public static readonly ImmutableArray<FaultKind> All =
+    [
+        new("fast profile selected", 3, OperatorFaults.SelectFastProfile) { MinHits = 20 },
+    ];
 }

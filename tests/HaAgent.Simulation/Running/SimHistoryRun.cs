@@ -31,12 +31,6 @@ internal sealed class SimHistoryRun
 
     private static readonly TimeSpan MinDuration = TimeSpan.FromMinutes(5);
 
-    /// <summary>
-    /// A <c>ttl</c> below Patroni's minimum takes effect only after ten times that minimum. The faults are delayed
-    /// until then, because earlier faults would not test the short <c>ttl</c>.
-    /// </summary>
-    private static readonly TimeSpan ShortTtlDelay = TimeSpan.FromSeconds(225);
-
     /// <summary>More events than this within 100 ms indicate a busy loop.</summary>
     private const int MaxEventsPer100Ms = 20_000;
 
@@ -48,14 +42,7 @@ internal sealed class SimHistoryRun
     private bool _isHealed;
 
     public SimHistoryRun(ulong seed)
-        : this(seed, ClusterPlan.FromSeed(seed)) { }
-
-    private SimHistoryRun(ulong seed, ClusterPlan plan)
-        : this(
-            seed,
-            plan,
-            FaultPlan.FromSeed(seed, StartupPhase + GetFaultDelay(plan), LastFaultTime + GetFaultDelay(plan))
-        ) { }
+        : this(seed, ClusterPlan.FromSeed(seed), FaultPlan.FromSeed(seed, StartupPhase, LastFaultTime)) { }
 
     public SimHistoryRun(ulong seed, ClusterPlan plan, FaultPlan faults)
     {
@@ -83,9 +70,7 @@ internal sealed class SimHistoryRun
         && _activeFaults.Count == 0
         && Cluster.IsHealthy
         && !_monitor.Exemptions.IsLockUnreliable
-        && !Cluster.Plan.HasShortTtl;
-
-    private static TimeSpan GetFaultDelay(ClusterPlan plan) => plan.HasShortTtl ? ShortTtlDelay : TimeSpan.Zero;
+        && Cluster.Timing.Ttl >= ClusterPlan.PatroniMinimumTtl;
 
     /// <summary>Runs the history to its end or to the first violation.</summary>
     public void Run()
@@ -94,7 +79,7 @@ internal sealed class SimHistoryRun
         _monitor.Start();
         if (Faults.Faults.Any(fault => RollbackFaults.All.Contains(fault.Kind)))
         {
-            _snapshots.Start(at: (StartupPhase / 2) + GetFaultDelay(Cluster.Plan));
+            _snapshots.Start(at: StartupPhase / 2);
         }
 
         foreach (var (at, kind) in Faults.Faults)
@@ -102,7 +87,7 @@ internal sealed class SimHistoryRun
             World.Time.At(at, () => Inject(kind));
         }
 
-        if (!RunUntil(HealTime + GetFaultDelay(Cluster.Plan)))
+        if (!RunUntil(HealTime))
         {
             return;
         }

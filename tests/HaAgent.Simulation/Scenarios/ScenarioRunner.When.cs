@@ -167,6 +167,7 @@ internal sealed partial class ScenarioRunner
                 (ParseInt(groups[1].Value), runner.Cluster.Timing.LoopWait, runner.Cluster.Timing.RetryTimeout)
             )
         ),
+        (@"the fast profile is selected", (runner, _) => runner.Cluster.SelectFastProfile()),
         (@"the cluster is paused", (runner, _) => runner.SetPaused(isPaused: true)),
         (@"the pause ends", (runner, _) => runner.SetPaused(isPaused: false)),
         (@"all agents are restarted one by one", (runner, _) => runner.RestartAgents()),

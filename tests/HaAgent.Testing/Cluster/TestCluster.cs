@@ -326,10 +326,7 @@ public sealed class TestCluster : IAsyncDisposable
         });
     }
 
-    /// <summary>
-    /// Kills a host and revokes its lease at once, so that the test need not wait for the lease to expire. A short TTL
-    /// is no alternative, because agents adopt a TTL below 20 s only after 200 s.
-    /// </summary>
+    /// <summary>Kills a host and revokes its lease at once, so that the test need not wait for the lease to expire.</summary>
     public async Task KillHostAndRevokeLeaseAsync(TestNode node)
     {
         await node.KillHostAsync();

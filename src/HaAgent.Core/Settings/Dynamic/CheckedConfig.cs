@@ -74,6 +74,8 @@ public sealed record CheckedConfig(JsonObject Document, ImmutableArray<InvalidSe
                     or "pause"
                     or "failsafe_mode",
                 ]
+                or ["haagent"]
+                or ["haagent", FailoverProfile.Key]
                 or ["standby_cluster", ..]
                 or ["postgresql"]
                 or ["postgresql", "pre_promote"];

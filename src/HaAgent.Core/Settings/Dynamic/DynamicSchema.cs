@@ -41,6 +41,21 @@ internal static partial class DynamicSchema
         ShowsValue = true,
     }.OrBlank();
 
+    private static readonly SettingConstraint ProfileName = new("must be default or fast", value =>
+        FailoverProfile.Find(value) is not null
+    )
+    {
+        ShowsValue = true,
+    };
+
+    private static readonly SettingConstraint MisplacedProfile = new(
+        "must be nested in the haagent section, as in haagent: {failover_profile: fast}",
+        _ => false
+    )
+    {
+        ShowsValue = true,
+    };
+
     private static readonly SettingConstraint Parameters = Mapping(GetParameterConstraint);
 
     /// <summary>Returns the constraint for a top-level key.</summary>
@@ -69,6 +84,8 @@ internal static partial class DynamicSchema
             ).OrFalsy(),
             "standby_cluster" => Mapping(GetStandbyConstraint).OrBlank() with { IsAtomic = true },
             "postgresql" => Mapping(GetPostgresqlConstraint),
+            "haagent" => Mapping(GetHaAgentConstraint),
+            FailoverProfile.Key or $"haagent.{FailoverProfile.Key}" => MisplacedProfile,
             _ => Anything,
         };
 
@@ -81,6 +98,13 @@ internal static partial class DynamicSchema
         key is "parameters" or "parameters_primary" or "parameters_replica" or "parameters_standby_leader";
 
     public static bool IsParameterName(string name) => ParameterName().IsMatch(name);
+
+    private static SettingConstraint GetHaAgentConstraint(string name) =>
+        name switch
+        {
+            FailoverProfile.Key => ProfileName,
+            _ => Anything,
+        };
 
     private static SettingConstraint GetPostgresqlConstraint(string name) =>
         name switch

@@ -55,7 +55,8 @@ internal sealed record ClusterModes(
             IsSynchronous: !isStandbyCluster && mode is SyncMode.On or SyncMode.Quorum,
             IsQuorum: !isStandbyCluster && mode == SyncMode.Quorum,
             IsStandbyCluster: isStandbyCluster,
-            IsFailsafeEnabled: ValueParsers.ParseBool(root["failsafe_mode"]) == true,
+            IsFailsafeEnabled: ValueParsers.ParseBool(root["failsafe_mode"]) == true
+                || effectiveSettings is { Failsafe: true, Profile.UsesFailsafe: true },
             IsPaused: ValueParsers.ParseBool(root["pause"]) == true
         );
     }

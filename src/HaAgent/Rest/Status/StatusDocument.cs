@@ -110,6 +110,7 @@ internal static class StatusDocument
             ["reason"] = SecretMask.MaskCredentials(status.ReasonText),
             ["process"] = ProcessToken,
             [ClusterTimelineKey] = status.ClusterTimeline.Value,
+            ["timing"] = BuildTiming(status),
         };
         if (status.IneligibilityReason is { } reason)
         {
@@ -133,6 +134,26 @@ internal static class StatusDocument
         }
 
         return extension;
+    }
+
+    /// <summary>Returns the configured failover profile and the values that are in force on this member.</summary>
+    private static JsonObject BuildTiming(NodeStatus status)
+    {
+        var settings = status.Settings;
+        var timing = new JsonObject
+        {
+            [FailoverProfile.Key] = settings.Profile.Name,
+            ["ttl"] = (long)settings.Ttl.TotalSeconds,
+            ["loop_wait"] = (long)settings.LoopWait.TotalSeconds,
+            ["retry_timeout"] = (long)settings.RetryTimeout.TotalSeconds,
+            ["failsafe_mode"] = settings.Failsafe,
+        };
+        if (status.TimingObstacle is { } obstacle)
+        {
+            timing["not_in_force"] = obstacle;
+        }
+
+        return timing;
     }
 
     /// <summary>
