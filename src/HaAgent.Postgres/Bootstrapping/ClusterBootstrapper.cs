@@ -179,7 +179,7 @@ internal sealed class ClusterBootstrapper(
             ConnInfo.Build(address, options.Superuser, context.Configuration.Database, context.Binary.LastVersion),
             options.PassFile
         );
-        environment["PGOPTIONS"] = "-c synchronous_commit=local -c statement_timeout=0";
+        environment["PGOPTIONS"] = SessionSettings.ForScript(context.Binary.LastVersion).ToStartupOptions();
         var command = new Command(options.PostBootstrap[0], [.. options.PostBootstrap.Skip(1), connectionString])
         {
             Environment = environment,

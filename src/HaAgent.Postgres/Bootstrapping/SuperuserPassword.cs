@@ -40,20 +40,18 @@ internal static class SuperuserPassword
 
         // The SQL statement that is sent below contains the password, so these settings disable all statement logging.
         List<string> arguments = ["--single", "-j", "-D", context.DataDirectory];
+        arguments.AddRange(SessionSettings.ForAgent(plan.Version, isSuperuser: true).ToServerArguments());
         foreach (
             var setting in (string[])
                 [
                     "config_file=" + context.Files.GetConfPath(plan.Configuration),
                     "data_directory=" + context.DataDirectory,
-                    "lc_messages=C",
                     "log_destination=stderr",
                     "logging_collector=off",
                     "log_statement=none",
                     "log_min_duration_statement=-1",
                     "log_min_error_statement=panic",
                     "log_error_verbosity=terse",
-                    "synchronous_commit=local",
-                    "standard_conforming_strings=on",
                 ]
         )
         {

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using HaAgent.Core.Settings;
 using HaAgent.Postgres.Control;
+using HaAgent.Postgres.Libpq;
 using HaAgent.Postgres.Settings;
 using HaAgent.Postgres.Sql;
 using HaAgent.Postgres.Versions;
@@ -76,7 +77,7 @@ public sealed record RunningServer(
         try
         {
             await using var session = await SqlSession.OpenAsync(
-                CreateDataSource(connectionOptions),
+                GetSessionSource(connectionOptions),
                 clock,
                 Timeout,
                 cancellationToken
@@ -105,7 +106,7 @@ public sealed record RunningServer(
         }
     }
 
-    private static NpgsqlDataSource CreateDataSource(IReadOnlyDictionary<string, string> connectionOptions)
+    private static SessionSource GetSessionSource(IReadOnlyDictionary<string, string> connectionOptions)
     {
         var section = new JsonObject { ["username"] = connectionOptions["user"] };
         foreach (var (key, value) in connectionOptions)
@@ -127,11 +128,9 @@ public sealed record RunningServer(
             : new[] { "/var/run/postgresql", "/tmp" }.FirstOrDefault(directory =>
                 File.Exists(string.Create(CultureInfo.InvariantCulture, $"{directory}/.s.PGSQL.{port}"))
             ) ?? "localhost";
-        return PostgresConnections.CreateSource(
-            host,
-            port,
-            UserCredentials.Read(section, "--dsn"),
-            connectionOptions.GetValueOrDefault("dbname") ?? "postgres"
+        return PostgresConnections.GetExplicitSource(
+            new UpstreamAddress(host, port, connectionOptions.GetValueOrDefault("dbname") ?? "postgres"),
+            UserCredentials.Read(section, "--dsn")
         );
     }
 

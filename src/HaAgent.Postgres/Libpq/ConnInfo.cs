@@ -28,6 +28,7 @@ internal static class ConnInfo
         "sslcrl",
         "sslcrldir",
         "application_name",
+        "options",
         "krbsrvname",
         "gssencmode",
         "channel_binding",
@@ -103,6 +104,11 @@ internal static class ConnInfo
         // With the kernel's default keepalive settings, the tool would wait two hours for a lost host.
         (options["keepalives_idle"], options["keepalives_interval"], options["keepalives_count"]) = ("10", "5", "3");
         var environment = new Dictionary<string, string> { ["PGPASSFILE"] = passFile };
+        if (options.Remove("options", out var startupOptions))
+        {
+            environment["PGOPTIONS"] = startupOptions;
+        }
+
         if (!options.Remove("sslpassword", out var secret))
         {
             return (Render(options), environment);
@@ -112,6 +118,20 @@ internal static class ConnInfo
         AtomicFile.Write(serviceFile, $"[haagent]\nsslpassword={secret}\n");
         environment["PGSERVICEFILE"] = serviceFile;
         return ("service=haagent " + Render(options), environment);
+    }
+
+    /// <summary>Makes libpq skip the hosts that are standbys.</summary>
+    public static void RequirePrimary(Dictionary<string, string> options, PostgresVersion version)
+    {
+        if (version.Has(PostgresCapability.PrimarySessionAttribute))
+        {
+            options["target_session_attrs"] = "primary";
+            return;
+        }
+
+        // This value would also skip a primary whose transactions are read-only by default.
+        options["target_session_attrs"] = "read-write";
+        options.TryAdd("options", "-c default_transaction_read_only=off");
     }
 
     public static string Render(IReadOnlyDictionary<string, string> options)

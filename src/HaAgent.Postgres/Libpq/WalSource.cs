@@ -61,7 +61,7 @@ internal sealed record WalSource(ImmutableArray<UpstreamAddress> Hosts, StandbyC
             options["port"] = string.Join(',', Hosts.Select(host => host.Port));
             if (Remote?.Slot is not null)
             {
-                options["target_session_attrs"] = "read-write"; // Only the remote primary has the slot.
+                ConnInfo.RequirePrimary(options, version); // Only the remote primary has the slot.
             }
         }
 

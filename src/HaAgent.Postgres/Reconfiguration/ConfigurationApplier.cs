@@ -55,9 +55,9 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
         try
         {
             var shouldConnect = context.Postmaster.Process is ServerProcess.Running && !plan.IsStarting;
-            (session, var catalog, var connectionError) = shouldConnect
+            (session, var reporter, var catalog, var connectionError) = shouldConnect
                 ? await TryConnectAsync(cancellationToken)
-                : (null, null, "");
+                : (null, null, null, "");
             var filePlan = await PlanFilesAsync(plan, catalog, source, cancellationToken);
             isReloadPending = WriteFiles(filePlan) || plan.Force;
             if (!HasPostmaster())
@@ -67,7 +67,7 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
             }
 
             LogIfNothingToReload(isReloadPending);
-            if (session is null)
+            if (session is null || reporter is null)
             {
                 reloaded = isReloadPending && Reload();
                 isReloadPending = false;
@@ -76,10 +76,8 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
                     : Failed(reloaded, connectionError);
             }
 
-            var reporter = new ReloadReporter(session, context);
             if (isReloadPending)
             {
-                await reporter.CaptureSettingsAsync();
                 reloaded = await ReloadAsync(session, cancellationToken);
                 isReloadPending = false;
                 await reporter.LogChangesAsync();
@@ -130,19 +128,24 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
     }
 
     /// <summary>
-    /// Opens an SQL session and reads the parameter catalog. A failure is returned instead of thrown, because the
-    /// configuration files must be written even if the server is unreachable.
+    /// Opens an SQL session, and reads the current settings and the parameter catalog. A failure is returned instead of
+    /// thrown, because the configuration files must be written even if the server is unreachable.
     /// </summary>
-    private async Task<(SqlSession? Session, ParameterCatalog? Catalog, string ConnectionError)> TryConnectAsync(
-        CancellationToken cancellationToken
-    )
+    private async Task<(
+        SqlSession? Session,
+        ReloadReporter? Reporter,
+        ParameterCatalog? Catalog,
+        string ConnectionError
+    )> TryConnectAsync(CancellationToken cancellationToken)
     {
         SqlSession? session = null;
         string connectionError;
         try
         {
             session = await context.ConnectAsync(SqlTimeout, cancellationToken);
-            return (session, await catalogs.GetForRunningServerAsync(session), "");
+            var reporter = new ReloadReporter(session, context);
+            await reporter.CaptureSettingsAsync();
+            return (session, reporter, await catalogs.GetForRunningServerAsync(session), "");
         }
         catch (NpgsqlException e)
         {
@@ -158,7 +161,7 @@ internal sealed class ConfigurationApplier(ServerContext context, ParameterCatal
             await session.DisposeAsync();
         }
 
-        return (null, null, connectionError);
+        return (null, null, null, connectionError);
     }
 
     /// <summary>Returns whether a postmaster is running, after waiting for any spawn in progress.</summary>

@@ -15,7 +15,10 @@ internal sealed class ReloadReporter(SqlSession session, ServerContext context)
 {
     private Dictionary<string, string> _settingsBeforeReload = [];
 
-    /// <summary>Records the settings in effect before a reload.</summary>
+    /// <summary>
+    /// Records the settings in effect. Call this before changing the configuration files, because the parameters that
+    /// the session overrides are read from those files.
+    /// </summary>
     public async Task CaptureSettingsAsync() => _settingsBeforeReload = await ReadSettingsAsync();
 
     /// <summary>Logs the parameters whose values have changed since <see cref="CaptureSettingsAsync"/>.</summary>

@@ -2,6 +2,7 @@ using HaAgent.Postgres.Libpq;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Provisioning;
 using HaAgent.Postgres.Runtime;
+using HaAgent.Postgres.Sql;
 
 namespace HaAgent.Postgres.Replicas;
 
@@ -35,7 +36,10 @@ internal sealed class PgBaseBackup(ServerContext context, DataDirectoryManager d
                 return preparationProblem;
             }
 
-            problem = await RunToolAsync(source, cancellationToken);
+            // The server collects the backup manifest in a temporary file, and only a superuser can lift the limit on
+            // such files. The parameter's name is the same in all translations of the error message.
+            var omitManifest = problem.Contains("temp_file_limit", StringComparison.Ordinal);
+            problem = await RunToolAsync(source, omitManifest, cancellationToken);
             if (problem is null)
             {
                 return null;
@@ -51,7 +55,11 @@ internal sealed class PgBaseBackup(ServerContext context, DataDirectoryManager d
         return problem;
     }
 
-    private async Task<string?> RunToolAsync(UpstreamAddress source, CancellationToken cancellationToken)
+    private async Task<string?> RunToolAsync(
+        UpstreamAddress source,
+        bool omitManifest,
+        CancellationToken cancellationToken
+    )
     {
         var options = context.Options;
         PassFile.Write(options.PassFile, source, options.Replication);
@@ -59,6 +67,9 @@ internal sealed class PgBaseBackup(ServerContext context, DataDirectoryManager d
             ConnInfo.Build(source, options.Replication, context.Configuration.Database, context.Binary.LastVersion),
             options.PassFile
         );
+        environment["PGOPTIONS"] = SessionSettings
+            .ForAgent(context.Binary.LastVersion, isSuperuser: false)
+            .ToStartupOptions();
         var command = new Command(
             context.Configuration.GetToolPath("pg_basebackup"),
             [
@@ -66,7 +77,7 @@ internal sealed class PgBaseBackup(ServerContext context, DataDirectoryManager d
                 "--wal-method=stream",
                 $"--dbname={connection}",
                 "--no-password",
-                .. context.Configuration.BaseBackupArguments,
+                .. GetConfiguredArguments(omitManifest),
             ]
         )
         {
@@ -92,6 +103,16 @@ internal sealed class PgBaseBackup(ServerContext context, DataDirectoryManager d
         CopiedDataDirectory.PrepareForStart(context);
         context.CreationMarker.Remove();
         return null;
+    }
+
+    private IEnumerable<string> GetConfiguredArguments(bool omitManifest)
+    {
+        IEnumerable<string> arguments = context.Configuration.BaseBackupArguments;
+        return omitManifest
+            ? arguments
+                .Where(argument => !argument.StartsWith("--manifest-", StringComparison.Ordinal))
+                .Append("--no-manifest")
+            : arguments;
     }
 
     /// <summary>Kills leftover processes and removes the partial base backup.</summary>

@@ -107,6 +107,9 @@ internal sealed class PgRewind(
             );
         }
 
+        // The options of the tools depend on the version, which is not known yet if the agent has never started the
+        // server.
+        await context.Binary.GetInfoAsync(cancellationToken);
         await _archive.ArchiveReadySegmentsAsync(cancellationToken);
         var control = await context.ControlData.ReadFactsAsync(cancellationToken);
         if (!HasReliableTimeline(control) && await _recovery.RunAsync(cancellationToken) is { } problem)
@@ -152,7 +155,7 @@ internal sealed class PgRewind(
                 return Report(RewindOutcome.NotStarted, saveResult.Detail);
             }
 
-            result = await RunToolAsync(address, cancellationToken);
+            result = await RunToolAsync(address, preparation.StartupOptions, cancellationToken);
         }
         finally
         {
@@ -284,7 +287,11 @@ internal sealed class PgRewind(
     /// Runs pg_rewind. If it fails because a WAL segment is missing, restores that segment from the archive and runs it
     /// again, unless pg_rewind calls <c>restore_command</c> itself.
     /// </summary>
-    private async Task<ProcessResult> RunToolAsync(UpstreamAddress leader, CancellationToken cancellationToken)
+    private async Task<ProcessResult> RunToolAsync(
+        UpstreamAddress leader,
+        string startupOptions,
+        CancellationToken cancellationToken
+    )
     {
         var restoredSegments = new HashSet<string>(StringComparer.Ordinal);
         var connectionOptions = ConnInfo.Build(
@@ -293,9 +300,10 @@ internal sealed class PgRewind(
             context.Configuration.Database,
             context.Binary.LastVersion
         );
-        connectionOptions["target_session_attrs"] = "read-write";
+        connectionOptions["options"] = startupOptions;
+        ConnInfo.RequirePrimary(connectionOptions, context.Binary.LastVersion);
         var (connection, environment) = ConnInfo.PrepareForTool(connectionOptions, context.Options.PassFile);
-        environment["PGOPTIONS"] = "-c statement_timeout=0";
+        environment["PGCLIENTENCODING"] = "SQL_ASCII"; // File names must arrive without conversion.
         foreach (var (name, value) in context.BuildServerEnvironment())
         {
             environment[name] = value;

@@ -30,6 +30,12 @@ internal sealed class RewindPreparation(ServerContext context)
     private readonly Dictionary<string, UnixFileMode> _originalModes = [];
 
     /// <summary>
+    /// The startup options for <c>pg_rewind</c>, as the leader accepted them in <see cref="CheckAndPrepareAsync"/>.
+    /// Empty if a connection pooler refused them.
+    /// </summary>
+    public string StartupOptions { get; private set; } = "";
+
+    /// <summary>
     /// Checks that the leader can read its files, creates missing tablespace directories, and makes local files
     /// writable.
     /// </summary>
@@ -47,13 +53,12 @@ internal sealed class RewindPreparation(ServerContext context)
         try
         {
             await using var session = await SqlSession.OpenAsync(
-                context.Connections.CreateRewindSource(leader),
+                context.Connections.CreateRewindSource(leader, statementTimeoutMs: 0),
                 context.Clock,
                 Timeout,
                 cancellationToken
             );
-            // Lift the default statement timeout, which is too short here. The session's deadline still applies.
-            await session.ExecuteAsync("SET statement_timeout = 0");
+            StartupOptions = session.StartupOptions;
             if (isRemote && await EnsureCheckpointAsync(session) is { } problem)
             {
                 return new RewindResult(RewindOutcome.NotStarted, problem);

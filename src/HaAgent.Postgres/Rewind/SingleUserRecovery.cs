@@ -2,6 +2,7 @@ using HaAgent.Postgres.ConfigFiles;
 using HaAgent.Postgres.Control;
 using HaAgent.Postgres.Processes;
 using HaAgent.Postgres.Runtime;
+using HaAgent.Postgres.Sql;
 
 namespace HaAgent.Postgres.Rewind;
 
@@ -50,6 +51,7 @@ internal sealed class SingleUserRecovery(ServerContext context)
             );
         }
 
+        arguments.AddRange(SessionSettings.ForAgent(context.Binary.LastVersion, isSuperuser: true).ToServerArguments());
         arguments.AddRange([
             "-c",
             "data_directory=" + context.DataDirectory,

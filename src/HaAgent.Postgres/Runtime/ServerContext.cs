@@ -38,8 +38,8 @@ internal sealed class ServerContext : IDisposable
         CreationMarker = new CreationMarker(options);
         RewindMarker = new RewindMarker(options);
         Postmaster = new Postmaster(options.DataDirectory, Events, clock);
-        Connections = new PostgresConnections(() => Configuration);
         Binary = new ServerBinary(Runner, () => Configuration);
+        Connections = new PostgresConnections(() => Configuration, () => Binary.LastVersion);
         ControlData = new PgControlData(Runner, () => Configuration, options.DataDirectory);
         Backups = new ConfigFileBackups(options);
         SyncStandbyNames = new SyncStandbyNamesSetting(options, () => Configuration.IsSynchronous);
@@ -142,7 +142,7 @@ internal sealed class ServerContext : IDisposable
         return variables;
     }
 
-    /// <summary>Opens a superuser session on the local server.</summary>
+    /// <summary>Opens a superuser session on the local server, even if all ordinary connections are in use.</summary>
     /// <param name="database">The database, or null for the configured one.</param>
     public Task<SqlSession> ConnectAsync(
         TimeSpan timeout,
@@ -150,9 +150,9 @@ internal sealed class ServerContext : IDisposable
         string? database = null
     ) =>
         SqlSession.OpenAsync(
-            Connections.CreateLocalSource(
+            Connections.GetLocalSessionSource(
                 PostmasterPidFile.TryRead(DataDirectory),
-                "HaAgent",
+                PostgresConnections.ApplicationName,
                 statementTimeoutMs: 0,
                 database
             ),

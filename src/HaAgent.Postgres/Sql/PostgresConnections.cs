@@ -1,4 +1,3 @@
-using System.Globalization;
 using HaAgent.Postgres.Libpq;
 using HaAgent.Postgres.Settings;
 using HaAgent.Postgres.Tls;
@@ -15,11 +14,27 @@ internal sealed record LocalEndpoint(string Host, int Port);
 /// <summary>
 /// Creates Npgsql data sources for the local server and for other members. Connections are never pooled.
 /// </summary>
-internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> configuration)
+/// <param name="binaryVersion">
+/// Returns the version of the local executables. A server that this one replicates from has the same major version.
+/// </param>
+internal sealed class PostgresConnections(
+    Func<PostgresEffectiveConfiguration> configuration,
+    Func<PostgresVersion>? binaryVersion = null
+)
 {
-    private const int ConnectTimeoutSeconds = 3;
+    /// <summary>The application name of the agent's local sessions, except those of the probe.</summary>
+    public const string ApplicationName = "HaAgent";
 
-    /// <summary>Creates a data source that connects to the local server as the superuser.</summary>
+    /// <summary>
+    /// The probe uses Patroni's application name, because existing tools and pg_stat_activity filters recognize the
+    /// connection by it.
+    /// </summary>
+    public const string ProbeApplicationName = "Patroni heartbeat";
+
+    private const int ConnectTimeoutSeconds = 3;
+    private const int RemoteStatementTimeoutMs = 10_000;
+
+    /// <summary>Creates a data source for an ordinary connection to the local server as the superuser.</summary>
     /// <param name="pidFile">
     /// The PID file, or null if there is none. Its port and socket directory are preferred, because the configuration
     /// may have changed since the server started.
@@ -31,30 +46,49 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
         string applicationName,
         int statementTimeoutMs,
         string? database = null
-    )
-    {
-        var endpoint = GetLocalEndpoint(pidFile, configuration().UseUnixSocket);
-        var current = configuration();
-        var builder = CreateBuilder(
-            endpoint.Host,
-            endpoint.Port,
-            current.Local.Superuser,
-            database ?? current.Database
+    ) =>
+        Build(
+            CreateLocalBuilder(pidFile, applicationName, statementTimeoutMs, database),
+            configuration().Local.Superuser
         );
-        builder.ApplicationName = applicationName;
-        builder.Options = string.Create(
-            CultureInfo.InvariantCulture,
-            $"-c search_path=pg_catalog -c statement_timeout={statementTimeoutMs}"
-        );
-        if (pidFile?.Version.Has(PostgresCapability.IdleSessionTimeout) == true)
-        {
-            // Disable idle_session_timeout, because the probe's connection is idle between polls. If a very short
-            // timeout closed the agent's sessions, the agent could not even apply a corrected value.
-            builder.Options += " -c idle_session_timeout=0";
-        }
 
-        return Build(builder, current.Local.Superuser);
-    }
+    /// <summary>
+    /// Returns the source for a superuser session on the local server, which uses a replication connection if all
+    /// ordinary connections are in use. The parameters are those of <see cref="CreateLocalSource"/>.
+    /// </summary>
+    public SessionSource GetLocalSessionSource(
+        Control.PostmasterPidFile? pidFile,
+        string applicationName,
+        int statementTimeoutMs,
+        string? database = null
+    ) =>
+        new(() => CreateLocalSource(pidFile, applicationName, statementTimeoutMs, database))
+        {
+            GetFallback = e =>
+                e.SqlState == PostgresErrorCodes.TooManyConnections
+                    ? GetWalSenderSource(pidFile, applicationName, statementTimeoutMs, database)
+                    : null,
+        };
+
+    /// <summary>
+    /// Returns the source for a superuser session on the local server over a replication connection. The parameters are
+    /// those of <see cref="CreateLocalSource"/>.
+    /// </summary>
+    public SessionSource GetWalSenderSource(
+        Control.PostmasterPidFile? pidFile,
+        string applicationName,
+        int statementTimeoutMs,
+        string? database = null
+    ) =>
+        new(() =>
+        {
+            var builder = CreateLocalBuilder(pidFile, applicationName, statementTimeoutMs, database);
+            builder["Replication Mode"] = "Logical";
+            return Build(builder, configuration().Local.Superuser);
+        })
+        {
+            IsWalSender = true,
+        };
 
     /// <summary>Returns the connection string for a physical replication connection to the local server.</summary>
     /// <remarks>
@@ -67,6 +101,7 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
         var endpoint = GetLocalEndpoint(pidFile, configuration().UseUnixSocketForReplication);
         var current = configuration();
         var builder = CreateBuilder(endpoint.Host, endpoint.Port, current.Local.Replication, current.Database);
+        builder.Options = SessionSettings.ForAgent(pidFile?.Version ?? default, isSuperuser: false).ToStartupOptions();
         if (
             builder.SslMode == SslMode.Require
             && ServerVerification.FromOptions(current.Local.Replication.ConnectionOptions) is { } verification
@@ -79,26 +114,25 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
         return builder.ConnectionString;
     }
 
-    /// <summary>Creates a data source from explicit settings, for use without an agent configuration.</summary>
-    public static NpgsqlDataSource CreateSource(string host, int port, UserCredentials user, string database)
-    {
-        var builder = CreateBuilder(host, port, user, database);
-        builder.Options = "-c search_path=pg_catalog -c statement_timeout=10000";
-        return Build(builder, user);
-    }
+    /// <summary>Returns the source for a superuser session, for use without an agent configuration.</summary>
+    public static SessionSource GetExplicitSource(UpstreamAddress address, UserCredentials user) =>
+        GetRemoteSource(address, user, PostgresVersion.Unknown, mayBeSuperuser: true, RemoteStatementTimeoutMs);
 
-    /// <summary>Creates a data source for another server, with the credentials of the rewind user.</summary>
-    public NpgsqlDataSource CreateRewindSource(UpstreamAddress leader)
+    /// <summary>Returns the source for a session on another server, with the credentials of the rewind user.</summary>
+    /// <param name="statementTimeoutMs">The statement timeout, or 0 for none.</param>
+    public SessionSource CreateRewindSource(UpstreamAddress leader, int statementTimeoutMs = RemoteStatementTimeoutMs)
     {
         var current = configuration();
-        var builder = CreateBuilder(
-            leader.Host,
-            leader.Port,
+        return GetRemoteSource(
+            leader with
+            {
+                Database = leader.Database ?? current.Database,
+            },
             current.Local.Rewind,
-            leader.Database ?? current.Database
+            binaryVersion?.Invoke() ?? PostgresVersion.Unknown,
+            mayBeSuperuser: current.Local.Rewind.Username == current.Local.Superuser.Username,
+            statementTimeoutMs
         );
-        builder.Options = "-c search_path=pg_catalog -c statement_timeout=10000";
-        return Build(builder, current.Local.Rewind);
     }
 
     /// <summary>
@@ -128,6 +162,80 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
     /// </summary>
     internal static string? FindFirstSocketDirectory(string directories) =>
         SocketDirectories.Split(directories).Find(item => item.StartsWith('/'));
+
+    /// <summary>Returns the source for a session at an address that may belong to a connection pooler.</summary>
+    /// <remarks>
+    /// The settings are also sent as startup options, because some defaults would end the session before its first
+    /// statement. If the options are refused, the session connects without them.
+    /// </remarks>
+    private static SessionSource GetRemoteSource(
+        UpstreamAddress address,
+        UserCredentials user,
+        PostgresVersion version,
+        bool mayBeSuperuser,
+        int statementTimeoutMs
+    )
+    {
+        return CreateSource(GetSettings(version, mayBeSuperuser).ToStartupOptions()) with
+        {
+            GetFallback = e => MayBeCausedByStartupOptions(e) ? CreateSource("") : null,
+        };
+
+        SessionSettings GetSettings(PostgresVersion serverVersion, bool isSuperuser) =>
+            SessionSettings.ForAgent(serverVersion, isSuperuser).WithStatementTimeout(statementTimeoutMs);
+
+        SessionSource CreateSource(string options) =>
+            new(() =>
+            {
+                var builder = CreateBuilder(address.Host, address.Port, user, address.Database!);
+                builder.Options = options;
+                return Build(builder, user);
+            })
+            {
+                StartupOptions = options,
+                GetTransactionSettings = connection =>
+                    GetSettings(
+                        new PostgresVersion(connection.PostgreSqlVersion.Major * 10000),
+                        connection.PostgresParameters.GetValueOrDefault("is_superuser") == "on"
+                    ),
+            };
+    }
+
+    /// <summary>
+    /// PgBouncer reports a protocol violation for startup options that it does not know. PostgreSQL refuses parameters
+    /// that the user may not set or that its version lacks.
+    /// </summary>
+    private static bool MayBeCausedByStartupOptions(PostgresException e) =>
+        e.SqlState
+            is PostgresErrorCodes.ProtocolViolation
+                or PostgresErrorCodes.InsufficientPrivilege
+                or PostgresErrorCodes.UndefinedObject;
+
+    private NpgsqlConnectionStringBuilder CreateLocalBuilder(
+        Control.PostmasterPidFile? pidFile,
+        string applicationName,
+        int statementTimeoutMs,
+        string? database
+    )
+    {
+        var current = configuration();
+        var endpoint = GetLocalEndpoint(pidFile, current.UseUnixSocket);
+        var builder = CreateBuilder(
+            endpoint.Host,
+            endpoint.Port,
+            current.Local.Superuser,
+            database ?? current.Database
+        );
+        var settings = SessionSettings
+            .ForAgent(pidFile?.Version ?? default, isSuperuser: true)
+            .WithStatementTimeout(statementTimeoutMs);
+
+        // The probe reports the server's synchronous_commit, and commits nothing.
+        settings = applicationName == ProbeApplicationName ? settings.Without("synchronous_commit") : settings;
+        builder.ApplicationName = applicationName;
+        builder.Options = settings.ToStartupOptions();
+        return builder;
+    }
 
     private static string? FindSocketDirectory(
         Control.PostmasterPidFile? pidFile,
@@ -189,6 +297,7 @@ internal sealed class PostgresConnections(Func<PostgresEffectiveConfiguration> c
             Port = port,
             Username = user.Username ?? Environment.UserName,
             Database = database,
+            ClientEncoding = "UTF8",
             Pooling = false,
             Multiplexing = false,
             Enlist = false,

@@ -12,7 +12,7 @@ namespace HaAgent.Postgres.Sql;
 /// </summary>
 /// <remarks>
 /// A probe returns by its deadline even if the server hangs. A connection that misses the deadline is abandoned and
-/// closed in the background.
+/// closed in the background. If all ordinary connections are in use, the probe uses a replication connection.
 /// </remarks>
 internal sealed class PostgresProbe(
     PostgresConnections connections,
@@ -21,9 +21,7 @@ internal sealed class PostgresProbe(
     TimeProvider clock
 ) : IAsyncDisposable
 {
-    // Use Patroni's application name, because existing tools and pg_stat_activity filters recognize the connection by
-    // it.
-    private const string ApplicationName = "Patroni heartbeat";
+    private const string ApplicationName = PostgresConnections.ProbeApplicationName;
     private const int StatementTimeoutMs = 2000;
     private const string CannotConnectNowState = "57P03";
     private const string QueryCanceledState = "57014";
@@ -93,9 +91,9 @@ internal sealed class PostgresProbe(
     {
         try
         {
-            var command = session.Command ??= await session.OpenAsync(timeout);
+            var rows = await QueryAsync(session, pidFile, remaining, timeout);
             loginFailures.ReportSuccess();
-            var (reading, version, hasReceiver) = await ReadAsync(command, queriedAt, timeout);
+            var (reading, version, hasReceiver) = ProbeRow.Read(rows[0], queriedAt);
             var tracked = timelines.Track(reading);
             if (!hasReceiver)
             {
@@ -125,7 +123,7 @@ internal sealed class PostgresProbe(
             Abandon(session);
             return (new SqlReading.Unknown(SqlErrors.Describe(e)), 0);
         }
-        catch (OperationCanceledException)
+        catch (Exception e) when (e is OperationCanceledException or TimeoutException)
         {
             Abandon(session);
             return (new SqlReading.Unknown("the probe timed out"), 0);
@@ -144,15 +142,28 @@ internal sealed class PostgresProbe(
         }
     }
 
-    private static async Task<(SqlReading.Answered Reading, int Version, bool HasReceiver)> ReadAsync(
-        NpgsqlCommand command,
-        Instant queriedAt,
+    private async Task<List<object?[]>> QueryAsync(
+        Session session,
+        PostmasterPidFile? pidFile,
+        TimeSpan remaining,
         CancellationToken timeout
     )
     {
-        await using var row = await command.ExecuteReaderAsync(timeout);
-        await row.ReadAsync(timeout);
-        return ProbeRow.Read(row, queriedAt);
+        try
+        {
+            session.Command ??= await session.OpenAsync(timeout);
+        }
+        catch (PostgresException e) when (e.SqlState == PostgresErrorCodes.TooManyConnections)
+        {
+            // The replication connection is not kept open, because a replica may need its WAL sender. The next probe
+            // tries an ordinary connection again.
+            Abandon(session);
+            var source = connections.GetWalSenderSource(pidFile, ApplicationName, StatementTimeoutMs);
+            await using var walSender = await SqlSession.OpenAsync(source, clock, remaining, timeout);
+            return await walSender.QueryAsync(PostgresQueries.Probe);
+        }
+
+        return await SqlSession.ReadRowsAsync(session.Command, timeout);
     }
 
     private void Abandon() => Abandon(_session);

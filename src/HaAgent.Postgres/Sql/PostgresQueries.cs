@@ -3,20 +3,38 @@ using HaAgent.Postgres.Settings;
 namespace HaAgent.Postgres.Sql;
 
 /// <summary>
-/// The SQL statements that the agent sends, valid for PostgreSQL 13 to 18. All run with <c>search_path =
-/// pg_catalog</c>.
+/// The SQL statements that the agent sends, valid for PostgreSQL 13 to 18. All run with the
+/// <see cref="SessionSettings"/>, which include <c>search_path = pg_catalog</c>.
 /// </summary>
 internal static class PostgresQueries
 {
+    private const string OwnApplicationNames =
+        $"'{PostgresConnections.ApplicationName}', '{PostgresConnections.ProbeApplicationName}'";
+
+    /// <summary>Whether the session, its role or its database overrides the row <c>s</c> of pg_settings.</summary>
+    private const string IsOverridden =
+        "s.source IN ('global', 'database', 'user', 'database user', 'client', 'session')";
+
+    /// <summary>The value that the configuration files have for the row <c>s</c> of pg_settings, or null.</summary>
+    private const string FileValue = """
+        (SELECT f.setting FROM pg_file_settings f
+          WHERE lower(f.name) = lower(s.name) AND f.error IS NULL ORDER BY f.seqno DESC LIMIT 1)
+        """;
+
+    /// <summary>The server-wide value of the row <c>s</c> of pg_settings.</summary>
+    private const string ServerValue =
+        $"CASE WHEN {IsOverridden} THEN COALESCE({FileValue}, s.boot_val) ELSE s.setting END";
+
     /// <summary>Returns the server's complete status in one row, which <see cref="ProbeRow"/> parses.</summary>
     /// <remarks>
     /// <c>in_recovery</c> is evaluated once, and guards the functions that work only on a primary or only on a standby.
     /// A primary's timeline is taken from the name of its current WAL segment. All columns have built-in types, so
     /// Npgsql need not load types. The last column is true while a standby may still have local WAL to replay. That
     /// phase is over once the standby requests streaming or waits to retry, because both happen only at the end of its
-    /// local WAL.
+    /// local WAL. If a role or a database has its own <c>synchronous_commit</c>, the server's value is taken from the
+    /// configuration files. The agent's own replication connections are not reported as WAL senders.
     /// </remarks>
-    public const string Probe = """
+    public const string Probe = $"""
         SELECT r.in_recovery,
                CASE WHEN NOT r.in_recovery THEN substr(pg_walfile_name(pg_current_wal_flush_lsn()), 1, 8) END,
                CASE WHEN NOT r.in_recovery THEN pg_current_wal_flush_lsn()::text END,
@@ -32,7 +50,9 @@ internal static class PostgresQueries
                current_setting('restore_command'),
                EXTRACT(EPOCH FROM pg_postmaster_start_time())::float8,
                current_setting('server_version_num')::int4,
-               current_setting('synchronous_commit'),
+               CASE WHEN EXISTS (SELECT FROM pg_db_role_setting WHERE setconfig::text LIKE '%synchronous_commit=%')
+                    THEN (SELECT lower({ServerValue}) FROM pg_settings s WHERE name = 'synchronous_commit')
+                    ELSE current_setting('synchronous_commit') END,
                current_setting('synchronous_standby_names'),
                CASE WHEN current_setting('synchronous_standby_names') <> ''
                     THEN (SELECT wait_event IN ('CheckpointerMain', 'CheckpointWriteDelay')
@@ -40,7 +60,8 @@ internal static class PostgresQueries
                (SELECT json_agg(json_build_array(pid, usename, application_name, host(client_addr), state,
                        sync_state, sync_priority, flush_lsn::text, write_lsn::text, replay_lsn::text,
                        (SELECT min(slot_name::text) FROM pg_replication_slots WHERE active_pid = w.pid)))::text
-                  FROM pg_stat_replication w),
+                  FROM pg_stat_replication w
+                 WHERE (state = 'startup' AND application_name IN ({OwnApplicationNames})) IS NOT TRUE),
                (SELECT json_agg(json_build_array(slot_name, slot_type, active, restart_lsn::text,
                        confirmed_flush_lsn::text, xmin IS NOT NULL, database, plugin, wal_status, catalog_xmin::text,
                        to_json(s)->'failover',
@@ -64,11 +85,12 @@ internal static class PostgresQueries
     /// The names and values, with units, of the parameters that were set explicitly and of those that every agent
     /// configuration contains.
     /// </summary>
-    public const string ConfiguredSettings = """
-        SELECT name::text, current_setting(name)
-          FROM pg_settings
+    public const string ConfiguredSettings = $"""
+        SELECT name::text, CASE WHEN {IsOverridden} THEN {FileValue} ELSE current_setting(name) END
+          FROM pg_settings s
          WHERE (context <> 'internal' AND source IN ('configuration file', 'command line', 'environment variable')
                 AND category <> 'Write-Ahead Log / Recovery Target' AND setting <> '(disabled)')
+           OR ({IsOverridden} AND {FileValue} IS NOT NULL)
            OR name IN ('data_directory', 'config_file', 'hba_file', 'ident_file', 'listen_addresses', 'port',
                        'cluster_name', 'wal_level', 'hot_standby', 'max_connections', 'max_wal_senders',
                        'max_replication_slots', 'max_prepared_transactions', 'max_locks_per_transaction',
@@ -192,8 +214,8 @@ internal static class PostgresQueries
     public const string HbaLines =
         "SELECT line_number, error, type IS NULL FROM pg_hba_file_rules ORDER BY line_number";
 
-    /// <summary>The settings in effect, without the read-only ones.</summary>
-    public const string Settings = "SELECT name, setting, unit FROM pg_settings WHERE context <> 'internal'";
+    /// <summary>The server-wide settings, without the read-only ones.</summary>
+    public const string Settings = $"SELECT name, {ServerValue}, unit FROM pg_settings s WHERE context <> 'internal'";
 
     /// <summary>
     /// The server's system identifier and recovery state, and its timeline (on a primary) or LSN (on a standby).
@@ -277,13 +299,9 @@ internal static class PostgresQueries
 
     public const string RoleExists = "SELECT EXISTS (SELECT 1 FROM pg_roles WHERE rolname = ($1::text)::name)";
 
-    /// <summary>
-    /// Settings for sessions whose statements contain passwords. No statement is logged, and no commit waits for a
-    /// standby.
-    /// </summary>
+    /// <summary>Settings for sessions whose statements contain passwords. No statement is logged.</summary>
     public static readonly string[] PasswordSessionSettings =
     [
-        "SET synchronous_commit = local",
         "SET log_statement = none",
         "SET log_min_duration_statement = -1",
         "SET log_min_error_statement = panic",
@@ -291,7 +309,6 @@ internal static class PostgresQueries
         "SET log_duration = off",
         "SET pg_stat_statements.track_utility = off",
         "SET pgaudit.log = none",
-        "SET standard_conforming_strings = on",
     ];
 
     public static readonly string[] FunctionsUsedByRewind =
@@ -332,5 +349,5 @@ internal static class PostgresQueries
     /// <summary>
     /// Quotes a string literal. With <c>standard_conforming_strings</c> on, only single quotes need escaping.
     /// </summary>
-    private static string QuoteLiteral(string text) => "'" + text.Replace("'", "''", StringComparison.Ordinal) + "'";
+    public static string QuoteLiteral(string text) => "'" + text.Replace("'", "''", StringComparison.Ordinal) + "'";
 }

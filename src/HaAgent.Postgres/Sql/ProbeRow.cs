@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Data.Common;
 using System.Globalization;
 using System.Text.Json;
 using HaAgent.Core.Model;
@@ -10,10 +9,11 @@ namespace HaAgent.Postgres.Sql;
 /// <summary>Parses the result row of <see cref="PostgresQueries.Probe"/>, the query for the server's status.</summary>
 internal static class ProbeRow
 {
-    /// <summary>Parses the current row.</summary>
+    /// <summary>Parses the row, in which SQL NULL is null.</summary>
     /// <returns>The reading, <c>server_version_num</c>, and whether the timeline came from a WAL receiver.</returns>
-    public static (SqlReading.Answered Reading, int Version, bool HasReceiver) Read(DbDataReader row, Instant queriedAt)
+    public static (SqlReading.Answered Reading, int Version, bool HasReceiver) Read(object?[] values, Instant queriedAt)
     {
+        var row = new Columns(values);
         var inRecovery = row.GetBoolean(ProbeColumn.InRecovery);
         var checkpointTimeline = ReadTimeline(row, ProbeColumn.CheckpointTimeline);
         var receivedTimeline = ReadTimeline(row, ProbeColumn.ReceivedTimeline);
@@ -53,10 +53,10 @@ internal static class ProbeRow
         return (reading, row.GetInt32(ProbeColumn.ServerVersion), receivedTimeline.IsKnown);
     }
 
-    private static Timeline GetStandbyTimeline(DbDataReader row, Timeline received, Timeline checkpoint) =>
+    private static Timeline GetStandbyTimeline(Columns row, Timeline received, Timeline checkpoint) =>
         received.IsKnown ? received : Timeline.Max(checkpoint, ReadTimeline(row, ProbeColumn.MinRecoveryTimeline));
 
-    private static ReplicationState GetReplicationState(DbDataReader row, string restoreCommand)
+    private static ReplicationState GetReplicationState(Columns row, string restoreCommand)
     {
         if (!row.IsDBNull(ProbeColumn.ReceiverStatus) && row.GetString(ProbeColumn.ReceiverStatus) == "streaming")
         {
@@ -66,7 +66,7 @@ internal static class ProbeRow
         return restoreCommand.Length > 0 ? ReplicationState.InArchiveRecovery : ReplicationState.None;
     }
 
-    private static ImmutableArray<WalSender> ReadWalSenders(DbDataReader row, int column) =>
+    private static ImmutableArray<WalSender> ReadWalSenders(Columns row, int column) =>
         ReadJsonRows(row, column, entry => new WalSender(
             entry[0].GetInt32(),
             ReadString(entry[1]) ?? "",
@@ -106,7 +106,7 @@ internal static class ProbeRow
             _ => WalSenderSyncState.Unknown,
         };
 
-    private static ImmutableArray<SlotReading> ReadSlots(DbDataReader row, int column) =>
+    private static ImmutableArray<SlotReading> ReadSlots(Columns row, int column) =>
         ReadJsonRows(row, column, entry => new SlotReading(
             ReadString(entry[0]) ?? "",
             IsPhysical: ReadString(entry[1]) == "physical",
@@ -125,7 +125,7 @@ internal static class ProbeRow
                 entry[10].ValueKind == JsonValueKind.True && entry[11].ValueKind == JsonValueKind.True,
         });
 
-    private static ImmutableArray<T> ReadJsonRows<T>(DbDataReader row, int column, Func<JsonElement, T> read)
+    private static ImmutableArray<T> ReadJsonRows<T>(Columns row, int column, Func<JsonElement, T> read)
     {
         if (row.IsDBNull(column))
         {
@@ -142,13 +142,13 @@ internal static class ProbeRow
     private static Lsn ReadLsn(JsonElement element) =>
         Lsn.TryParse(ReadString(element), out var lsn) ? lsn : Lsn.Unknown;
 
-    private static Lsn ReadLsn(DbDataReader row, int column) =>
+    private static Lsn ReadLsn(Columns row, int column) =>
         !row.IsDBNull(column) && Lsn.TryParse(row.GetString(column), out var lsn) ? lsn : Lsn.Unknown;
 
-    private static Timeline ReadTimeline(DbDataReader row, int column) =>
+    private static Timeline ReadTimeline(Columns row, int column) =>
         row.IsDBNull(column) ? Timeline.Unknown : new Timeline((uint)row.GetInt32(column));
 
-    private static DateTimeOffset? ReadTimestamp(DbDataReader row, int column) =>
+    private static DateTimeOffset? ReadTimestamp(Columns row, int column) =>
         row.IsDBNull(column) ? null : ReadTimestamp(row.GetDouble(column));
 
     /// <summary>
@@ -159,6 +159,19 @@ internal static class ProbeRow
         epochSeconds >= 0 && epochSeconds < DateTimeOffset.MaxValue.ToUnixTimeSeconds()
             ? DateTimeOffset.UnixEpoch.AddTicks((long)(epochSeconds * TimeSpan.TicksPerSecond))
             : null;
+
+    private readonly struct Columns(object?[] values)
+    {
+        public bool IsDBNull(int column) => values[column] is null;
+
+        public bool GetBoolean(int column) => (bool)values[column]!;
+
+        public int GetInt32(int column) => (int)values[column]!;
+
+        public double GetDouble(int column) => (double)values[column]!;
+
+        public string GetString(int column) => (string)values[column]!;
+    }
 
     /// <summary>The column positions in <see cref="PostgresQueries.Probe"/>.</summary>
     private static class ProbeColumn

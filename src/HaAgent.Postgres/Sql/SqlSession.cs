@@ -6,41 +6,38 @@ namespace HaAgent.Postgres.Sql;
 /// <summary>A short-lived connection with one deadline for connecting and for all of its statements.</summary>
 internal sealed class SqlSession : IAsyncDisposable
 {
-    private readonly NpgsqlDataSource _source;
+    private readonly SessionSource _source;
+    private readonly NpgsqlDataSource _dataSource;
     private readonly NpgsqlConnection _connection;
     private readonly CancellationTokenSource _deadline;
     private readonly CancellationTokenSource _linked;
     private readonly CancellationToken _callerToken;
 
-    private SqlSession(
-        NpgsqlDataSource source,
-        NpgsqlConnection connection,
-        CancellationTokenSource deadline,
-        CancellationTokenSource linked,
-        CancellationToken cancellationToken
-    )
+    private SqlSession(SessionSource source, TimeProvider clock, TimeSpan timeout, CancellationToken cancellationToken)
     {
         _source = source;
-        _connection = connection;
-        _deadline = deadline;
-        _linked = linked;
+        _dataSource = source.Create();
+        _connection = _dataSource.CreateConnection();
+        _deadline = new CancellationTokenSource(timeout, clock);
+        _linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _deadline.Token);
         _callerToken = cancellationToken;
     }
 
-    /// <summary>Opens the connection.</summary>
-    /// <param name="source">The data source, which is disposed with the session.</param>
+    /// <summary>The startup options that the server accepted for this session. Empty if it accepted none.</summary>
+    public string StartupOptions => _source.StartupOptions;
+
+    /// <summary>Opens the connection. If the server refuses it and the source has a fallback, uses that.</summary>
     /// <exception cref="NpgsqlException">The connection failed.</exception>
     /// <exception cref="TimeoutException">The connection was not established in time.</exception>
     public static async Task<SqlSession> OpenAsync(
-        NpgsqlDataSource source,
+        SessionSource source,
         TimeProvider clock,
         TimeSpan timeout,
         CancellationToken cancellationToken
     )
     {
-        var deadline = new CancellationTokenSource(timeout, clock);
-        var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, deadline.Token);
-        var session = new SqlSession(source, source.CreateConnection(), deadline, linked, cancellationToken);
+        var startedAt = clock.GetTimestamp();
+        var session = new SqlSession(source, clock, timeout, cancellationToken);
         try
         {
             await session.RunWithDeadlineAsync(async token =>
@@ -50,6 +47,17 @@ internal sealed class SqlSession : IAsyncDisposable
             });
             return session;
         }
+        catch (PostgresException e) when (source.GetFallback(e) is { } fallback)
+        {
+            await session.DisposeAsync();
+            var remaining = timeout - clock.GetElapsedTime(startedAt);
+            return await OpenAsync(
+                fallback,
+                clock,
+                remaining > TimeSpan.Zero ? remaining : TimeSpan.Zero,
+                cancellationToken
+            );
+        }
         catch
         {
             await session.DisposeAsync();
@@ -57,32 +65,31 @@ internal sealed class SqlSession : IAsyncDisposable
         }
     }
 
-    public Task<int> ExecuteAsync(string sql, params string[] parameters) =>
-        RunWithDeadlineAsync(async token =>
+    public Task ExecuteAsync(string sql, params string[] parameters) =>
+        RunStatementAsync(sql, parameters, async (command, token) =>
         {
-            await using var command = CreateCommand(sql, parameters);
-            return await command.ExecuteNonQueryAsync(token);
+            await command.ExecuteNonQueryAsync(token);
+            return [];
         });
 
     /// <summary>Returns all rows, with SQL NULL as null.</summary>
     public Task<List<object?[]>> QueryAsync(string sql, params string[] parameters) =>
-        RunWithDeadlineAsync(async token =>
-        {
-            var rows = new List<object?[]>();
-            var command = CreateCommand(sql, parameters);
-            await using (command)
-            {
-                await using var reader = await command.ExecuteReaderAsync(token);
-                while (await reader.ReadAsync(token))
-                {
-                    var row = new object[reader.FieldCount];
-                    reader.GetValues(row);
-                    rows.Add([.. row.Select(value => value is DBNull ? null : value)]);
-                }
-            }
+        RunStatementAsync(sql, parameters, ReadRowsAsync);
 
-            return rows;
-        });
+    /// <summary>Runs the command and returns all rows, with SQL NULL as null.</summary>
+    public static async Task<List<object?[]>> ReadRowsAsync(NpgsqlCommand command, CancellationToken cancellationToken)
+    {
+        var rows = new List<object?[]>();
+        await using var reader = await command.ExecuteReaderAsync(cancellationToken);
+        while (await reader.ReadAsync(cancellationToken))
+        {
+            var row = new object[reader.FieldCount];
+            reader.GetValues(row);
+            rows.Add([.. row.Select(value => value is DBNull ? null : value)]);
+        }
+
+        return rows;
+    }
 
     /// <summary>
     /// Reopens the connection if necessary. Npgsql closes the connection after any system error (SQLSTATE class 58),
@@ -103,10 +110,44 @@ internal sealed class SqlSession : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _connection.DisposeAsync();
-        await _source.DisposeAsync();
+        await _dataSource.DisposeAsync();
         _linked.Dispose();
         _deadline.Dispose();
     }
+
+    private Task<List<object?[]>> RunStatementAsync(
+        string sql,
+        string[] parameters,
+        Func<NpgsqlCommand, CancellationToken, Task<List<object?[]>>> execute
+    ) =>
+        RunWithDeadlineAsync(async token =>
+        {
+            if (_source.IsWalSender)
+            {
+                return await WalSenderQuery.RunAsync(_connection, sql, parameters, token);
+            }
+
+            await using var command = CreateCommand(sql, parameters);
+            if (_source.GetTransactionSettings?.Invoke(_connection) is not { } settings)
+            {
+                return await execute(command, token);
+            }
+
+            var transaction = await _connection.BeginTransactionAsync(IsolationLevel.ReadCommitted, token);
+            try
+            {
+                await using var setUp = CreateCommand(settings.ToTransactionStatement(), []);
+                await setUp.ExecuteNonQueryAsync(token);
+                var rows = await execute(command, token);
+                await transaction.CommitAsync(token);
+                return rows;
+            }
+            catch (PostgresException) when (_connection.State == ConnectionState.Open)
+            {
+                await transaction.RollbackAsync(token);
+                throw;
+            }
+        });
 
     private NpgsqlCommand CreateCommand(string sql, string[] parameters)
     {

@@ -117,6 +117,15 @@ internal enum PostgresCapability
 
     /// <summary><c>idle_session_timeout</c> is a parameter.</summary>
     IdleSessionTimeout,
+
+    /// <summary><c>transaction_timeout</c> is a parameter.</summary>
+    TransactionTimeout,
+
+    /// <summary>An event trigger can run at login, and the parameter <c>event_triggers</c> disables it.</summary>
+    LoginTriggers,
+
+    /// <summary>libpq supports <c>target_session_attrs=primary</c>.</summary>
+    PrimarySessionAttribute,
 }
 
 /// <summary>
@@ -138,6 +147,9 @@ internal static class CapabilityTable
         (PostgresCapability.SslNegotiation, 17, NoUpperBound),
         (PostgresCapability.ScramByDefault, 14, NoUpperBound),
         (PostgresCapability.IdleSessionTimeout, 14, NoUpperBound),
+        (PostgresCapability.TransactionTimeout, 17, NoUpperBound),
+        (PostgresCapability.LoginTriggers, 17, NoUpperBound),
+        (PostgresCapability.PrimarySessionAttribute, 14, NoUpperBound),
     ];
 
     /// <summary>Whether a <c>pg_control_version</c> belongs to a supported PostgreSQL version.</summary>

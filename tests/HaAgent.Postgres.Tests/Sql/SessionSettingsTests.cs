@@ -1,12 +1,136 @@
+using System.Globalization;
 using HaAgent.Core.Server;
+using HaAgent.Postgres.Introspection;
+using HaAgent.Postgres.Libpq;
+using HaAgent.Postgres.Sql;
 using HaAgent.Postgres.Tests.Support;
 using HaAgent.Testing;
 using HaAgent.Testing.Postgres;
+using Npgsql;
 
 namespace HaAgent.Postgres.Tests.Sql;
 
 public class SessionSettingsTests
 {
+    /// <summary>Each default breaks a session of the agent or of a tool, unless that session overrides it.</summary>
+    private static readonly (string Name, string Value, int SinceMajor)[] HostileDefaults =
+    [
+        ("default_transaction_read_only", "on", 13),
+        ("default_transaction_isolation", "serializable", 13),
+        ("statement_timeout", "1", 13),
+        ("lock_timeout", "1", 13),
+        ("idle_in_transaction_session_timeout", "1", 13),
+        ("idle_session_timeout", "1", 14),
+        ("search_path", "nowhere", 13),
+        ("local_preload_libraries", "missing", 13),
+        ("exit_on_error", "on", 13),
+        ("temp_file_limit", "0", 13),
+        ("work_mem", "64kB", 13),
+        ("client_encoding", "SJIS", 13),
+        ("standard_conforming_strings", "off", 13),
+        ("bytea_output", "escape", 13),
+        ("extra_float_digits", "-15", 13),
+        ("DateStyle", "German", 13),
+    ];
+
+    [Theory]
+    [Slow]
+    [InlineData("SYSTEM")]
+    [InlineData("ROLE ALL")]
+    [InlineData("DATABASE postgres")]
+    public async Task CopiesProbesAndRewinds_WhenDefaultsAreHostile(string scope)
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        await ExecuteAsync(
+            a,
+            [
+                "CREATE TABLE public.t (x text)",
+                "CREATE ROLE powerless",
+                "GRANT powerless TO rewinder",
+                "ALTER ROLE rewinder SET role = powerless",
+                "ALTER ROLE postgres SET role = powerless",
+                "ALTER ROLE postgres SET session_preload_libraries = missing",
+                "ALTER ROLE postgres SET synchronous_commit = remote_write",
+                // As a server-wide value, this timeout would interrupt the login itself.
+                PostgresInstallation.Major >= 17
+                    ? "ALTER ROLE ALL SET transaction_timeout = 1"
+                    : "SELECT",
+                .. HostileDefaults
+                    .Where(setting => setting.SinceMajor <= PostgresInstallation.Major)
+                    .Select(setting => $"ALTER {scope} SET {setting.Name} = '{setting.Value}'"),
+                "SELECT pg_reload_conf()",
+            ]
+        );
+        await a.RestartAgentAsync();
+
+        await using var b = await a.StartReplicaAsync("b");
+        Assert.Equal("on", (await b.ProbeAsync()).SynchronousCommit);
+        await DivergenceSetup.PromoteAsync(b);
+        TestServer.AssertSucceeded(
+            await b.Server.ChangeSlotsAsync([new SlotChange.CreatePhysical("a")], TestServer.Cancellation)
+        );
+        await ExecuteAsync(a, ["INSERT INTO public.t VALUES ('lost')"]);
+        await a.StopAsync(StopMode.Immediate); // The rewind then needs a single-user backend.
+        var rewound = await a.Server.RewindAsync(b.Upstream, TestServer.Cancellation);
+
+        Assert.True(rewound.Outcome == RewindOutcome.Done, rewound.Detail);
+        await DivergenceSetup.FollowAsync(a, b);
+        Assert.DoesNotContain(a.Log.Lines.Concat(b.Log.Lines), line =>
+            line.Contains(" failed", StringComparison.Ordinal)
+            && !line.Contains("temp_file_limit", StringComparison.Ordinal)
+        );
+    }
+
+    [Fact]
+    public async Task AppliesSettingsPerTransaction_WhenStartupOptionsAreRefused()
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        await a.QueryAsync("ALTER ROLE rewinder SET default_transaction_isolation = serializable");
+        await a.QueryAsync("ALTER ROLE rewinder SET search_path = nowhere");
+        await using var b = await a.StartReplicaAsync("b");
+        var source = new PostgresConnections(() => a.Server.Configuration)
+            .CreateRewindSource(new UpstreamAddress("127.0.0.1", b.Options.Port, "postgres"))
+            .GetFallback(new PostgresException("unsupported startup parameter: options", "FATAL", "FATAL", "08P01"))!;
+
+        await using var session = await SqlSession.OpenAsync(
+            source,
+            TestServer.Clock,
+            TestServer.WaitTimeout,
+            TestServer.Cancellation
+        );
+
+        await Assert.ThrowsAsync<PostgresException>(() => session.QueryAsync("SELECT 1 / 0"));
+        Assert.Equal(
+            ["pg_catalog", "nowhere"],
+            (await session.QueryAsync("SELECT setting, reset_val FROM pg_settings WHERE name = 'search_path'"))[0]
+        );
+    }
+
+    [Fact]
+    public async Task ReportsServerValues_WhenSessionOverridesThem()
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        ConfigFiles.CustomConfigFileTests.Configure(a, section => section["parameters"]!["lock_timeout"] = "7s");
+
+        var applied = await a.Server.ApplyAsync(new ApplyPlan(true, null, Force: false), TestServer.Cancellation);
+        var inspected = await RunningServer.InspectAsync(
+            new Dictionary<string, string>
+            {
+                ["host"] = "127.0.0.1",
+                ["port"] = a.Options.Port.ToString(CultureInfo.InvariantCulture),
+                ["user"] = "postgres",
+                ["password"] = a.Options.Superuser.Password!,
+            },
+            TestServer.Clock,
+            TestServer.Cancellation
+        );
+
+        Assert.True(applied.Succeeded, applied.Detail);
+        Assert.Contains("lock_timeout from '0' to '7s'", a.Log.ToString(), StringComparison.Ordinal);
+        Assert.Equal("7s", inspected.Settings["lock_timeout"]);
+        Assert.DoesNotContain("search_path", inspected.Settings.Keys);
+    }
+
     [Fact]
     public async Task ProbeSucceeds_WhenIdleSessionTimeoutIsSet()
     {
@@ -25,6 +149,25 @@ public class SessionSettingsTests
             await Task.Delay(TimeSpan.FromMilliseconds(100), TestServer.Cancellation);
             var reading = await server.Server.ProbeAsync(TestServer.DeadlineIn(5), TestServer.Cancellation);
             Assert.True(reading.Sql is SqlReading.Answered, $"probe {probe}: {reading.Sql}");
+        }
+    }
+
+    private static async Task ExecuteAsync(TestServer server, string[] statements)
+    {
+        var source = new PostgresConnections(() => server.Server.Configuration).GetLocalSessionSource(
+            Postgres.Control.PostmasterPidFile.TryRead(server.Options.DataDirectory),
+            "test",
+            statementTimeoutMs: 0
+        );
+        await using var session = await SqlSession.OpenAsync(
+            source,
+            TestServer.Clock,
+            TestServer.WaitTimeout,
+            TestServer.Cancellation
+        );
+        foreach (var statement in statements)
+        {
+            await session.ExecuteAsync(statement);
         }
     }
 
