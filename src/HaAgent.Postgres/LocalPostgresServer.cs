@@ -50,6 +50,7 @@ public sealed class LocalPostgresServer : IPostgresServer
     private readonly SyncStandbyNamesUpdater _syncStandbyNamesUpdater;
     private readonly ServerWaiter _waiter;
     private readonly ServerCommands _commands;
+    private readonly WalChunkExchange _walChunks;
     private readonly ClusterBootstrapper _bootstrapper;
     private readonly ReplicaCreator _replicaCreator;
     private readonly PgRewind _rewind;
@@ -70,6 +71,7 @@ public sealed class LocalPostgresServer : IPostgresServer
         _syncStandbyNamesUpdater = new SyncStandbyNamesUpdater(context, _monitor);
         _waiter = new ServerWaiter(context);
         _commands = new ServerCommands(context);
+        _walChunks = new WalChunkExchange(context, _monitor, _waiter);
         _directoryManager = new DataDirectoryManager(context);
         _bootstrapper = new ClusterBootstrapper(
             context,
@@ -325,6 +327,15 @@ public sealed class LocalPostgresServer : IPostgresServer
 
     public Task<StepResult> ResumeReplayAsync(CancellationToken cancellationToken) =>
         RunJobAsync(() => _commands.ResumeReplayAsync(cancellationToken));
+
+    public Task WakeRecoveryAsync(CancellationToken cancellationToken) =>
+        Task.Run(() => _waiter.SignalStartupProcess(PidFd.SigHup), cancellationToken);
+
+    public Task<WalChunk?> ReadWalAsync(WalPosition start, Lsn finalLsn, CancellationToken cancellationToken) =>
+        Task.Run(() => _walChunks.ReadAsync(start, finalLsn), cancellationToken);
+
+    public Task<StepResult> AppendWalAsync(WalChunk chunk, CancellationToken cancellationToken) =>
+        Task.Run(() => _walChunks.AppendAsync(chunk, cancellationToken), cancellationToken);
 
     public Task<HistoryFile?> ReadHistoryAsync(Timeline timeline, CancellationToken cancellationToken) =>
         Task.Run(() => TimelineHistory.ReadFile(_context.DataDirectory, timeline), cancellationToken);

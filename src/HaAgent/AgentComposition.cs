@@ -16,6 +16,7 @@ using HaAgent.Postgres.Settings;
 using HaAgent.ProcessOptions;
 using HaAgent.Rest;
 using HaAgent.Rest.PeerClient;
+using HaAgent.Rest.WalTransfer;
 using HaAgent.Runtime;
 using HaAgent.Scripts;
 using HaAgent.Settings;
@@ -282,7 +283,10 @@ internal sealed class AgentComposition : IAsyncDisposable, ISettingsListener
             server.ConnUrl,
             _options.Rest.ApiUrl,
             server.ProxyUrl
-        );
+        )
+        {
+            WalKey = WalCipher.ForThisProcess.PublicKey,
+        };
     }
 
     private TimeSpan GetTtlInForce() => (_publishedStatus.Latest?.Settings ?? _settings.Current).Ttl;

@@ -29,4 +29,8 @@ public interface ISettingsSource
 /// <summary>The name and addresses that this node publishes.</summary>
 /// <param name="ConnUrl">The PostgreSQL URL, <c>postgres://host:port/database</c>.</param>
 /// <param name="ApiUrl">The REST API URL, <c>http://host:port/patroni</c>.</param>
-public sealed record NodeIdentity(Model.NodeName Name, string Scope, string ConnUrl, string ApiUrl, string? ProxyUrl);
+public sealed record NodeIdentity(Model.NodeName Name, string Scope, string ConnUrl, string ApiUrl, string? ProxyUrl)
+{
+    /// <inheritdoc cref="Member.WalKey"/>
+    public string? WalKey { get; init; }
+}

@@ -71,6 +71,12 @@ public sealed record Member
     public ImmutableArray<string>? UsableLogicalSlots { get; init; }
 
     /// <summary>
+    /// The public key that protects WAL sent to or from the member (<c>haagent.wal_key</c>). Null for a Patroni member,
+    /// which cannot receive WAL from another agent.
+    /// </summary>
+    public string? WalKey { get; init; }
+
+    /// <summary>
     /// Whether the member has detected a DCS rollback, such as a restore from a backup, and has not yet seen a leader
     /// repair it.
     /// </summary>

@@ -289,7 +289,9 @@ internal sealed class DcsEffects(
 
         if (release.FinalPosition.IsKnown)
         {
-            var timeline = (view.State.Operation as Switchover)?.Timeline ?? Timeline.Unknown;
+            var timeline = (view.State.Operation as Switchover)?.Timeline
+                ?? MissingWal.GetFinalWal(view)?.Final.Timeline
+                ?? Timeline.Unknown;
             var status = StatusRecordWriter.WithOptime(view.Cluster?.Status.Raw, release.FinalPosition, timeline);
             LogIfNotWritten(
                 "status",

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Election;
 using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
@@ -13,6 +14,7 @@ namespace HaAgent.Core.Effects;
 /// </summary>
 internal sealed class JobRunner(
     IPostgresServer postgres,
+    IPeers peers,
     IOperatorScripts scripts,
     ISettingsSource settings,
     ILeaseGuard guard,
@@ -167,6 +169,8 @@ internal sealed class JobRunner(
                 return await _steps.StopForDemotionAsync(SetPhase, cancellationToken);
             case JobSpec.Stop stop:
                 return await _steps.StopAsync(stop, SetPhase, cancellationToken);
+            case JobSpec.SendWal send:
+                return await new WalTransfer(postgres, peers, loop.Clock).RunAsync(send, cancellationToken);
             case JobSpec.CheckDivergence check:
                 return await _steps.CheckDivergenceAsync(check.Leader, cancellationToken);
             case JobSpec.Rewind rewind:
@@ -178,9 +182,7 @@ internal sealed class JobRunner(
             case JobSpec.CopySlots copy:
                 return await _steps.CopySlotsAsync(copy, SetPhase, cancellationToken);
             case JobSpec.Discard discard:
-                return discard.Leader is null || await RequestPermissionAsync(PermissionKind.DiscardDataDirectory)
-                    ? await _steps.DiscardAsync(discard, GetExpectedSystemIdentifier(discard), cancellationToken)
-                    : new JobResult.Failed(JobSteps.PermissionDeniedMessage);
+                return await DiscardAsync(discard, cancellationToken);
             default:
                 throw new System.Diagnostics.UnreachableException();
         }
@@ -210,6 +212,11 @@ internal sealed class JobRunner(
         AboutToBecomeWritable?.Invoke(spec);
         return true;
     }
+
+    private async Task<JobResult> DiscardAsync(JobSpec.Discard discard, CancellationToken cancellationToken) =>
+        discard.Leader is null || await RequestPermissionAsync(PermissionKind.DiscardDataDirectory)
+            ? await _steps.DiscardAsync(discard, GetExpectedSystemIdentifier(discard), cancellationToken)
+            : new JobResult.Failed(JobSteps.PermissionDeniedMessage);
 
     private string GetExpectedSystemIdentifier(JobSpec.Discard discard) =>
         discard.SystemIdentifier.Length > 0

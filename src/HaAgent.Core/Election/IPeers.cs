@@ -29,6 +29,11 @@ public interface IPeers
         CancellationToken cancellationToken
     );
 
+    /// <summary>Sends <c>POST /wal</c> to a member, which appends the chunk to the WAL of its standby.</summary>
+    /// <param name="publicKey">The member's <see cref="Cluster.Member.WalKey"/>.</param>
+    /// <returns>Null if the member has stored the chunk; otherwise an error message.</returns>
+    Task<string?> SendWalAsync(PeerAddress peer, string publicKey, WalChunk chunk, TimeSpan timeout);
+
     /// <summary>Opens connections in advance, so that an election does not have to wait for them.</summary>
     void WarmUp(ImmutableArray<PeerAddress> peers);
 }

@@ -44,6 +44,9 @@ public abstract record PeerResponse
         /// </summary>
         public bool HasMoreToReplay { get; init; }
 
+        /// <summary>The replay LSN of a standby; unknown for a primary, or if the member does not report it.</summary>
+        public Lsn Replayed { get; init; }
+
         /// <summary>Whether the member's WAL receiver is streaming.</summary>
         public bool IsStreaming { get; init; }
 

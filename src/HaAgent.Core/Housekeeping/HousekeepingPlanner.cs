@@ -21,6 +21,7 @@ internal static class HousekeepingPlanner
         ("the check of the history record", (view, _) => HistoryTask.GetIfDue(view)),
         ("the check of the record of recreated slots", (view, _) => RecreatedSlotsTask.GetIfDue(view)),
         ("the check of the PostgreSQL configuration", (view, _) => ConfigurationTask.GetIfDue(view)),
+        ("the check for a restarted leader", (view, _) => GetWakeRecoveryIfDue(view)),
         ("the check of the replication slots", (view, _) => SlotsTask.GetIfDue(view)),
         ("the check for a checkpoint", (view, _) => GetCheckpointIfDue(view)),
         ("the check for paused replay", (view, _) => GetResumeReplayIfDue(view)),
@@ -61,6 +62,15 @@ internal static class HousekeepingPlanner
     private static HousekeepingTask.Checkpoint? GetCheckpointIfDue(NodeView view) =>
         view.State.Housekeeping.Checkpoint == CheckpointState.Due && view.Sql() is { InRecovery: false }
             ? new HousekeepingTask.Checkpoint()
+            : null;
+
+    /// <summary>
+    /// Makes a replica reconnect as soon as the leader's server is running again. PostgreSQL retries only every
+    /// <c>wal_retrieve_retry_interval</c> (5 s by default), and synchronous commits wait until then.
+    /// </summary>
+    private static HousekeepingTask.WakeRecovery? GetWakeRecoveryIfDue(NodeView view) =>
+        view.State.Housekeeping.WasLeaderDown && view.IsLeaderRunningPrimary() && !view.IsPaused()
+            ? new HousekeepingTask.WakeRecovery()
             : null;
 
     private static HousekeepingTask.ResumeReplay? GetResumeReplayIfDue(NodeView view) =>

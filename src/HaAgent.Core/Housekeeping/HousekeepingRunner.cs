@@ -130,16 +130,7 @@ internal sealed class HousekeepingRunner(
                 await WriteHistoryAsync(view, history, deadline, cancellationToken);
                 break;
             case HousekeepingTask.RepairRecreatedSlotsRecord repair:
-                HandleResult(
-                    task,
-                    await dcs.WriteAsync(
-                        DcsRecord.RecreatedSlots,
-                        repair.Json,
-                        repair.ExpectedVersion,
-                        deadline,
-                        cancellationToken
-                    )
-                );
+                await RepairRecreatedSlotsRecordAsync(repair, deadline, cancellationToken);
                 break;
             case HousekeepingTask.ApplyConfiguration apply:
                 await ApplyConfigurationAsync(view, apply, cancellationToken);
@@ -158,6 +149,10 @@ internal sealed class HousekeepingRunner(
                 _notBefore[task.Name] = Instant.Now(loop.Clock) + PausedReplayCheckInterval;
                 HandleResult(task, await postgres.ResumeReplayAsync(cancellationToken));
                 postgres.RequestProbe();
+                break;
+            case HousekeepingTask.WakeRecovery:
+                loop.Node.Apply(new RecoveryWoken());
+                await postgres.WakeRecoveryAsync(cancellationToken);
                 break;
             case HousekeepingTask.WarmUp warmUp:
                 peers.WarmUp(warmUp.Peers);
@@ -184,6 +179,16 @@ internal sealed class HousekeepingRunner(
             )
         );
     }
+
+    private async Task RepairRecreatedSlotsRecordAsync(
+        HousekeepingTask.RepairRecreatedSlotsRecord task,
+        Instant deadline,
+        CancellationToken cancellationToken
+    ) =>
+        HandleResult(
+            task,
+            await dcs.WriteAsync(DcsRecord.RecreatedSlots, task.Json, task.ExpectedVersion, deadline, cancellationToken)
+        );
 
     private async Task WriteFailsafeAsync(
         HousekeepingTask.WriteFailsafe task,

@@ -42,6 +42,8 @@ internal abstract record HousekeepingTask(string Name)
 
     public sealed record Checkpoint() : HousekeepingTask("checkpoint after promotion");
 
+    public sealed record WakeRecovery() : HousekeepingTask("reconnecting to the leader");
+
     public sealed record ResumeReplay() : HousekeepingTask("resuming WAL replay");
 
     /// <summary>

@@ -54,6 +54,7 @@ internal static partial class MemberRecordTask
             ConnUrl = identity.ConnUrl,
             ApiUrl = view.Settings.ApiUrl ?? identity.ApiUrl,
             ProxyUrl = identity.ProxyUrl,
+            WalKey = identity.WalKey,
             State = state,
             Role = PublishedState.GetRole(view),
             CheckpointAfterPromoteMissing =

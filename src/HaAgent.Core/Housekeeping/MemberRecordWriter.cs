@@ -54,6 +54,9 @@ public sealed record MemberRecordFields
     /// <summary>The logical slots of which this replica has a usable copy.</summary>
     public ImmutableArray<string> UsableLogicalSlots { get; init; } = [];
 
+    /// <inheritdoc cref="HaAgent.Core.Cluster.Member.WalKey"/>
+    public string? WalKey { get; init; }
+
     /// <summary>The size of the data directory during replica creation; otherwise null.</summary>
     public ByteCount? CopiedBytes { get; init; }
 
@@ -159,6 +162,11 @@ public static class MemberRecordWriter
         if (!fields.UsableLogicalSlots.IsEmpty)
         {
             section["logical_slots"] = new JsonArray([.. fields.UsableLogicalSlots.Select(name => (JsonNode)name)]);
+        }
+
+        if (fields.WalKey is { } walKey)
+        {
+            section["wal_key"] = walKey;
         }
 
         if (fields.CopiedBytes is { } copied)

@@ -273,6 +273,7 @@ internal sealed class Cycle(
             is Decision.ReleaseLock
             {
                 Reason.Id: ReasonId.FailoverAfterCrash
+                    or ReasonId.CrashHandoverConfirmed
                     or ReasonId.StartFailedAsLeader
                     or ReasonId.StartTimedOut
                     or ReasonId.PromotionFailed

@@ -166,6 +166,7 @@ public sealed class HaLoop : IDisposable
     {
         var jobs = new JobRunner(
             _dependencies.Postgres,
+            _dependencies.Peers,
             _dependencies.Scripts,
             _dependencies.Settings,
             _dependencies.Guard,

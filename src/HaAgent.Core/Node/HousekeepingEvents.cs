@@ -66,5 +66,8 @@ public sealed record CheckpointEnded(bool Succeeded) : NodeEvent;
 /// <param name="Request">The version of the <c>/failover</c> key that announced the leader change.</param>
 public sealed record ConnectionsOpened(DcsVersion Request) : NodeEvent;
 
+/// <summary>The startup process of the local standby has been woken, so that it reconnects to its upstream.</summary>
+public sealed record RecoveryWoken : NodeEvent;
+
 /// <summary>The server state that was last reported to the callback scripts has been updated.</summary>
 public sealed record CallbackStateChanged(CallbackState? State) : NodeEvent;

@@ -69,6 +69,16 @@ public sealed record HousekeepingState
     /// </summary>
     public DcsVersion ConnectionsOpenedFor { get; private init; }
 
+    /// <summary>
+    /// Whether the leader's server has been down since this replica last woke its startup process. The replica may then
+    /// be waiting for <c>wal_retrieve_retry_interval</c> to pass before it reconnects.
+    /// </summary>
+    public bool WasLeaderDown { get; private init; }
+
+    internal HousekeepingState WithLeaderDown() => this with { WasLeaderDown = true };
+
+    internal HousekeepingState WithRecoveryWoken() => this with { WasLeaderDown = false };
+
     internal HousekeepingState WithCallbackState(CallbackState? state) => this with { Callbacks = state };
 
     internal HousekeepingState WithCheckpoint(CheckpointState state) => this with { Checkpoint = state };

@@ -192,6 +192,7 @@ public sealed partial record NodeState
                 ),
             },
             CheckpointEnded => this,
+            RecoveryWoken => this with { Housekeeping = Housekeeping.WithRecoveryWoken() },
             ConnectionsOpened opened => this with { Housekeeping = Housekeeping.WithConnectionsOpened(opened.Request) },
             CallbackStateChanged reported => this with
             {

@@ -49,6 +49,8 @@ public sealed partial record NodeState
                 Server = Server.WithServerStopped(),
                 Divergence = Divergence.WithCheckDue(),
             },
+            JobSpec.SendWal => this with { Server = Server.WithWalSent(ended.Result is JobResult.Done, ended.At) },
+            JobSpec.Stop { InterruptsCrashRecovery: true } => this,
             JobSpec.Stop or JobSpec.StopForRestart => this with { Server = Server.WithServerStopped() },
             _ => this,
         };
@@ -100,7 +102,8 @@ public sealed partial record NodeState
             },
             (JobSpec.CheckPromotion, _) => this with { Server = Server.WithConfigurationPossiblyStale() },
 
-            (JobSpec.Promote, not JobResult.Done) => this with
+            (JobSpec.Promote, JobResult.Done) => this with { Server = Server.WithPromotionCompleted(ended.At) },
+            (JobSpec.Promote, _) => this with
             {
                 Server = Server.WithPromotionFailed(),
                 Promotion = Promotion.WithStep(PromotionStep.Failed),

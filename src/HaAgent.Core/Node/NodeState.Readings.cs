@@ -21,6 +21,7 @@ public sealed partial record NodeState
             .TrackTimeline(view)
             .TrackStreamingFailure(view)
             .TrackStandbyProgress(view)
+            .TrackLeaderOutage(view)
             .TrackWalProgress(view);
         state = state.TrackPause(view with { State = state }).TrackRemotePrimary(view);
         state = state.TrackDcsRollback(view with { State = state });
@@ -117,7 +118,9 @@ public sealed partial record NodeState
             var server = view.Job is null ? Server.WithPrimaryExited(view.At, minUptime: view.Settings.Ttl) : Server;
             return this with
             {
-                Server = server.WithoutPostmaster(view.Settings.ReloadCount),
+                Server = server
+                    .WithoutPostmaster(view.Settings.ReloadCount)
+                    .WithCrashedWal(view.Directory()?.CrashedWal),
                 Promotion = Promotion.WithoutReservation(),
                 Housekeeping = Housekeeping.WithCheckpoint(CheckpointState.NotNeeded),
 
@@ -213,6 +216,14 @@ public sealed partial record NodeState
             ReplicationStall = ReplicationStall.Update(ReplicationStall, view.At, view.Position(), leaderLsn),
         };
     }
+
+    private NodeState TrackLeaderOutage(NodeView view) =>
+        view.IsReplica() && view.HasOtherLeader() && view.Cluster?.LeaderMember is { IsRunning: false }
+            ? this with
+            {
+                Housekeeping = Housekeeping.WithLeaderDown(),
+            }
+            : this;
 
     private bool IsFailingToStream(NodeView view)
     {

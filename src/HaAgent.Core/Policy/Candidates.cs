@@ -36,6 +36,12 @@ internal static class Candidates
     private static readonly TimeSpan ExpiredShortLeaseTimeout = TimeSpan.FromMilliseconds(150);
 
     /// <summary>
+    /// How long this node waits for an equal but preferable candidate to acquire the lock. That candidate needs time
+    /// for one round of peer polls.
+    /// </summary>
+    private static readonly TimeSpan YieldTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>
     /// Returns the other candidates of an election, sorted by name. They come from the current DCS snapshot and from
     /// the last snapshot that had a leader.
     /// </summary>
@@ -221,6 +227,45 @@ internal static class Candidates
     {
         var isExempt = view.Sql() is not { InRecovery: false } && SyncElection.IsExemptFromLagLimit(view, candidate);
         return isExempt ? Lsn.Unknown : view.Cluster?.Status.Optime ?? Lsn.Unknown;
+    }
+
+    /// <summary>Finds a candidate that ties with this node in the election but is preferable.</summary>
+    /// <returns>
+    /// The candidate and the time until which this node yields to it. Null if there is no such candidate, if that time
+    /// has passed, or if an operator has named this node as the candidate.
+    /// </returns>
+    public static (NodeName Name, Instant Until)? FindEqualCandidate(
+        NodeView view,
+        Func<NodeName, PeerResponse.Answered, bool> isPreferable
+    )
+    {
+        if (view.State.Dcs.Loss is not { } loss || view.IsRequestedCandidate())
+        {
+            return null;
+        }
+
+        var until = loss.At + view.Settings.PrimaryRaceBackoff + YieldTimeout;
+        var better = GetOthers(view)
+            .Select(peer => peer.Name)
+            .FirstOrDefault(name =>
+                name != loss.Leader && GetResponseIfTied(view, name) is { } peer && isPreferable(name, peer)
+            );
+        return view.At < until && !better.IsNone ? (better, until) : null;
+    }
+
+    private static PeerResponse.Answered? GetResponseIfTied(NodeView view, NodeName name)
+    {
+        if (
+            GetReading(view, name) is not { Response: PeerResponse.Answered peer } reading
+            || !IsRelevant(view, reading)
+        )
+        {
+            return null;
+        }
+
+        var canLead = peer is { Tags.NoFailover: false, WatchdogFailed: false, ReplayPaused: false };
+        var hasSameWal = peer.Position == view.Position() && peer.Timeline == view.Timeline();
+        return canLead && hasSameWal && peer.Tags.FailoverPriority == view.Settings.Tags.FailoverPriority ? peer : null;
     }
 
     /// <summary>

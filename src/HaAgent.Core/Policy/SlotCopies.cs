@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Cluster;
-using HaAgent.Core.Election;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Server;
@@ -12,12 +11,6 @@ namespace HaAgent.Core.Policy;
 /// </summary>
 internal static class SlotCopies
 {
-    /// <summary>
-    /// How long this node waits for a candidate with more slot copies to acquire the lock. That candidate needs time
-    /// for one round of peer polls.
-    /// </summary>
-    private static readonly TimeSpan YieldTimeout = TimeSpan.FromSeconds(5);
-
     /// <summary>Returns the names of the slot copies that this replica publishes as usable.</summary>
     public static ImmutableArray<string> GetUsableCopies(NodeView view)
     {
@@ -70,34 +63,7 @@ internal static class SlotCopies
     /// </remarks>
     public static (NodeName Name, Instant Until)? FindBetterCandidate(NodeView view)
     {
-        if (view.State.Dcs.Loss is not { } loss || view.IsRequestedCandidate())
-        {
-            return null;
-        }
-
-        var until = loss.At + view.Settings.PrimaryRaceBackoff + YieldTimeout;
         var required = GetRequired(view);
-        var better = Candidates
-            .GetOthers(view)
-            .Select(peer => peer.Name)
-            .FirstOrDefault(name =>
-                name != loss.Leader && required.Rank(name) < required.Rank(view.Self) && TiesWithThisNode(view, name)
-            );
-        return view.At < until && !better.IsNone ? (better, until) : null;
-    }
-
-    private static bool TiesWithThisNode(NodeView view, NodeName name)
-    {
-        if (
-            Candidates.GetReading(view, name) is not { Response: PeerResponse.Answered peer } reading
-            || !Candidates.IsRelevant(view, reading)
-        )
-        {
-            return false;
-        }
-
-        var canLead = peer is { Tags.NoFailover: false, WatchdogFailed: false, ReplayPaused: false };
-        var hasSameWal = peer.Position == view.Position() && peer.Timeline == view.Timeline();
-        return canLead && hasSameWal && peer.Tags.FailoverPriority == view.Settings.Tags.FailoverPriority;
+        return Candidates.FindEqualCandidate(view, (name, _) => required.Rank(name) < required.Rank(view.Self));
     }
 }

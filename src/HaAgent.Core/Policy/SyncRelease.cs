@@ -47,11 +47,14 @@ internal static class SyncRelease
     /// <summary>
     /// Returns the settings to publish in the member key. In synchronous mode, the <c>nosync</c> tag is added if the
     /// server is about to stop or the local data might lack acknowledged commits. In the latter case, the tag keeps
-    /// this node out of <c>/sync</c> until it has caught up.
+    /// this node out of <c>/sync</c> until it has caught up. A former primary also adds the tag during a slow crash
+    /// recovery, so that the commits of its successor do not wait for that recovery.
     /// </summary>
     public static HaSettings GetPublishedSettings(HaSettings settings, NodeState state)
     {
-        var mustLeaveSyncKey = state.StopPlannedSince is not null || state.Data.Record.IsUnverified;
+        var isRecoveringAsStandby = state.Server.NeedsSlowRecovery && !state.Leadership.HasConfirmedAuthority;
+        var mustLeaveSyncKey =
+            state.StopPlannedSince is not null || state.Data.Record.IsUnverified || isRecoveringAsStandby;
         return mustLeaveSyncKey && settings.Sync.IsOn && !settings.Tags.NoSync
             ? settings with
             {

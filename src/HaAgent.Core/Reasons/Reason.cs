@@ -118,6 +118,10 @@ public enum ReasonId
     // Stopped server
     RestartAfterCrash,
     FailoverAfterCrash,
+    CrashHandoverPolling,
+    CrashHandoverStoppingRecovery,
+    SendingMissingWal,
+    CrashHandoverConfirmed,
     StartAsReadOnly,
     StartFailedAsLeader,
     StartFailedBackoff,
@@ -202,6 +206,7 @@ public enum ReasonId
     ReplayPaused,
     PeerHasHigherPriority,
     PeerHasMoreSlots,
+    PeerHasLessToReplay,
     PeerTlsFailed,
     YieldingToRequestedCandidate,
     AcquiringAsRequestedCandidate,

@@ -142,6 +142,14 @@ public static class ReasonText
         {
             (ReasonId.RestartAfterCrash, var facts) => facts.Text ?? "starting primary after failure",
             (ReasonId.FailoverAfterCrash, _) => "stopped PostgreSQL to fail over after a crash",
+            (ReasonId.CrashHandoverPolling, var facts) =>
+                $"crash recovery would take about {facts.Remaining.TotalSeconds:0} s: checking whether a standby can take over at {facts.OtherLsn}",
+            (ReasonId.CrashHandoverStoppingRecovery, var facts) =>
+                $"a server process has crashed, and recovery would take about {facts.Remaining.TotalSeconds:0} s: stopping PostgreSQL to fail over to {facts.Node}",
+            (ReasonId.SendingMissingWal, var facts) =>
+                $"sending the WAL up to {facts.OtherLsn} to the standbys that lack some of it",
+            (ReasonId.CrashHandoverConfirmed, var facts) =>
+                $"released leader key after a crash: {facts.Node} has all WAL up to {facts.OtherLsn}, and crash recovery would take about {facts.Remaining.TotalSeconds:0} s",
             (ReasonId.StartAsReadOnly, _) => "starting as readonly because i had the session lock",
             (ReasonId.StartFailedAsLeader, _) => "removed leader key after trying and failing to start postgres",
             (ReasonId.StartFailedBackoff, var facts) => $"failed to start postgres: {facts.Text}",
@@ -295,6 +303,8 @@ public static class ReasonText
                 $"following a different leader because i am not the healthiest node ({facts.Node} has the same WAL position, and my replay is paused)",
             (ReasonId.PeerHasHigherPriority, var facts) =>
                 $"following a different leader because i am not the healthiest node ({facts.Node} has a higher failover_priority)",
+            (ReasonId.PeerHasLessToReplay, var facts) =>
+                $"yielding to {facts.Node}, which has the same WAL and much less of it left to replay",
             (ReasonId.PeerHasMoreSlots, var facts) =>
                 $"following a different leader because i am not the healthiest node ({facts.Node} has more logical slots)",
             (ReasonId.PeerTlsFailed, var facts) =>

@@ -7,6 +7,7 @@ using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Policy;
 using HaAgent.Core.Reasons;
+using HaAgent.Core.Server;
 using static HaAgent.Core.Decisions.Decision;
 
 namespace HaAgent.Core.Rules;
@@ -78,6 +79,11 @@ internal static class ElectionRules
             "R88",
             "Briefly yield to an equal candidate that has copies of more permanent logical slots.",
             YieldToCandidateWithSlots
+        ),
+        new(
+            "R89",
+            "Briefly yield to an equal candidate that has much less WAL left to replay.",
+            YieldToCandidateWithLessReplay
         ),
         new(
             "R90",
@@ -318,6 +324,28 @@ internal static class ElectionRules
         }
 
         var reason = new Reason(ReasonId.PeerHasMoreSlots, new Facts { Node = candidate });
+        return new Wait(reason, Instant.Min(deadline, GetRecheckTime(view)));
+    }
+
+    private static Decision? YieldToCandidateWithLessReplay(NodeView view)
+    {
+        if (view.Sql() is not { Replayed: { IsKnown: true } replayed })
+        {
+            return null;
+        }
+
+        // A promotion must first replay all received WAL. Never yield to a candidate with fewer slot copies, because
+        // that candidate yields to this node.
+        var slots = SlotCopies.GetRequired(view);
+        var better = Candidates.FindEqualCandidate(view, (name, peer) =>
+            peer.Replayed.AheadOf(replayed) > CrashedWal.RedoPerSecond && slots.Rank(name) <= slots.Rank(view.Self)
+        );
+        if (better is not var (candidate, deadline))
+        {
+            return null;
+        }
+
+        var reason = new Reason(ReasonId.PeerHasLessToReplay, new Facts { Node = candidate });
         return new Wait(reason, Instant.Min(deadline, GetRecheckTime(view)));
     }
 

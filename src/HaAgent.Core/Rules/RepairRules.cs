@@ -288,9 +288,16 @@ internal static class RepairRules
             return true;
         }
 
-        return view.Directory()?.WalEnd is { } end
-            && view.Cluster?.History is { } history
-            && history.Any(entry => entry.ParentTimeline == end.Timeline && end.Lsn < entry.SwitchPoint);
+        if (view.Directory() is not { WalEnd: { } end } directory || view.Cluster?.History is not { } history)
+        {
+            return false;
+        }
+
+        // Unlike the end of the WAL, the final LSN of a crashed primary is exact, so it may equal the switch point.
+        return history.Any(entry =>
+            entry.ParentTimeline == end.Timeline
+            && (end.Lsn < entry.SwitchPoint || directory.CrashedWal?.Final.Lsn <= entry.SwitchPoint)
+        );
     }
 
     private static bool NeedsComparison(NodeView view)

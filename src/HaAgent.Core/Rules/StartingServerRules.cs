@@ -22,6 +22,7 @@ internal static class StartingServerRules
             "Release the leader lock if PostgreSQL is still starting up as a standby.",
             ReleaseIfStartingAsStandby
         ),
+        CrashHandoverRules.InterruptRecovery,
         new("S30", "Fail over after primary_start_timeout if another member can take over.", FailOverAfterStartTimeout),
         new("S50", "Wait for the leader's server to start.", WaitForLeaderStartup),
         .. RepairRules.ForRunningReplica,

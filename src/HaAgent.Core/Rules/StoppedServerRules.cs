@@ -19,6 +19,9 @@ internal static class StoppedServerRules
     /// </summary>
     private const int CrashLoopThreshold = 2;
 
+    /// <summary>How long an unconditional failover is delayed to send the candidates the WAL that they lack.</summary>
+    private static readonly TimeSpan WalTransferTimeout = TimeSpan.FromSeconds(1);
+
     public static readonly ImmutableArray<Rule> All =
     [
         new(
@@ -30,6 +33,7 @@ internal static class StoppedServerRules
         new("U25", "During a pause, leave PostgreSQL stopped.", WaitIfPaused),
         new("X10", "Release the leader lock if PostgreSQL failed to start.", ReleaseAfterFailedStart),
         PromotionRules.ReleaseAfterFailure,
+        .. CrashHandoverRules.ForStoppedServer,
         new(
             "X20",
             "Fail over to a healthy member if primary_start_timeout is 0 or the primary keeps crashing.",
@@ -96,9 +100,20 @@ internal static class StoppedServerRules
         }
 
         var candidates = Candidates.GetSwitchoverTargets(view);
-        if (Candidates.PollIfStale(view, candidates, since: default, ReasonId.FailoverAfterCrash) is { } poll)
+        var since = MissingWal.GetPollStart(view);
+        if (Candidates.PollIfStale(view, candidates, since, ReasonId.FailoverAfterCrash) is { } poll)
         {
             return poll;
+        }
+
+        // This failover takes place even if it loses commits, but try to avoid the loss.
+        if (
+            MissingWal.GetFinalWal(view) is { } wal
+            && MissingWal.Send(view, wal, MissingWal.GetStandbys(view, wal, since), view.At + WalTransferTimeout)
+                is { } send
+        )
+        {
+            return send;
         }
 
         return Candidates.GetPeersAbleToTakeOver(view, candidates, Lsn.Unknown).IsEmpty

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using HaAgent.Core.Cluster;
+using HaAgent.Core.Election;
 using HaAgent.Core.Model;
 using HaAgent.Core.Settings;
 
@@ -205,7 +206,19 @@ public abstract record JobSpec
         /// <summary>Whether a handover is complete, so that the shutdown need not wait for a hung replica.</summary>
         public bool IsLockReleased { get; init; }
 
+        /// <summary>Whether the job interrupts crash recovery, so that the server still counts as crashed.</summary>
+        public bool InterruptsCrashRecovery { get; init; }
+
         public override string Label => Description;
+    }
+
+    /// <summary>Sends standbys the WAL that they lack, from the data directory of the stopped primary.</summary>
+    /// <param name="Final">The position up to which WAL is sent.</param>
+    /// <param name="Deadline">When to give up.</param>
+    public sealed record SendWal(ImmutableArray<WalRecipient> Recipients, WalPosition Final, Instant Deadline) : JobSpec
+    {
+        public override string Label =>
+            $"sending the missing WAL to {string.Join(", ", Recipients.Select(recipient => recipient.Address.Name))}";
     }
 
     /// <summary>Checks whether the local timeline has diverged from the leader's history.</summary>
@@ -247,6 +260,11 @@ public abstract record JobSpec
             };
     }
 }
+
+/// <summary>A standby to which <see cref="JobSpec.SendWal"/> sends WAL.</summary>
+/// <param name="PublicKey">The standby's <see cref="Member.WalKey"/>.</param>
+/// <param name="Position">The LSN up to which the standby already has the WAL.</param>
+public sealed record WalRecipient(PeerAddress Address, string PublicKey, Lsn Position);
 
 /// <summary>
 /// The destructive steps for which a job needs permission. The HA loop grants or denies each permission based on the

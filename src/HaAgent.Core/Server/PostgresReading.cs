@@ -80,6 +80,18 @@ public abstract record DataDirectory
         /// the WAL was read while no server was running; <see cref="WalPosition.Unknown"/> if there is no readable WAL.
         /// </summary>
         public WalPosition? WalEnd { get; init; }
+
+        /// <summary>
+        /// The WAL of a primary that needs crash recovery; null for any other server, or if the WAL cannot be read.
+        /// The value is final only if <see cref="WalEnd"/> is set too. It is also present, as an estimate, while a
+        /// postmaster recovers from the crash of one of its children.
+        /// </summary>
+        public CrashedWal? CrashedWal { get; init; }
+
+        /// <summary>Whether the directory belongs to a primary that has not shut down cleanly.</summary>
+        public bool IsCrashedPrimary =>
+            this is { HasStandbySignal: false, HasBackupLabel: false }
+            && State is ControlState.InProduction or ControlState.ShuttingDown or ControlState.InCrashRecovery;
     }
 }
 

@@ -59,6 +59,20 @@ public sealed record ServerState
     /// <summary>How many times in a row the primary has exited unexpectedly within <c>ttl</c> of its start.</summary>
     public int EarlyCrashCount { get; private init; }
 
+    /// <summary>When this agent last completed a promotion; null if it has completed none.</summary>
+    public Instant? PromotedAt { get; private init; }
+
+    /// <summary>When the last attempt to send WAL to the standbys ended; null if there was none.</summary>
+    public Instant? WalSentAt { get; private init; }
+
+    /// <summary>Whether the last attempt to send WAL failed for any standby.</summary>
+    public bool HasWalTransferFailed { get; private init; }
+
+    /// <summary>
+    /// Whether the server has crashed as a primary with much WAL to replay, and has not accepted connections since.
+    /// </summary>
+    public bool NeedsSlowRecovery { get; private init; }
+
     /// <summary>When creating or repairing the data directory last failed.</summary>
     public Instant? RepairFailedAt { get; private init; }
 
@@ -174,6 +188,7 @@ public sealed record ServerState
         {
             HasResponded = true,
             CommitsLocallyByDefault = sql.SynchronousCommit is "local" or "off",
+            NeedsSlowRecovery = false,
             IsStopExpected = false,
             LastStartFailure = null,
             RejectingSince = null,
@@ -195,6 +210,19 @@ public sealed record ServerState
             Role = LocalRole.Primary,
             IsPromotionIssued = byPromotion,
         };
+
+    internal ServerState WithPromotionCompleted(Instant at) => this with { PromotedAt = at };
+
+    internal ServerState WithWalSent(bool succeeded, Instant at) =>
+        this with
+        {
+            WalSentAt = at,
+            HasWalTransferFailed = !succeeded,
+        };
+
+    /// <summary>Records what the stopped server's WAL shows about the next crash recovery.</summary>
+    internal ServerState WithCrashedWal(CrashedWal? wal) =>
+        wal is null ? this : this with { NeedsSlowRecovery = wal.IsRecoverySlow };
 
     internal ServerState WithPromotionFailed() => this with { IsPromotionIssued = false };
 

@@ -39,6 +39,12 @@ public sealed record HaSettings
     /// </summary>
     public TimeSpan PrimaryStartTimeout { get; init; } = TimeSpan.FromSeconds(300);
 
+    /// <summary>
+    /// Whether the dynamic configuration sets <c>primary_start_timeout</c>. If it does not, the agent chooses between
+    /// crash recovery and a failover by the estimated recovery time.
+    /// </summary>
+    public bool IsPrimaryStartTimeoutSet { get; init; }
+
     /// <summary>The time limit for a fast shutdown of the primary; zero if not set.</summary>
     public TimeSpan PrimaryStopTimeout { get; init; }
 

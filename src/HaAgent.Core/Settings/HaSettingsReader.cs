@@ -71,16 +71,15 @@ public static class HaSettingsReader
         var defaults = HaSettings.Default;
         var postgresql = document["postgresql"] as JsonObject;
         var standby = StandbyCluster.Read(document);
+        var startTimeout = GetWithAlias(document, "primary_start_timeout", "master_start_timeout");
         return new HaSettings
         {
             HasSettingsBesidesPause = document.Any(setting => setting.Key != "pause"),
             MaximumLagOnFailover = new ByteCount(
                 ValueParsers.ParseInteger(document["maximum_lag_on_failover"]) ?? defaults.MaximumLagOnFailover.Value
             ),
-            PrimaryStartTimeout = ReadSeconds(
-                GetWithAlias(document, "primary_start_timeout", "master_start_timeout"),
-                defaults.PrimaryStartTimeout
-            ),
+            PrimaryStartTimeout = ReadSeconds(startTimeout, defaults.PrimaryStartTimeout),
+            IsPrimaryStartTimeoutSet = startTimeout is not null,
             PrimaryStopTimeout = ReadSeconds(
                 GetWithAlias(document, "primary_stop_timeout", "master_stop_timeout"),
                 defaults.PrimaryStopTimeout

@@ -96,6 +96,7 @@ internal static class MemberRecord
             PendingRestart = record.GetBool("pending_restart") ?? false,
             UsableLogicalSlots = GetExtensionFields(record) is { } fields ? ReadUsableLogicalSlots(fields) : null,
             SupportsShortTiming = GetExtensionFields(record) is { } extension && HasShortTimingFeature(extension),
+            WalKey = GetExtensionFields(record)?.GetText("wal_key"),
             ReportsDcsRollback = GetExtensionFields(record)?.GetBool("dcs_rollback") ?? false,
             ClusterTimeline = TolerantJson.GetTimeline(GetExtensionFields(record)?.GetField("cluster_timeline")),
             IsDataUnverified = GetExtensionFields(record)?.GetBool("data_unverified") ?? false,

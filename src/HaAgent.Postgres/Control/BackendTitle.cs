@@ -49,6 +49,10 @@ internal static class BackendTitle
             || title.Contains($": {Name} waiting for ", StringComparison.Ordinal);
     }
 
+    public static bool IsCheckpointer(string title, string clusterName) =>
+        $"{title} ".StartsWith($"{Prefix}checkpointer ", StringComparison.Ordinal)
+        || $"{title} ".StartsWith($"{Prefix}{clusterName}: checkpointer ", StringComparison.Ordinal);
+
     /// <summary>
     /// Whether the title belongs to a walsender but has no LSN, as with <c>update_process_title = off</c>.
     /// </summary>

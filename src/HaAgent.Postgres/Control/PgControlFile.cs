@@ -12,13 +12,16 @@ namespace HaAgent.Postgres.Control;
 /// </summary>
 /// <remarks>
 /// The byte offsets from <c>catalog/pg_control.h</c> are unchanged since PostgreSQL 11: system_identifier 0,
-/// pg_control_version 8, state 16, checkPoint 32, checkPointCopy.ThisTimeLineID 48. The structure ends with a CRC-32C
-/// of all preceding bytes. The offset of the checksum depends on the version, so the parser tries every possible
-/// offset. A torn read is thus detected in any version.
+/// pg_control_version 8, state 16, checkPoint 32, checkPointCopy.redo 40, checkPointCopy.ThisTimeLineID 48. The
+/// structure ends with a CRC-32C of all preceding bytes. The offset of the checksum depends on the version, so the
+/// parser tries every possible offset. A torn read is thus detected in any version.
 /// </remarks>
 internal sealed record PgControlFile(string SystemIdentifier, ControlState State, WalPosition Checkpoint)
 {
     public const string RelativePath = "global/pg_control";
+
+    /// <summary>The redo pointer of the latest checkpoint, where crash recovery begins.</summary>
+    public Lsn Redo { get; private init; }
 
     private const int MinStructureBytes = 200;
     private const int MaxStructureBytes = 512; // PostgreSQL keeps the structure within one disk sector.
@@ -72,7 +75,10 @@ internal sealed record PgControlFile(string SystemIdentifier, ControlState State
             BinaryPrimitives.ReadUInt64LittleEndian(bytes).ToString(CultureInfo.InvariantCulture),
             (ControlState)state,
             new WalPosition(timeline, new Lsn(BinaryPrimitives.ReadUInt64LittleEndian(bytes[32..])))
-        );
+        )
+        {
+            Redo = new Lsn(BinaryPrimitives.ReadUInt64LittleEndian(bytes[40..])),
+        };
     }
 
     private static bool HasValidChecksum(ReadOnlySpan<byte> bytes)

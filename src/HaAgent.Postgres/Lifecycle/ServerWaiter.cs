@@ -200,17 +200,21 @@ internal sealed class ServerWaiter(ServerContext context)
             && !context.Postmaster.Exited.IsCompleted
         )
         {
-            foreach (
-                var startup in context
-                    .Postmaster.GetChildren()
-                    .Where(child => BackendTitle.IsStartup(child.Title, context.Options.Scope))
-            )
+            SignalStartupProcess(PidFd.SigUsr2);
+        }
+    }
+
+    /// <summary>Sends a signal to the startup process, if there is one.</summary>
+    /// <param name="signal">SIGUSR2 repeats a promotion request. SIGHUP ends a wait for WAL.</param>
+    public void SignalStartupProcess(int signal)
+    {
+        var children = context.Postmaster.GetChildren();
+        foreach (var startup in children.Where(child => BackendTitle.IsStartup(child.Title, context.Options.Scope)))
+        {
+            using var process = PidFd.TryOpen(startup.Pid);
+            if (process is not null && BackendTitle.IsStartup(ProcScan.GetTitle(startup.Pid), context.Options.Scope))
             {
-                using var process = PidFd.TryOpen(startup.Pid);
-                if (process is not null && ProcScan.GetTitle(startup.Pid) == startup.Title)
-                {
-                    process.Send(PidFd.SigUsr2);
-                }
+                process.Send(signal);
             }
         }
     }

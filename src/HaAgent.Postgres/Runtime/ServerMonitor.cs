@@ -18,8 +18,11 @@ internal sealed class ServerMonitor : IAsyncDisposable
     private static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan HeartbeatTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan OnDemandProbeTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan ChildCrashPollInterval = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan ChildCrashPollTimeout = TimeSpan.FromSeconds(1);
 
     private readonly ServerContext _context;
+    private readonly ChildCrashDetector _childCrashes;
     private readonly DataDirectoryReader _reader;
     private readonly PostgresProbe _heartbeatProbe;
     private readonly PostgresProbe _onDemandProbe;
@@ -35,6 +38,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
     public ServerMonitor(ServerContext context)
     {
         _context = context;
+        _childCrashes = new ChildCrashDetector(context, PollAfterChildCrashAsync);
         _reader = new DataDirectoryReader(context.Options, context.CreationMarker, context.RewindMarker);
         var loginFailures = new LoginFailureReporter(
             detail => PgLog.LoginRefused(context.Log, GetUserName(context.Configuration.Local.Superuser), detail),
@@ -137,6 +141,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
             // Do not wait for a hung server or disk.
         }
 
+        _childCrashes.Dispose();
         await _heartbeatProbe.DisposeAsync().ConfigureAwait(false);
         await _onDemandProbe.DisposeAsync().ConfigureAwait(false);
     }
@@ -173,6 +178,24 @@ internal sealed class ServerMonitor : IAsyncDisposable
         }
 
         StartPoll(repeat: true);
+    }
+
+    /// <summary>
+    /// Polls until the server rejects connections. The first probe after a crash finds only a broken connection.
+    /// </summary>
+    private async Task PollAfterChildCrashAsync()
+    {
+        var deadline = _context.Now + ChildCrashPollTimeout;
+        while (!_disposed && _context.Now < deadline && _childCrashes.HasCrashed(_context.Postmaster.Process))
+        {
+            await PollAsync();
+            if (_context.Readings.Latest.Sql is SqlReading.Rejecting)
+            {
+                return;
+            }
+
+            await Task.Delay(ChildCrashPollInterval, _context.Clock);
+        }
     }
 
     /// <summary>Starts a poll, or returns the running one.</summary>
@@ -243,6 +266,10 @@ internal sealed class ServerMonitor : IAsyncDisposable
         {
             var (sql, version) = await _heartbeatProbe.ProbeAsync(_pidFile, running, _context.Now + HeartbeatTimeout);
             _context.Readings.UpdateSql(sql, version);
+            if (sql is SqlReading.Answered { InRecovery: false })
+            {
+                _childCrashes.Watch(running);
+            }
         }
         else if (await _context.Binary.GetInfoAsync(CancellationToken.None) is { } binary)
         {
@@ -304,12 +331,30 @@ internal sealed class ServerMonitor : IAsyncDisposable
     private DataDirectory ReadDirectory(ServerProcess process)
     {
         var directory = _reader.Read();
-        return process is ServerProcess.None && directory is DataDirectory.Initialized stopped
-            ? stopped with
-            {
-                WalEnd = WalEndReader.Read(_context.DataDirectory, stopped.SystemIdentifier),
-            }
-            : directory;
+        var isStopped = process is ServerProcess.None;
+        if (directory is not DataDirectory.Initialized initialized || !(isStopped || _childCrashes.HasCrashed(process)))
+        {
+            return directory;
+        }
+
+        return initialized with
+        {
+            WalEnd = isStopped ? WalEndReader.Read(_context.DataDirectory, initialized.SystemIdentifier) : null,
+            CrashedWal = initialized.IsCrashedPrimary ? ReadCrashedWal(initialized.SystemIdentifier) : null,
+        };
+    }
+
+    private CrashedWal? ReadCrashedWal(string systemIdentifier)
+    {
+        try
+        {
+            var redo = PgControlFile.Read(_context.DataDirectory).Redo;
+            return CrashedWalReader.Read(_context.DataDirectory, systemIdentifier, redo);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null; // The server then recovers in place, and PostgreSQL reports the error.
+        }
     }
 
     /// <summary>Whether no server has started or exited since the caller read <paramref name="process"/>.</summary>
@@ -317,7 +362,13 @@ internal sealed class ServerMonitor : IAsyncDisposable
         ReferenceEquals(process, _context.Postmaster.Process) && process == published.Process;
 
     private static DataDirectory WithoutWalEnd(DataDirectory directory) =>
-        directory is DataDirectory.Initialized initialized ? initialized with { WalEnd = null } : directory;
+        directory is DataDirectory.Initialized initialized
+            ? initialized with
+            {
+                WalEnd = null,
+                CrashedWal = null,
+            }
+            : directory;
 
     private void PublishUnreadable(string detail) =>
         _context.Readings.Update(before => before with { Directory = new DataDirectory.Unreadable(detail) });

@@ -34,8 +34,10 @@ internal sealed class WalPage(byte[] bytes)
     /// The LSN at which the first new record on this page begins, after any continued record. The value is
     /// <see cref="End"/> or higher if the continued record fills the page.
     /// </summary>
-    public ulong FirstRecord =>
-        DataStart + (ContinuesRecord ? Align(BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(16))) : 0);
+    public ulong FirstRecord => DataStart + Align(ContinuedLength);
+
+    /// <summary>The number of bytes of the continued record that remain at the start of the page; 0 if none.</summary>
+    public uint ContinuedLength => ContinuesRecord ? BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(16)) : 0;
 
     private ushort Info => BinaryPrimitives.ReadUInt16LittleEndian(bytes.AsSpan(2));
 

@@ -70,11 +70,7 @@ internal sealed record WalPageReader(
     /// </summary>
     public WalPage? ReadPage(ulong lsn)
     {
-        var name = string.Create(
-            CultureInfo.InvariantCulture,
-            $"{Timeline.Value:X8}{lsn >> 32:X8}{(uint)lsn / Size:X8}"
-        );
-        if (Read(Path.Combine(WalDirectory, name), (long)(lsn % Size), (int)PageSize) is not { } bytes)
+        if (ReadBytes(lsn, (int)PageSize) is not { } bytes)
         {
             return null;
         }
@@ -82,6 +78,16 @@ internal sealed record WalPageReader(
         var page = new WalPage(bytes);
         return page.Magic == Magic && page.Start == lsn ? page : null;
     }
+
+    /// <summary>Reads a range within one segment. Returns null if the segment is missing or too short.</summary>
+    public byte[]? ReadBytes(ulong lsn, int length) => Read(GetSegmentPath(lsn), (long)(lsn % Size), length);
+
+    /// <summary>Returns the path of this timeline's segment that contains the LSN.</summary>
+    public string GetSegmentPath(ulong lsn) =>
+        Path.Combine(
+            WalDirectory,
+            string.Create(CultureInfo.InvariantCulture, $"{Timeline.Value:X8}{lsn >> 32:X8}{(uint)lsn / Size:X8}")
+        );
 
     private static WalPageReader? TryOpen(string walDirectory, string name, string systemIdentifier)
     {

@@ -232,7 +232,10 @@ internal sealed class RestApi : IAsyncDisposable
         var operators = new OperatorEndpoints(dispatcher, dcs, statusCache, status, clock, _logger);
         var failsafe = new FailsafeEndpoint(dependencies.RequestQueue, statusCache, dcs, clock);
         var restarts = new RestartEndpoints(dispatcher, statusCache, clock);
-        return new RestRouter(status, config, operators, restarts, failsafe, _logger);
+        return new RestRouter(status, config, operators, restarts, failsafe, _logger)
+        {
+            Wal = new WalEndpoint(dcs, dependencies.Postgres),
+        };
 
         async Task<ClusterState?> ReadDcsAsync()
         {

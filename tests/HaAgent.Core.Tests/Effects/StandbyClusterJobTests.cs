@@ -33,6 +33,7 @@ public class StandbyClusterJobTests
         var loop = new LoopServices(node, background, time, NullLogger.Instance);
         using var runner = new JobRunner(
             server,
+            new UnreachablePeers(),
             new RecordingScripts(),
             settings,
             new DeadlineRecordingGuard(inheritedDeadline: null),

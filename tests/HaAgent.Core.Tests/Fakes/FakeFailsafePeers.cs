@@ -50,6 +50,9 @@ internal sealed class FakeFailsafePeers(VirtualClock time) : IPeers
         ];
     }
 
+    public Task<string?> SendWalAsync(PeerAddress peer, string publicKey, WalChunk chunk, TimeSpan timeout) =>
+        Task.FromResult<string?>("connection refused");
+
     public void WarmUp(ImmutableArray<PeerAddress> peers) { }
 }
 

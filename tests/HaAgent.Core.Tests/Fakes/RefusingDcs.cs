@@ -130,6 +130,9 @@ internal sealed class UnreachablePeers : IPeers
                 .ToImmutableArray()
         );
 
+    public Task<string?> SendWalAsync(PeerAddress peer, string publicKey, WalChunk chunk, TimeSpan timeout) =>
+        Task.FromResult<string?>("connection refused");
+
     public void WarmUp(ImmutableArray<PeerAddress> peers) { }
 }
 

@@ -145,6 +145,26 @@ internal sealed class SimAgent
         );
     }
 
+    /// <summary>Handles <c>POST /wal</c> as the real REST server does.</summary>
+    /// <param name="reply">Receives an error message, or null on success.</param>
+    public void HandleWalRequest(NodeName sender, WalChunk chunk, Action<string?> reply)
+    {
+        if (_dcs?.Latest is not DcsReading.Available { Cluster: var cluster } || cluster.LeaderName != sender)
+        {
+            reply("403");
+            return;
+        }
+
+        _ = _postgres
+            .AppendWalAsync(chunk, CancellationToken.None)
+            .ContinueWith(
+                completed => reply(completed.Result.Succeeded ? null : completed.Result.Detail),
+                CancellationToken.None,
+                TaskContinuationOptions.ExecuteSynchronously,
+                TaskScheduler.Default
+            );
+    }
+
     /// <summary>Handles <c>POST /failsafe</c> as the real REST server does.</summary>
     /// <param name="leader">The leader that requests the failsafe promise.</param>
     /// <param name="reply">Receives the duration of the promise (null for a refusal) and an error text.</param>
@@ -192,6 +212,7 @@ internal sealed class SimAgent
             StateText = WireFormat.StateText(status.State),
             ReplayPaused = sql.ReplayPaused,
             IsReplayingLocalWal = sql.IsReplayingLocalWal,
+            Replayed = sql.Replayed,
             HasMoreToReplay = sql.HasMoreToReplay,
             IsStreaming = sql.IsStreaming,
             ClusterTimeline = status.ClusterTimeline,

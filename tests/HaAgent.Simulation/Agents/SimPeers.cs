@@ -29,6 +29,27 @@ internal sealed class SimPeers(
         CancellationToken cancellationToken
     ) => [.. await Task.WhenAll(peers.Select(peer => RequestFailsafePromise(peer, timeout)))];
 
+    public Task<string?> SendWalAsync(PeerAddress peer, string publicKey, WalChunk chunk, TimeSpan timeout)
+    {
+        var completion = new TaskCompletionSource<string?>();
+        var target = new Uri(peer.ApiUrl).Host;
+        void Complete(string? error) => caller.Deliver(() => completion.TrySetResult(error));
+
+        caller.After(caller.Host.ToSimulationTime(timeout), () => Complete("request timed out"));
+        Network.Send(caller.Host.Name, target, () =>
+        {
+            if (findAgent(target) is { Process.Host.HasExpiredCertificate: false } agent)
+            {
+                agent.Process.Deliver(() =>
+                    agent.HandleWalRequest(new(caller.Host.Name), chunk, error =>
+                        Network.Send(target, caller.Host.Name, () => Complete(error))
+                    )
+                );
+            }
+        });
+        return completion.Task;
+    }
+
     public void WarmUp(ImmutableArray<PeerAddress> peers)
     {
         // The simulated network has no connection setup cost, so there is nothing to prepare.

@@ -24,7 +24,7 @@ internal sealed class HandoverChecker(SimCluster cluster, InvariantExemptions ex
         // The iteration that released the lock has ended, so use the last recorded reason. Ignore a commit that is no
         // longer in this server's history: it belongs to an earlier handover.
         _pendingHandover =
-            node.LastReason == ReasonId.HandoverConfirmed
+            node.LastReason is ReasonId.HandoverConfirmed or ReasonId.CrashHandoverConfirmed
             && _lastAck.TryGetValue(node.Server, out var last)
             && node.Server.Contains(last)
                 ? (node, last, cluster.World.Time.Now)

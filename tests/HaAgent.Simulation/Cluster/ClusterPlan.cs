@@ -47,9 +47,9 @@ internal sealed record ClusterPlan
     public bool MayRemoveData { get; init; } = true;
 
     /// <summary>
-    /// <c>primary_start_timeout</c> in seconds. With 0, a PostgreSQL crash causes a failover at once.
+    /// <c>primary_start_timeout</c> in seconds, or null if unset. With 0, a PostgreSQL crash causes a failover at once.
     /// </summary>
-    public int PrimaryStartTimeout { get; init; } = 300;
+    public int? PrimaryStartTimeout { get; init; }
     public bool CheckTimeline { get; init; }
 
     /// <summary><c>maximum_lag_on_failover</c> in bytes.</summary>
@@ -136,7 +136,7 @@ internal sealed record ClusterPlan
             RetryTimeout = retryTimeout,
             UsePgRewind = random.NextBool(0.85),
             MayRemoveData = true,
-            PrimaryStartTimeout = random.Pick([300, 300, 300, 0, 20]),
+            PrimaryStartTimeout = random.Pick<int?>([null, null, null, 0, 20]),
             CheckTimeline = random.NextBool(0.2),
             HasOldEtcd = random.NextBool(0.25),
             // A run writes only a few hundred kB of WAL, so only the small limit can be exceeded.
@@ -161,6 +161,7 @@ internal sealed record ClusterPlan
     {
         var backoff = RaceBackoff > 0 ? $"\"primary_race_backoff\":{RaceBackoff}," : "";
         var failsafe = Failsafe ? "\"failsafe_mode\":true," : "";
+        var startTimeout = PrimaryStartTimeout is { } seconds ? $"\"primary_start_timeout\":{seconds}," : "";
         var paused = pause ? "\"pause\":true," : "";
         var scripts = HasScripts ? "\"pre_promote\":\"ask\",\"before_stop\":\"drain\"," : "";
         var json = string.Create(
@@ -168,7 +169,7 @@ internal sealed record ClusterPlan
             $$$"""
             {{{{TimingJson}}}
             "maximum_lag_on_failover":{{{MaximumLag}}},{{{SyncJson}}}{{{backoff}}}{{{failsafe}}}
-            "primary_start_timeout":{{{PrimaryStartTimeout}}},"check_timeline":{{{ToJson(CheckTimeline)}}},
+            {{{startTimeout}}}"check_timeline":{{{ToJson(CheckTimeline)}}},
             {{{paused}}}{{{SlotsJson}}}
             "postgresql":{{{{scripts}}}"use_pg_rewind":{{{ToJson(UsePgRewind)}}},"use_slots":true,
             "remove_data_directory_on_rewind_failure":{{{ToJson(MayRemoveData)}}},
@@ -209,7 +210,7 @@ internal sealed record ClusterPlan
         return string.Create(
             CultureInfo.InvariantCulture,
             $"{ServerCount} servers, {etcd}, ttl {Ttl}, loop_wait {LoopWait}, retry_timeout {RetryTimeout}, "
-                + $"pg_rewind {UsePgRewind}, primary_start_timeout {PrimaryStartTimeout}, "
+                + $"pg_rewind {UsePgRewind}, primary_start_timeout {PrimaryStartTimeout ?? 300}, "
                 + $"check_timeline {CheckTimeline}, maximum_lag {MaximumLag}, scripts {HasScripts}, "
                 + $"login {HasEtcdAuthentication}, failsafe {Failsafe}, backoff {RaceBackoff}, synchronous {sync}"
                 + $"{(HasFastProfile ? ", fast profile" : "")}"

@@ -47,7 +47,10 @@ internal sealed class SimNode
                 $"postgres://{host}:5432/postgres",
                 $"http://{host}:8008/patroni",
                 null
-            ),
+            )
+            {
+                WalKey = $"key-{host}",
+            },
             Etcd = BuildEtcdSection(cluster),
             ConnectToEtcd = (process, address) => cluster.Etcd.Connect(process, address),
             AttachToServer = (process, clock) => new SimPostgresAdapter(server, process, clock),

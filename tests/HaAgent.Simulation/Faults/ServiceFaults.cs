@@ -11,5 +11,6 @@ internal static class ServiceFaults
     public static readonly ImmutableArray<FaultKind> All =
     [
         new("fast profile selected", 3, OperatorFaults.SelectFastProfile) { MinHits = 20 },
+        new(CrashUnderLoad.Name, 6, CrashUnderLoad.Inject),
     ];
 }

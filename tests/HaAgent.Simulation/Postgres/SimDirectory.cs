@@ -59,6 +59,12 @@ internal sealed class SimDirectory
 
     public WalPosition WalEnd => Branch is null ? WalPosition.Unknown : new(Branch.TimelineId, Written);
 
+    /// <summary>
+    /// WAL that counts toward the redo of a crash until the next checkpoint. It stands for a heavy load, which would be
+    /// too expensive to simulate.
+    /// </summary>
+    public ByteCount AdditionalRedo { get; set; }
+
     /// <summary>The oldest LSN that has not been recycled.</summary>
     public Lsn OldestLsn { get; set; }
 
@@ -153,12 +159,22 @@ internal sealed class SimDirectory
         HasStandbySignal = HasBackupLabel = HasPromoteFile = IsPartiallyRewound = false;
         Branch = null;
         Flushed = Written = OldestLsn = Lsn.Unknown;
+        AdditionalRedo = ByteCount.Zero;
         HighestKnownTimeline = HighestSkippedTimeline = Timeline.Unknown;
         UpstreamUrl = SlotName = DynamicConfig = null;
         IsSynchronous = null;
         SynchronousStandbyNames = "";
         Slots.Clear();
     }
+
+    /// <summary>Adds the WAL that crash recovery would replay to a reading of this directory.</summary>
+    public DataDirectory AddCrashedWal(DataDirectory reading) =>
+        reading is DataDirectory.Initialized { IsCrashedPrimary: true } crashed && Checkpoint is { Redo: var redo }
+            ? crashed with
+            {
+                CrashedWal = new(WalEnd, new(Written.AheadOf(redo).Value + AdditionalRedo.Value)),
+            }
+            : reading;
 
     /// <summary>Returns the directory as the agent sees it.</summary>
     /// <param name="withWalEnd">

@@ -12,7 +12,7 @@ internal sealed class SimPostgresEnvironment(SimWorld world)
 {
     private readonly SortedDictionary<string, SimPostgresServer> _servers = new(StringComparer.Ordinal);
     private readonly SimRandom _random = world.CreateRandom("postgres");
-    private int _lastBranchId;
+    private readonly List<WalBranch> _branches = [];
     private int _lastCopyId;
     private int _lastPid = 1000;
 
@@ -76,8 +76,13 @@ internal sealed class SimPostgresEnvironment(SimWorld world)
 
     public void Add(SimPostgresServer server) => _servers.Add(server.ConnUrl, server);
 
-    public WalBranch NewBranch(Timeline number, WalBranch? parent, Lsn from, SimPostgresServer writer) =>
-        new(++_lastBranchId, number, parent, from, writer);
+    public WalBranch NewBranch(Timeline number, WalBranch? parent, Lsn from, SimPostgresServer writer)
+    {
+        _branches.Add(new(_branches.Count + 1, number, parent, from, writer));
+        return _branches[^1];
+    }
+
+    public WalBranch GetBranch(int id) => _branches[id - 1];
 
     public string NewSystemIdentifier() => $"74{_random.Next() % 100_000_000_000_000_000UL:00000000000000000}";
 

@@ -60,6 +60,9 @@ internal sealed class SimServerInstance
     /// <summary>True if client backends exist or can be started.</summary>
     public bool HasClients { get; set; }
 
+    /// <summary>True while a primary recovers from the crash of one of its child processes.</summary>
+    public bool IsRecoveringFromPanic { get; private set; }
+
     public bool IsAlive => !Postmaster.IsDead || !Backends.IsDead;
 
     private SimDirectory Directory => Server.Directory;
@@ -86,7 +89,7 @@ internal sealed class SimServerInstance
     /// <summary>Ends recovery and starts to accept writes.</summary>
     public void OpenAsPrimary(Lsn insertLsn)
     {
-        IsInRecovery = false;
+        IsInRecovery = IsRecoveringFromPanic = false;
         Transactions.InsertLsn = insertLsn;
         AcceptsConnections = !Shutdown.IsRequested;
         HasClients = AcceptsConnections;
@@ -144,6 +147,7 @@ internal sealed class SimServerInstance
         branch.Extend(record.End);
         branch.Add(record);
         Directory.Checkpoint = record;
+        Directory.AdditionalRedo = ByteCount.Zero;
         Directory.MinimumRecoveryEnd = null;
         Server.Environment.Archive?.Archive(branch, record.End, isSegmentSwitched: false);
         Senders.Recycle(record.Redo);
@@ -183,6 +187,7 @@ internal sealed class SimServerInstance
         }
 
         _epoch++;
+        IsRecoveringFromPanic |= !IsInRecovery;
         AcceptsConnections = HasClients = false;
         Transactions.EndSessions();
         Senders.TerminateAll();

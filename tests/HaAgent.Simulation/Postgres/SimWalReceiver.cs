@@ -86,6 +86,25 @@ internal sealed class SimWalReceiver(SimServerInstance instance)
         }
     }
 
+    /// <summary>Ends the wait for <c>wal_retrieve_retry_interval</c>.</summary>
+    public void WakeUp()
+    {
+        if (_isRunning && !IsStreaming)
+        {
+            Connect(_random.Milliseconds(1, 5));
+        }
+    }
+
+    /// <summary>Replays WAL that the agent has written to <c>pg_wal</c>.</summary>
+    public void AddLocalWal(WalBranch branch, Lsn end)
+    {
+        if (end > Directory.Written)
+        {
+            (Directory.Branch, Directory.Written) = (branch, end);
+            Flush(end);
+        }
+    }
+
     public void Stop()
     {
         _isRunning = false;

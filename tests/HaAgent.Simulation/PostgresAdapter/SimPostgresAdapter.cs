@@ -350,6 +350,53 @@ internal sealed class SimPostgresAdapter : IPostgresServer
             )
         );
 
+    public async Task WakeRecoveryAsync(CancellationToken cancellationToken)
+    {
+        await _context.SwitchToThreadPoolAsync().ConfigureAwait(false);
+        _context.MonitoredInstance?.Receiver.WakeUp();
+    }
+
+    /// <remarks>The content of a simulated chunk is the ID of its <see cref="WalBranch"/>.</remarks>
+    public async Task<WalChunk?> ReadWalAsync(WalPosition start, Lsn finalLsn, CancellationToken cancellationToken)
+    {
+        await _context.RandomDelayAsync(1, 10).ConfigureAwait(false);
+        var directory = _context.Directory;
+        var isReadable = !_context.Server.Faults.IsDiskHung && start.Lsn >= directory.OldestLsn;
+        return isReadable && directory.Branch is { } branch && finalLsn <= directory.Flushed
+            ? new WalChunk(start, finalLsn, BitConverter.GetBytes(branch.Id), IsLast: true)
+            : null;
+    }
+
+    public Task<StepResult> AppendWalAsync(WalChunk chunk, CancellationToken cancellationToken) =>
+        RunStepAsync(async () =>
+        {
+            await _context.RandomDelayAsync(1, 10).ConfigureAwait(false);
+            var (server, directory) = (_context.Server, _context.Directory);
+            if (server.Faults.IsDiskHung || server.Faults.IsDiskFull)
+            {
+                return "the WAL cannot be written";
+            }
+
+            if (server.Instance is not { IsInRecovery: true, AcceptsConnections: true } standby)
+            {
+                return "PostgreSQL is not running as a standby";
+            }
+
+            var branch = server.Environment.GetBranch(BitConverter.ToInt32(chunk.Content.Span));
+            if (
+                directory.Branch is not { } local
+                || local.TimelineId != chunk.Start.Timeline
+                || directory.Written < chunk.Start.Lsn
+                || !branch.Includes(local, Lsn.Min(directory.Written, chunk.End), chunk.End)
+            )
+            {
+                return "the WAL does not continue the local WAL";
+            }
+
+            standby.Receiver.AddLocalWal(branch, chunk.End);
+            return null;
+        });
+
     public Task<HistoryFile?> ReadHistoryAsync(Timeline timeline, CancellationToken cancellationToken) =>
         _rejoinJobs.ReadHistoryAsync(timeline);
 

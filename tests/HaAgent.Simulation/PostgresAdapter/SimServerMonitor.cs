@@ -20,6 +20,8 @@ internal sealed class SimServerMonitor
     private readonly SimProbe _heartbeatProbe;
     private readonly SimProbe _onDemandProbe;
     private SimServerInstance? _instanceInPidFile;
+    private SimServerInstance? _watchedPrimary;
+    private bool _isWatching;
     private bool _isPolling;
     private bool _mustPollAgain;
     private SharedQuery _currentQuery = new() { Result = new SqlReading.Unknown("not queried yet") };
@@ -101,7 +103,7 @@ internal sealed class SimServerMonitor
         var latestDirectory = _cache.Latest.Directory;
         if (latestDirectory is DataDirectory.Initialized initialized)
         {
-            latestDirectory = initialized with { WalEnd = null };
+            latestDirectory = initialized with { WalEnd = null, CrashedWal = null };
         }
 
         _cache.Publish(
@@ -144,6 +146,10 @@ internal sealed class SimServerMonitor
                 .QueryAsync(instance, _context.Now + HeartbeatTimeout)
                 .ConfigureAwait(false);
             _cache.PublishSql(sql, version);
+            if (sql is SqlReading.Answered { InRecovery: false } && !_isWatching)
+            {
+                _ = WatchForPanicAsync(instance);
+            }
         }
         else
         {
@@ -186,10 +192,34 @@ internal sealed class SimServerMonitor
         _cache.Publish(_cache.Latest with { Directory = directory });
     }
 
-    private DataDirectory ReadDirectory() =>
-        _context.Directory.Read(
-            withWalEnd: _context.Server is { Instance: null, Tool: null or { Process.IsDead: true } }
-        );
+    private DataDirectory ReadDirectory()
+    {
+        var isStopped = _context.Server is { Instance: null, Tool: null or { Process.IsDead: true } };
+        var reading = _context.Directory.Read(withWalEnd: isStopped);
+        return isStopped || _watchedPrimary is { IsRecoveringFromPanic: true, IsAlive: true }
+            ? _context.Directory.AddCrashedWal(reading)
+            : reading;
+    }
+
+    /// <summary>Polls when the children of a primary crash. The first query finds only a broken connection.</summary>
+    private async Task WatchForPanicAsync(SimServerInstance primary)
+    {
+        (_watchedPrimary, _isWatching) = (primary, true);
+        await _context
+            .WaitUntilAsync(
+                () => primary.IsRecoveringFromPanic || !primary.IsAlive ? true : null,
+                Instant.Never,
+                CancellationToken.None
+            )
+            .ConfigureAwait(false);
+        _isWatching = false;
+        if (primary.IsAlive)
+        {
+            RequestFreshPoll();
+            await _context.RandomDelayAsync(10, 20).ConfigureAwait(false);
+            RequestFreshPoll();
+        }
+    }
 
     private static DataDirectory.Unreadable CreateUnreadable() =>
         new($"the disk has not responded for {DiskTimeout.TotalSeconds:0} s");

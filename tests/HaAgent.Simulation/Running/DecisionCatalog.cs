@@ -132,6 +132,11 @@ internal static class DecisionCatalog
     [
         .. Kinds<Decision.RespondToPermissionRequest>(PermissionDenied),
         .. Kinds<Decision.PollPeers>(StartTimedOut),
+        .. Kinds<Decision.PollPeers>(CrashHandoverPolling),
+        .. Kinds<Decision.Wait>(CrashHandoverPolling),
+        .. Kinds<JobSpec.SendWal>(SendingMissingWal),
+        .. Kinds<JobSpec.Stop>(CrashHandoverStoppingRecovery),
+        .. Kinds<Decision.ReleaseLock>(CrashHandoverConfirmed),
         .. Kinds<Decision.CancelJob>(ClusterAlreadyExists, ReinitCancelsJob, ShutdownCancelsJob),
         .. Kinds<Decision.ClearFailoverRequest>(
             RequestNamesOtherLeader,
@@ -197,7 +202,7 @@ internal static class DecisionCatalog
         .. Kinds<Decision.Wait>(RuleFailed),
         .. Kinds<Decision.ClearFailoverRequest>(RequestWouldLoseSlots),
         .. Kinds<Decision.SetSwitchoverCandidate>(RequestCandidateChosen),
-        .. Kinds<Decision.Wait>(PeerHasMoreSlots),
+        .. Kinds<Decision.Wait>(PeerHasMoreSlots, PeerHasLessToReplay),
         .. Kinds<Decision.Fence>(WatchdogUnusable, FailsafePromiseActive, NotListedInFailsafe),
         .. Kinds<Decision.ReleaseLock>(
             UnsupportedSettings,

@@ -6,6 +6,7 @@ using HaAgent.Core.Requests;
 using HaAgent.Core.Server;
 using HaAgent.Simulation.Agents;
 using HaAgent.Simulation.Cluster;
+using HaAgent.Simulation.Faults;
 using HaAgent.Simulation.Postgres;
 
 namespace HaAgent.Simulation.Scenarios;
@@ -45,6 +46,13 @@ internal sealed partial class ScenarioRunner
         ),
         (@"(\w+)'s PostgreSQL hangs as soon as it accepts writes", (runner, groups) =>
             runner.HangWhenWritable(runner.GetNode(groups[1].Value).Server)
+        ),
+        (@"(\w+)'s (postmaster|backend) crashes with ([\d.]+) s of WAL to redo", (runner, groups) =>
+            CrashUnderLoad.Crash(
+                runner.GetNode(groups[1].Value).Server.Instance ?? throw new ScenarioException("it is not running"),
+                ParseSeconds(groups[3].Value),
+                isBackendCrash: groups[2].Value == "backend"
+            )
         ),
         (@"(\w+)'s PostgreSQL is stopped manually", (runner, groups) =>
             runner.GetNode(groups[1].Value).Server.StopManually(StopMode.Fast)

@@ -150,6 +150,13 @@ internal sealed class ProbeOnlyPostgres(TimeProvider clock) : IPostgresServer
 
     public Task<StepResult> ResumeReplayAsync(CancellationToken cancellationToken) => throw Unexpected();
 
+    public Task WakeRecoveryAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task<WalChunk?> ReadWalAsync(WalPosition start, Lsn finalLsn, CancellationToken cancellationToken) =>
+        throw Unexpected();
+
+    public Task<StepResult> AppendWalAsync(WalChunk chunk, CancellationToken cancellationToken) => throw Unexpected();
+
     public Task<HistoryFile?> ReadHistoryAsync(Timeline timeline, CancellationToken cancellationToken) =>
         throw Unexpected();
 

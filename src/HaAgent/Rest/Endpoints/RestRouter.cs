@@ -24,6 +24,8 @@ internal sealed class RestRouter(
 
     private volatile AccessRules? _access;
 
+    public required WalEndpoint Wal { get; init; }
+
     /// <summary>
     /// Replaces the access rules. State-changing requests are rejected until the first call of this method.
     /// </summary>
@@ -60,7 +62,7 @@ internal sealed class RestRouter(
             ("DELETE", "restart" or "switchover") => true,
             ("POST", "reload" or "restart" or "reinitialize" or "switchover" or "failover") => true,
             ("POST", "check-promotion" or "check-config") => true,
-            ("POST", "failsafe" or "sigterm" or "citus" or "mpp") => true,
+            ("POST", "failsafe" or "wal" or "sigterm" or "citus" or "mpp") => true,
             _ => false,
         };
         if (!isKnown || _access is not { } access)
@@ -110,6 +112,7 @@ internal sealed class RestRouter(
             // Windows.
             (_, "sigterm") => HttpReply.Text(202, "shutdown scheduled"),
             (_, "failsafe") => await failsafe.HandleAsync(request, access),
+            (_, "wal") => await Wal.HandleAsync(request),
             _ => HttpReply.Unsupported(method),
         };
 

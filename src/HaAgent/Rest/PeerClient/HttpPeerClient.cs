@@ -5,9 +5,11 @@ using System.Text;
 using HaAgent.Configuration.Options;
 using HaAgent.Core.Cluster;
 using HaAgent.Core.Election;
+using HaAgent.Core.Formats;
 using HaAgent.Core.Model;
 using HaAgent.Rest.Status;
 using HaAgent.Rest.Tls;
+using HaAgent.Rest.WalTransfer;
 
 namespace HaAgent.Rest.PeerClient;
 
@@ -158,6 +160,37 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
         return [.. responses];
     }
 
+    public async Task<string?> SendWalAsync(PeerAddress peer, string publicKey, WalChunk chunk, TimeSpan timeout)
+    {
+        if (!Uri.TryCreate(peer.ApiUrl, UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https"))
+        {
+            return $"its address cannot be used: {peer.ApiUrl}";
+        }
+
+        using var deadline = new CancellationTokenSource(timeout, _clock);
+        var encryption = Task.Run(() => WalCipher.ForThisProcess.Encrypt(chunk, publicKey));
+        if (await encryption.ConfigureAwait(false) is not { } message)
+        {
+            return "the wal_key in its member key is invalid";
+        }
+
+        try
+        {
+            using var content = new ByteArrayContent(message);
+            using var response = await _client
+                .SendAsync(HttpMethod.Post, new Uri(url, "/wal"), deadline.Token, content)
+                .ConfigureAwait(false);
+            var body = await response.Content.ReadAsByteArrayAsync(deadline.Token).ConfigureAwait(false);
+            return response.IsSuccessStatusCode
+                ? null
+                : $"HTTP {(int)response.StatusCode}: {PrintableText.Excerpt(Encoding.UTF8.GetString(body))}";
+        }
+        catch (Exception e) when (IsRequestFailure(e))
+        {
+            return DescribeFailure(e);
+        }
+    }
+
     public void WarmUp(ImmutableArray<PeerAddress> peers)
     {
         foreach (var peer in peers)
@@ -177,6 +210,9 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
     private static bool IsRequestFailure(Exception e) =>
         e is HttpRequestException or SocketException or IOException or OperationCanceledException;
 
+    private static string DescribeFailure(Exception e) =>
+        e is OperationCanceledException ? "no response in time" : PeerTlsException.Find(e)?.Message ?? e.Message;
+
     private async Task<FailsafeResponse> SendFailsafeRequestAsync(
         PeerAddress peer,
         string requestBody,
@@ -190,8 +226,9 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
 
         try
         {
+            using var content = new StringContent(requestBody, Encoding.UTF8, "application/json");
             using var response = await _client
-                .SendAsync(HttpMethod.Post, new Uri(url, "/failsafe"), cancellationToken, requestBody)
+                .SendAsync(HttpMethod.Post, new Uri(url, "/failsafe"), cancellationToken, content)
                 .ConfigureAwait(false);
             var text = Encoding.UTF8.GetString(
                 await response.Content.ReadAsByteArrayAsync(cancellationToken).ConfigureAwait(false)
@@ -200,11 +237,7 @@ internal sealed class HttpPeerClient : IPeers, IDisposable
         }
         catch (Exception e) when (IsRequestFailure(e))
         {
-            return new FailsafeResponse(
-                peer.Name,
-                PromisedFor: null,
-                e is OperationCanceledException ? "no response in time" : PeerTlsException.Find(e)?.Message ?? e.Message
-            );
+            return new FailsafeResponse(peer.Name, PromisedFor: null, DescribeFailure(e));
         }
     }
 

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
-using System.Text;
 using HaAgent.Configuration.Options;
 using HaAgent.Configuration.Tls;
 using HaAgent.Core.Settings;
@@ -74,7 +73,7 @@ internal sealed class MemberClient : IDisposable
     }
 
     /// <summary>Sends a request and buffers the response.</summary>
-    /// <param name="json">The request body; null for none.</param>
+    /// <param name="content">The request body, which is disposed with the request; null for none.</param>
     /// <exception cref="HttpRequestException">
     /// The request failed. Other exceptions of <see cref="HttpClient"/> also pass through.
     /// </exception>
@@ -82,17 +81,11 @@ internal sealed class MemberClient : IDisposable
         HttpMethod method,
         Uri url,
         CancellationToken cancellationToken,
-        string? json = null
+        HttpContent? content = null
     )
     {
         var state = _state;
-        using var request = new HttpRequestMessage(method, url);
-        if (json is not null)
-        {
-            // Disposed with the request.
-            request.Content = new StringContent(json, Encoding.UTF8, "application/json");
-        }
-
+        using var request = new HttpRequestMessage(method, url) { Content = content };
         if (CtlOptions.NeedsCredentials(method) && GetCredentials(url, state.Settings) is { } credentials)
         {
             request.Headers.TryAddWithoutValidation("Authorization", credentials.ToHeader());

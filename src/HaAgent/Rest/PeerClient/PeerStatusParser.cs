@@ -50,6 +50,7 @@ internal static class PeerStatusParser
             StateText = stateText,
             ReplayPaused =
                 walSection.TryGetProperty("paused", out var paused) && paused.ValueKind == JsonValueKind.True,
+            Replayed = ReadLsn(walSection, "replayed_location"),
             HasMoreToReplay = ReadLsn(walSection, "received_location") > ReadLsn(walSection, "replayed_location"),
             IsReplayingLocalWal =
                 walSection.TryGetProperty(StatusDocument.ReplayingLocalWalKey, out var replayingLocalWal)

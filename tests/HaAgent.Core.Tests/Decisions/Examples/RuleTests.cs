@@ -18,6 +18,7 @@ public class RuleTests
         .. RestartAndReinitExamples.All,
         .. DataDirectoryExamples.All,
         .. StoppedServerExamples.All,
+        .. CrashHandoverExamples.All,
         .. PrimaryAndPauseExamples.All,
         .. ReplicaExamples.All,
         .. LogicalSlotExamples.All,

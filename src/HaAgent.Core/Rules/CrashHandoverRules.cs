@@ -1,0 +1,261 @@
+using System.Collections.Immutable;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Election;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Operations;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Replication;
+using HaAgent.Core.Server;
+using static HaAgent.Core.Decisions.Decision;
+
+namespace HaAgent.Core.Rules;
+
+/// <summary>
+/// Rules for a leader whose primary has crashed and would be slow to recover. The leader releases the lock once a
+/// standby has all of the local WAL. If these rules make no decision, the server recovers in place.
+/// </summary>
+/// <remarks>See docs/adr/0039-handover-after-a-crash.md.</remarks>
+internal static class CrashHandoverRules
+{
+    /// <summary>
+    /// A primary that crashes this soon after its promotion recovers in place. The cause of the crash has probably
+    /// moved with the clients, and would crash the next standby too.
+    /// </summary>
+    private static readonly TimeSpan MinTimeSincePromotion = TimeSpan.FromSeconds(10);
+
+    /// <summary>The longest time for which an attempted handover can delay crash recovery.</summary>
+    private static readonly TimeSpan MaxHandoverTime = TimeSpan.FromSeconds(5);
+
+    private static readonly TimeSpan PollTimeout = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
+
+    public static readonly ImmutableArray<Rule> ForStoppedServer =
+    [
+        new("X12", "Poll the candidates if the primary has crashed and its recovery would be slow.", PollAfterCrash),
+        new("X14", "Send the candidates the WAL of the crashed primary that they lack.", SendMissingWal),
+        new("X16", "Release the leader lock when a candidate has all WAL of the crashed primary.", ReleaseIfConfirmed),
+        new("X18", "Wait briefly for a candidate to replay the WAL that was sent.", WaitForReplay),
+    ];
+
+    public static readonly Rule InterruptRecovery = new(
+        "S20",
+        "After a crash of a server process, stop a slow crash recovery if a candidate can take over.",
+        StopSlowRecovery
+    );
+
+    private static Decision? PollAfterCrash(NodeView view)
+    {
+        if (GetWalToHandOver(view) is not { } wal || MissingWal.WasSent(view) || view.At >= GetDeadline(view, wal))
+        {
+            return null;
+        }
+
+        return PollOnce(view, wal, MissingWal.GetStopTime(view));
+    }
+
+    private static Decision? SendMissingWal(NodeView view)
+    {
+        if (GetWalToHandOver(view) is not { } wal)
+        {
+            return null;
+        }
+
+        // Send the WAL to every standby that could take over, even if one already has it. The election can then follow
+        // failover_priority, and still finds all WAL if one of the standbys fails.
+        var standbys = MissingWal.GetStandbys(view, wal, MissingWal.GetStopTime(view));
+        return FindSuccessor(view, wal, standbys, mayLackWal: true) is null
+            ? null
+            : MissingWal.Send(
+                view,
+                wal,
+                standbys.Where(standby => IsSuitable(view, wal, standby)),
+                GetDeadline(view, wal)
+            );
+    }
+
+    private static Decision? ReleaseIfConfirmed(NodeView view)
+    {
+        if (GetWalToHandOver(view) is not { } wal)
+        {
+            return null;
+        }
+
+        var standbys = MissingWal.GetStandbys(view, wal, MissingWal.GetStopTime(view));
+        if (FindSuccessor(view, wal, standbys, mayLackWal: false) is not { } successor)
+        {
+            return null;
+        }
+
+        var reason = CreateReason(ReasonId.CrashHandoverConfirmed, wal, successor.Name);
+        return new ReleaseLock(wal.Final.Lsn, view.Settings.LoopWait, reason);
+    }
+
+    private static Decision? WaitForReplay(NodeView view)
+    {
+        if (GetWalToHandOver(view) is not { } wal || !MissingWal.WasSent(view))
+        {
+            return null;
+        }
+
+        // Poll at least once after the transfer, which may have used up the time.
+        var standbys = MissingWal.GetStandbys(view, wal, MissingWal.GetStopTime(view));
+        ImmutableArray<PeerAddress> peers = [.. standbys.Select(standby => standby.Address)];
+        var isPolled = Candidates.AreFresh(view, peers, MissingWal.GetPollStart(view));
+        var mayStillQualify = !view.State.Server.HasWalTransferFailed && view.At < GetDeadline(view, wal);
+        if (FindSuccessor(view, wal, standbys, mayLackWal: true) is null || (isPolled && !mayStillQualify))
+        {
+            return null;
+        }
+
+        var reason = CreateReason(ReasonId.CrashHandoverPolling, wal);
+        var isPollDue = !isPolled || !Candidates.AreFresh(view, peers, view.At - PollInterval);
+        return isPollDue && view.State.Peers.PollingSince is null
+            ? new PollPeers(peers, PollTimeout, reason)
+            : new Wait(reason, view.At + PollInterval);
+    }
+
+    private static Decision? StopSlowRecovery(NodeView view)
+    {
+        if (
+            view.State.Server.RejectingSince is not { } crashedAt
+            || view.Directory()?.CrashedWal is not { } wal
+            || !view.IsStartingUp()
+        )
+        {
+            return null;
+        }
+
+        // The estimate is valid only at the beginning of the recovery.
+        if (!MissingWal.IsCurrentPrimary(view) || !IsWorthwhile(view, wal) || view.At >= crashedAt + GetTimeLimit(wal))
+        {
+            return null;
+        }
+
+        if (PollOnce(view, wal, crashedAt) is { } poll)
+        {
+            return poll;
+        }
+
+        if (FindSuccessor(view, wal, MissingWal.GetStandbys(view, wal, crashedAt), mayLackWal: true) is not { } standby)
+        {
+            return null;
+        }
+
+        var job = new JobSpec.Stop("stopping crash recovery", Immediate: true) { InterruptsCrashRecovery = true };
+        return new StartJob(job, CreateReason(ReasonId.CrashHandoverStoppingRecovery, wal, standby.Name));
+    }
+
+    /// <summary>Returns the WAL of the crashed primary if a handover should be attempted; otherwise null.</summary>
+    private static CrashedWal? GetWalToHandOver(NodeView view) =>
+        !view.State.Server.IsStopExpected && MissingWal.GetFinalWal(view) is { } wal && IsWorthwhile(view, wal)
+            ? wal
+            : null;
+
+    private static bool IsWorthwhile(NodeView view, CrashedWal wal)
+    {
+        if (!wal.IsRecoverySlow || view.Settings.IsPrimaryStartTimeoutSet || view.State.Operation is not null)
+        {
+            return false;
+        }
+
+        var wasJustPromoted = view.At < view.State.Server.PromotedAt + MinTimeSincePromotion;
+        return !wasJustPromoted && !Eligibility.IsDcsRollbackSuspected(view);
+    }
+
+    /// <summary>Returns the standby that should win the election, or null if the lock must not be released.</summary>
+    /// <param name="mayLackWal">Whether to include standbys to which the missing WAL can still be sent.</param>
+    private static PolledStandby? FindSuccessor(
+        NodeView view,
+        CrashedWal wal,
+        ImmutableArray<PolledStandby> standbys,
+        bool mayLackWal
+    )
+    {
+        var best = standbys
+            .Where(standby => IsSuitable(view, wal, standby))
+            .Where(standby => MissingWal.HasAllWal(standby, wal) || (mayLackWal && MissingWal.CanReceive(standby, wal)))
+            .MaxBy(standby => GetElectionRank(standby, wal));
+        if (best is null || !HasVotes(view, best, standbys) || !CanCommitWithoutThisNode(view, best.Name))
+        {
+            return null;
+        }
+
+        // The election considers slot copies and the WAL left to replay only if position and priority are equal.
+        var wouldLoseElection = standbys.Any(other =>
+            !IsSuitable(view, wal, other)
+            && MissingWal.HasAllWal(other, wal)
+            && GetElectionRank(other, wal).CompareTo(GetElectionRank(best, wal)) > 0
+        );
+        return wouldLoseElection ? null : best;
+    }
+
+    private static (Lsn Position, int Priority) GetElectionRank(PolledStandby standby, CrashedWal wal) =>
+        (Lsn.Max(standby.Status.Position, wal.Final.Lsn), standby.Status.Tags.FailoverPriority);
+
+    /// <summary>
+    /// Returns whether the standby is known to have copies of the permanent logical slots, and has at most half as much
+    /// WAL to replay as the local server.
+    /// </summary>
+    private static bool IsSuitable(NodeView view, CrashedWal wal, PolledStandby standby) =>
+        SlotCopies.GetRequired(view).Rank(standby.Name) == 0
+        && wal.Final.Lsn.AheadOf(standby.Status.Replayed).Value <= wal.RedoSize.Value / 2;
+
+    /// <summary>
+    /// Returns whether the successor can be elected in quorum mode. The final LSN replaces the votes of other standbys,
+    /// but only for a HaAgent member, and only if this node wrote <c>/sync</c>.
+    /// </summary>
+    private static bool HasVotes(NodeView view, PolledStandby successor, ImmutableArray<PolledStandby> standbys)
+    {
+        if (!SyncElection.IsSyncKeyBinding(view) || view.Cluster?.Sync is not { } sync)
+        {
+            return true;
+        }
+
+        return (successor.WalKey is not null && sync.Leader == view.Self)
+            || standbys.Count(standby => sync.Lists(standby.Name)) > sync.Quorum;
+    }
+
+    /// <summary>
+    /// Returns whether the successor could acknowledge commits before the local server has recovered. In strict mode,
+    /// the successor needs a third member as its synchronous standby.
+    /// </summary>
+    private static bool CanCommitWithoutThisNode(NodeView view, NodeName successor) =>
+        view.Settings.Sync is not { IsOn: true, IsStrict: true }
+        || (view.Cluster?.Members ?? []).Any(member =>
+            member.Name != view.Self && member.Name != successor && SyncCandidates.MayBeSynchronous(member)
+        );
+
+    /// <summary>Polls the candidates unless each has been polled at or after <paramref name="since"/>.</summary>
+    private static Decision? PollOnce(NodeView view, CrashedWal wal, Instant since)
+    {
+        var candidates = Candidates.GetSwitchoverTargets(view);
+        if (Candidates.AreFresh(view, candidates, since))
+        {
+            return null;
+        }
+
+        var reason = CreateReason(ReasonId.CrashHandoverPolling, wal);
+        return view.State.Peers.PollingSince is null
+            ? new PollPeers(candidates, PollTimeout, reason)
+            : new Wait(reason, view.At + PollTimeout);
+    }
+
+    private static TimeSpan GetTimeLimit(CrashedWal wal) =>
+        wal.EstimatedRecoveryTime < MaxHandoverTime ? wal.EstimatedRecoveryTime : MaxHandoverTime;
+
+    private static Instant GetDeadline(NodeView view, CrashedWal wal) =>
+        MissingWal.GetStopTime(view) + GetTimeLimit(wal);
+
+    private static Reason CreateReason(ReasonId id, CrashedWal wal, NodeName successor = default) =>
+        new(
+            id,
+            new Facts
+            {
+                Node = successor,
+                OtherLsn = wal.Final.Lsn,
+                Remaining = wal.EstimatedRecoveryTime,
+            }
+        );
+}

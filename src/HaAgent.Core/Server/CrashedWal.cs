@@ -1,0 +1,22 @@
+using HaAgent.Core.Model;
+
+namespace HaAgent.Core.Server;
+
+/// <summary>The WAL that crash recovery of a primary would replay.</summary>
+/// <param name="Final">
+/// The end of the last complete record. A standby that has reached this position has every commit.
+/// </param>
+/// <param name="RedoSize">The amount of WAL after the redo pointer, without the unused ends of segments.</param>
+public sealed record CrashedWal(WalPosition Final, ByteCount RedoSize)
+{
+    /// <summary>
+    /// The amount of WAL that is assumed to take one second of recovery. The rate is lower than that of replay alone,
+    /// because the modified pages must also be read, and then written by the end-of-recovery checkpoint.
+    /// </summary>
+    public static readonly ByteCount RedoPerSecond = ByteCount.FromMebibytes(32);
+
+    public TimeSpan EstimatedRecoveryTime => TimeSpan.FromSeconds((double)RedoSize.Value / RedoPerSecond.Value);
+
+    /// <summary>Whether crash recovery is expected to take longer than a second, and thus a failover.</summary>
+    public bool IsRecoverySlow => RedoSize > RedoPerSecond;
+}

@@ -1,0 +1,264 @@
+using HaAgent.Core.Cluster;
+using HaAgent.Core.Decisions;
+using HaAgent.Core.Election;
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
+using HaAgent.Core.Reasons;
+using HaAgent.Core.Server;
+using HaAgent.Core.Settings;
+using static HaAgent.Core.Tests.Decisions.Examples.RuleExample;
+
+namespace HaAgent.Core.Tests.Decisions.Examples;
+
+/// <summary>Rule examples for the choice between crash recovery and a handover after a crash of the primary.</summary>
+internal static class CrashHandoverExamples
+{
+    private const ulong Mebibyte = 1 << 20;
+    private const ulong Final = 1000 * Mebibyte;
+
+    public static readonly RuleExample[] All =
+    [
+        Expect<Decision.PollPeers>(ReasonId.CrashHandoverPolling, "Crash recovery would be slow", Crashed()),
+        Expect<Decision.Wait>(
+            ReasonId.CrashHandoverPolling,
+            "One candidate has all WAL, and the other has not responded yet",
+            Crashed().WithStandby("b", Final).WithState(s => s.With(new() { PollingSince = Given.Now }))
+        ),
+        Expect<Decision.ReleaseLock>(ReasonId.CrashHandoverConfirmed, "Both candidates have all WAL", Covered()),
+        Expect<Decision.ReleaseLock>(
+            ReasonId.CrashHandoverConfirmed,
+            "A Patroni member has all WAL, and the other member is down",
+            Crashed().WithStandby("b", Final).WithUnreachablePeer("c").WithPatroniMembers()
+        ),
+        Expect<JobSpec.SendWal>(ReasonId.SendingMissingWal, "Both candidates lack some WAL", Behind()),
+        Expect<JobSpec.SendWal>(
+            ReasonId.SendingMissingWal,
+            "One candidate has all WAL, and the other lacks some",
+            Covered().WithStandby("c", Final - 8)
+        ),
+        Expect<JobSpec.SendWal>(
+            ReasonId.SendingMissingWal,
+            "The synchronous standby lacks WAL that another standby has",
+            Behind().WithStandby("c", Final).WithSyncStandbys(0, "b")
+        ),
+        Expect<JobSpec.SendWal>(
+            ReasonId.SendingMissingWal,
+            "primary_start_timeout is 0, and the candidates lack some WAL",
+            Behind().WithStartTimeout(0)
+        ),
+        Expect<Decision.PollPeers>(
+            ReasonId.CrashHandoverPolling,
+            "WAL has been sent since the last poll",
+            Behind().AfterTransfer(new JobResult.Done(), Given.Now + TimeSpan.FromMilliseconds(10))
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.CrashHandoverPolling,
+            "The candidates have not replayed the WAL that was sent",
+            Behind().AfterTransfer(new JobResult.Done(), Given.Now)
+        ),
+        Expect<Decision.ReleaseLock>(
+            ReasonId.CrashHandoverConfirmed,
+            "The transfer has failed for only one of the candidates",
+            Behind().WithStandby("b", Final).AfterTransfer(new JobResult.Failed("c is down"), Given.Now)
+        ),
+        Expect<Decision.ReleaseLock>(
+            ReasonId.CrashHandoverConfirmed,
+            "The primary was promoted a minute before the crash",
+            Covered().PromotedAgo(TimeSpan.FromMinutes(1))
+        ),
+        InPlace(
+            "Little WAL must be replayed",
+            Crashed(redoMebibytes: 20).WithStandby("b", Final).WithStandby("c", Final)
+        ),
+        InPlace("primary_start_timeout is set", Covered().WithStartTimeout(300)),
+        InPlace("The primary has crashed right after its promotion", Covered().PromotedAgo(TimeSpan.FromSeconds(3))),
+        InPlace("The agent stopped the server", Covered().WithState(s => s.With(new() { IsStopExpected = true }))),
+        InPlace("The agent has restarted since the crash", Covered().WithLockOrigin(LockOrigin.Inherited)),
+        InPlace("The DCS is unavailable after a crash", Covered().WithDcsUnavailable()),
+        InPlace("The candidates lack WAL and run Patroni", Behind().WithPatroniMembers()),
+        InPlace("The transfer has failed", Behind().AfterTransfer(new JobResult.Failed("HTTP 401"), Given.Now)),
+        InPlace(
+            "The WAL that was sent has not been replayed in time",
+            Behind().AfterTransfer(new JobResult.Done(), Given.Now).StoppedAgo(TimeSpan.FromSeconds(5))
+        ),
+        InPlace("The only candidate lacks too much WAL", OnlyCandidate(Final - (65 * Mebibyte))),
+        Expect<Decision.ReleaseLock>(
+            ReasonId.PeerHasMoreWal,
+            "The only candidate is beyond the local WAL of the crashed primary",
+            OnlyCandidate(Final + 8)
+        ),
+        InPlace("The only candidate is on another timeline", OnlyCandidate(Final, b => b with { Timeline = new(2) })),
+        InPlace("The only candidate has as much to replay", OnlyCandidate(Final, Delayed)),
+        InPlace(
+            "The only candidate lacks WAL and has paused replay",
+            OnlyCandidate(Final - 8, b => b with { ReplayPaused = true })
+        ),
+        InPlace("Only an asynchronous standby is up", OnlyCandidate(Final).WithSyncStandbys(0, "c")),
+        InPlace(
+            "Too few Patroni members are up for a quorum",
+            OnlyCandidate(Final).WithSyncStandbys(1, "b", "c").WithPatroniMembers()
+        ),
+        Expect<Decision.ReleaseLock>(
+            ReasonId.CrashHandoverConfirmed,
+            "Only one quorum standby is up, and has all WAL of the crashed primary",
+            OnlyCandidate(Final).WithSyncStandbys(1, "b", "c")
+        ),
+        InPlace(
+            "A delayed standby with a higher priority would win the election",
+            Covered().WithStandby("c", Final, c => Delayed(c) with { Tags = c.Tags with { FailoverPriority = 9 } })
+        ),
+        InPlace("No candidate has a copy of a permanent logical slot", Covered().WithLogicalSlotOnlyOnPrimary()),
+        InPlace(
+            "In strict mode, the successor would have no synchronous standby",
+            Covered()
+                .WithSyncStandbys(0, "b")
+                .WithSettings(s => s with { Sync = s.Sync with { IsStrict = true } })
+                .WithCluster(c => c with { Members = c.Members.RemoveAt(2) })
+        ),
+        Expect<Decision.PollPeers>(ReasonId.CrashHandoverPolling, "A backend has crashed", Recovering()),
+        Expect<JobSpec.Stop>(
+            ReasonId.CrashHandoverStoppingRecovery,
+            "A backend has crashed, and a candidate can take over",
+            Recovering().WithStandby("b", Final - 8).WithUnreachablePeer("c")
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.StartingAsPrimary,
+            "A backend has crashed, and no candidate is up",
+            Recovering().WithUnreachablePeer("b").WithUnreachablePeer("c")
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.PeerHasLessToReplay,
+            "An equal candidate has replayed much more WAL",
+            Given
+                .Replica("b")
+                .Running(inRecovery: true, Final)
+                .With(ReplayFarBehind)
+                .WithLeaderLost(byExpiry: false)
+                .WithUnreachablePeer("a", PeerFailure.NoPosition)
+                .WithStandby("c", Final)
+        ),
+        Expect<JobSpec.StartReplica>(
+            ReasonId.StartAsReplica,
+            "The new leader's timeline begins at the final LSN of the crashed primary",
+            Given
+                .Stopped("b")
+                .WithDirectory(CreateDirectory(redoMebibytes: 500))
+                .WithSettings(s => s with { UsePgRewind = true })
+                .WithState(s => s.With(new() { Rewind = RewindState.CheckDue }))
+                .WithCluster(c =>
+                    c with
+                    {
+                        History = [new(new(1), new(Final), "no recovery target specified", null, null)],
+                        Members = [.. c.Members.Select(member => member with { Timeline = new(2) })],
+                    }
+                )
+        ),
+    ];
+
+    private static RuleExample InPlace(string situation, Given given) =>
+        Expect<JobSpec.StartPrimary>(ReasonId.RestartAfterCrash, situation, given);
+
+    private static DataDirectory.Initialized CreateDirectory(long redoMebibytes) =>
+        new(
+            Given.SystemId,
+            ControlState.InProduction,
+            new(new(1), Given.DefaultLsn),
+            HasStandbySignal: false,
+            HasBackupLabel: false,
+            IsUnfinished: false
+        )
+        {
+            WalEnd = new(new(1), new(Final)),
+            CrashedWal = new(new(new(1), new(Final)), ByteCount.FromMebibytes(redoMebibytes)),
+        };
+
+    private static Given Crashed(long redoMebibytes = 500) =>
+        Given
+            .Stopped("a")
+            .WithDirectory(CreateDirectory(redoMebibytes))
+            .WithLease(TimeSpan.Zero)
+            .StoppedAgo(TimeSpan.FromMilliseconds(100))
+            .WithMembers(member => member with { WalKey = "key" });
+
+    private static Given Covered() => Crashed().WithStandby("b", Final).WithStandby("c", Final);
+
+    private static Given Behind() => Crashed().WithStandby("b", Final - 8).WithStandby("c", Final - Mebibyte);
+
+    private static Given OnlyCandidate(
+        ulong position,
+        Func<PeerResponse.Answered, PeerResponse.Answered>? change = null
+    ) => Crashed().WithStandby("b", position, change).WithUnreachablePeer("c");
+
+    private static Given Recovering() =>
+        Given
+            .Primary()
+            .StartingUp()
+            .WithDirectory(CreateDirectory(redoMebibytes: 500) with { WalEnd = null })
+            .WithState(s => s.With(new() { StartingSince = Given.Now }))
+            .WithMembers(member => member with { WalKey = "key" });
+
+    private static PeerResponse.Answered Delayed(PeerResponse.Answered standby) =>
+        standby with
+        {
+            Replayed = new(Final - (400 * Mebibyte)),
+        };
+
+    private static Node.NodeView ReplayFarBehind(Node.NodeView view) =>
+        view with
+        {
+            Postgres = view.Postgres with
+            {
+                Sql = (SqlReading.Answered)view.Postgres.Sql with { Replayed = Given.DefaultLsn },
+            },
+        };
+
+    private static Given WithStandby(
+        this Given given,
+        string name,
+        ulong position,
+        Func<PeerResponse.Answered, PeerResponse.Answered>? change = null
+    ) =>
+        given.WithPeer(name, position, change: response =>
+            (change ?? (unchanged => unchanged))(response with { Replayed = new(position) })
+        );
+
+    private static Given WithMembers(this Given given, Func<Member, Member> change) =>
+        given.WithCluster(c => c with { Members = [.. c.Members.Select(change)] });
+
+    private static Given WithPatroniMembers(this Given given) =>
+        given.WithMembers(member => member with { WalKey = null });
+
+    private static Given WithLogicalSlotOnlyOnPrimary(this Given given) =>
+        given
+            .WithSettings(s => s with { PermanentSlots = [new PermanentSlot("cdc", "app", "pgoutput")] })
+            .WithCluster(c => c with { Status = c.Status with { Slots = c.Status.Slots.Add("cdc", Given.DefaultLsn) } })
+            .WithMembers(member => member with { UsableLogicalSlots = [] });
+
+    private static Given WithStartTimeout(this Given given, int seconds) =>
+        given.WithSettings(s =>
+            s with
+            {
+                PrimaryStartTimeout = TimeSpan.FromSeconds(seconds),
+                IsPrimaryStartTimeoutSet = true,
+            }
+        );
+
+    private static Given StoppedAgo(this Given given, TimeSpan time) =>
+        given.With(view =>
+            view with
+            {
+                Postgres = view.Postgres with { Process = new ServerProcess.None(Given.Now - time) },
+            }
+        );
+
+    private static Given PromotedAgo(this Given given, TimeSpan time) =>
+        given.AfterJob(new JobSpec.Promote(new(1), Instant.Never), new JobResult.Done(), Given.Now - time);
+
+    private static Given AfterTransfer(this Given given, JobResult result, Instant at) =>
+        given
+            .AfterJob(new JobSpec.SendWal([], new(new(1), new(Final)), Instant.Never), result, at)
+            .With(view => view with { At = at });
+
+    private static Given AfterJob(this Given given, JobSpec job, JobResult result, Instant at) =>
+        given.WithState(s => s.Apply(new JobEnded(job, result, HaSettings.Default, at)));
+}
