@@ -7,6 +7,7 @@ using HaAgent.Core.Settings.Dynamic;
 using HaAgent.Guard.Linux;
 using HaAgent.Postgres.Bootstrapping;
 using HaAgent.Postgres.ConfigFiles;
+using HaAgent.Postgres.Control;
 using HaAgent.Postgres.DivergedWal;
 using HaAgent.Postgres.FileSystem;
 using HaAgent.Postgres.Lifecycle;
@@ -231,6 +232,18 @@ public sealed class LocalPostgresServer : IPostgresServer
             }
 
             return result;
+        });
+
+    public Task<long> SampleRecoveryActivityAsync() =>
+        Task.Run(() => ServerActivity.SampleRecovery(_context.Postmaster, _context.Options.Scope));
+
+    public Task ResumeWalSenderAsync(int pid) =>
+        Task.Run(() =>
+        {
+            if (ServerActivity.ResumeWalSender(_context.Postmaster, pid) is { } title)
+            {
+                PgLog.WalSenderResumed(_context.PostmasterLog, title);
+            }
         });
 
     public Task<StepResult> CheckpointAsync(TimeSpan timeout, CancellationToken cancellationToken) =>

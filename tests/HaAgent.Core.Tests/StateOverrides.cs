@@ -215,6 +215,11 @@ internal sealed class StateOverrides
     {
         set => Set(nameof(NodeState.Promotion), nameof(PromotionState.Step), value);
     }
+
+    public PromotionProgress PromotionProgress
+    {
+        set => Set(nameof(NodeState.PromotionProgress), value);
+    }
     public bool HasAbandonedBootstrap
     {
         set => Set(nameof(NodeState.HasAbandonedBootstrap), value);

@@ -145,9 +145,15 @@ internal sealed class DecisionExecutor(
 
         var hasStartTimedOut = fence.Reason.Id == ReasonId.StartTimedOut;
 
-        // If the reason for fencing is a start timeout, or a lease that is about to expire, the lease can still be
-        // renewed and reused afterwards. In all other cases the lease must not be reused.
-        var mayKeepLease = hasStartTimedOut || fence.Reason.Id == ReasonId.LeaseAboutToExpire;
+        // After a start timeout, a stalled promotion, or a lease that is about to expire, the lease can still be
+        // renewed and reused. In all other cases the lease must not be reused.
+        var mayKeepLease =
+            hasStartTimedOut || fence.Reason.Id is ReasonId.LeaseAboutToExpire or ReasonId.PromotionStalled;
+        if (fence.Reason.Id == ReasonId.PromotionStalled)
+        {
+            loop.Node.Apply(new PromotionStalled());
+        }
+
         loop.Node.Apply(new FenceStarted(hasStartTimedOut, view.At));
         loop.Background.Track(FenceAsync(view, fence.Deadline, mayKeepLease));
     }

@@ -1,5 +1,6 @@
 using HaAgent.Core.Node;
 using HaAgent.Core.Operations;
+using HaAgent.Core.Policy;
 using HaAgent.Core.Rules;
 using HaAgent.Core.Server;
 
@@ -56,7 +57,7 @@ internal static class ConfigurationTask
 
         var isUpstreamUnknown =
             view.IsDcsUnavailable() || (view.IsLeaderless() && view.State.Server.AppliedConfiguration is null);
-        return isUpstreamUnknown || RepairRules.MustCompareFirst(view)
+        return isUpstreamUnknown || RepairRules.MustCompareFirst(view) || PromotionDeadline.SkipsRecoveryCommands(view)
             ? null
             : ApplyIfChanged(
                 view,

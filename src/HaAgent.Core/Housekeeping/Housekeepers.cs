@@ -9,5 +9,6 @@ internal sealed record Housekeepers(
     HousekeepingRunner Runner,
     SyncReplicationManager SyncReplication,
     LogicalSlotManager LogicalSlots,
-    NodeRecordSaver NodeRecord
+    NodeRecordSaver NodeRecord,
+    PromotionMonitor Promotion
 );

@@ -23,6 +23,7 @@ internal static class NodeProblem
     /// <summary>Returns the most important problem, without a final period; null if there is none.</summary>
     public static string? Describe(NodeView view) =>
         FindDataSafetyProblem(view)
+        ?? PromotionDeadline.DescribeProblem(view)
         ?? FindRepairProblem(view)
         ?? FindServerProblem(view)
         ?? FindLogicalSlotProblem(view);
@@ -111,6 +112,19 @@ internal static class NodeProblem
         {
             return $"no WAL has arrived after {stall.Position}; see the PostgreSQL log. "
                 + "If that WAL was removed, run haagentctl reinit";
+        }
+
+        if (FrozenWalSenders.FindWithStalePriority(view) is { } frozen)
+        {
+            return string.Create(
+                CultureInfo.InvariantCulture,
+                $"the WAL sender with PID {frozen.Pid} is frozen, so {frozen.ApplicationName} receives no WAL"
+            );
+        }
+
+        if (view.HasValidAuthority() && SyncPolicy.FindStalledStandby(view) is { } stalled)
+        {
+            return $"the synchronous standby {stalled} confirms no WAL";
         }
 
         if (SyncPolicy.AreCommitsBlocked(view) == true)

@@ -21,11 +21,14 @@ internal sealed class SyncReplicationManager(IDcs dcs, IPostgresServer postgres,
     /// <summary>The backoff after a failed step.</summary>
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(500);
 
+    private static readonly TimeSpan ResumeInterval = TimeSpan.FromSeconds(5);
+
     private const string Activity = "a change of the synchronous standbys";
 
     private readonly SyncWarnings _warnings = new(loop.Logger);
     private string? _lastError;
     private WriteOutcome _lastWriteOutcome;
+    private Instant _nextResumeAt;
 
     public void Start(NodeView view)
     {
@@ -35,11 +38,28 @@ internal sealed class SyncReplicationManager(IDcs dcs, IPostgresServer postgres,
             loop.Node.Apply(new StandbysCounted(_warnings.Shortfall));
         }
 
+        ResumeStalledWalSenders(view);
         if (SyncPolicy.GetNextChange(view) is { } change)
         {
             _warnings.ExpectChange(view, change);
             loop.Node.Apply(CreateStartEvent(view, change));
             loop.Background.Track(RunStepAsync(view, change));
+        }
+    }
+
+    private void ResumeStalledWalSenders(NodeView view)
+    {
+        if (view.At < _nextResumeAt)
+        {
+            return;
+        }
+
+        foreach (var sender in FrozenWalSenders.GetStalled(view))
+        {
+            _nextResumeAt = view.At + ResumeInterval;
+            loop.Background.RunWithFaultBarrier("the check of a WAL sender", () =>
+                postgres.ResumeWalSenderAsync(sender.Pid)
+            );
         }
     }
 

@@ -186,6 +186,7 @@ internal sealed class Cycle(
 
         loop.Faults.Run("the choice of synchronous standbys", () => housekeepers.SyncReplication.Start(view));
         loop.Faults.Run("the check of logical slots", () => housekeepers.LogicalSlots.Start(view));
+        loop.Faults.Run("the check of the promotion", () => housekeepers.Promotion.Update(view));
     }
 
     private NodeView Observe()

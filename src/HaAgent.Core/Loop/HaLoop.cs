@@ -207,7 +207,8 @@ public sealed class HaLoop : IDisposable
             new HousekeepingRunner(_dependencies.Dcs, _dependencies.Postgres, _dependencies.Peers, callbacks, loop),
             new SyncReplicationManager(_dependencies.Dcs, _dependencies.Postgres, loop),
             new LogicalSlotManager(_dependencies.Postgres, new RecreatedSlotReporter(_dependencies.Dcs, _logger), loop),
-            new NodeRecordSaver(_dependencies.NodeRecordFile, loop)
+            new NodeRecordSaver(_dependencies.NodeRecordFile, loop),
+            new PromotionMonitor(_dependencies.Postgres, loop)
         );
     }
 

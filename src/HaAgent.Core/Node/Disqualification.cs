@@ -36,6 +36,12 @@ internal static class Disqualification
             return new Reason(ReasonId.WatchdogUnusable, new Facts { Text = problem });
         }
 
+        // Without the nofailover tag, a candidate with less WAL would keep yielding to this node.
+        if (state.PromotionProgress.IsYielding)
+        {
+            return new Reason(ReasonId.PromotionKeepsFailing, new Facts { Deadline = state.Leadership.AbstainUntil });
+        }
+
         // Check the /failsafe list before the nofailover tag. A node that is missing from the list also publishes that
         // tag, which would hide the real reason.
         if (state.Failsafe.IsUnlisted)

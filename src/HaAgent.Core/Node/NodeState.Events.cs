@@ -139,7 +139,9 @@ public sealed partial record NodeState
     private NodeState? ApplyServerEvent(NodeEvent nodeEvent) =>
         nodeEvent switch
         {
-            JobEnded ended => ApplyJobResult(ended),
+            JobEnded ended => ApplyJobResult(ended).EndPromotionInterruption(),
+            RecoveryActivitySampled sample => this with { PromotionProgress = PromotionProgress.WithActivity(sample) },
+            PromotionStalled => ApplyPromotionStall(),
             AboutToBecomeWritable { Job: var job } => this with
             {
                 Server = Server.WithPrimaryRole(byPromotion: job is JobSpec.Promote),

@@ -91,7 +91,10 @@ public sealed partial record NodeState
             {
                 Promotion = Promotion.WithStep(PromotionStep.Canceled),
             },
-            (JobSpec.PrePromote, _) => this with { Promotion = Promotion.WithStep(PromotionStep.Refused) },
+            (JobSpec.PrePromote script, _) => RecordPromotionFailure(
+                PromotionStep.Refused,
+                hasTimedOut: ended.Duration >= script.Timeout
+            ),
 
             // ReceiveRemainingWal and CheckPromotion may have pointed the server at another host, so the server's
             // configuration must be applied again.
@@ -103,10 +106,9 @@ public sealed partial record NodeState
             (JobSpec.CheckPromotion, _) => this with { Server = Server.WithConfigurationPossiblyStale() },
 
             (JobSpec.Promote, JobResult.Done) => this with { Server = Server.WithPromotionCompleted(ended.At) },
-            (JobSpec.Promote, _) => this with
+            (JobSpec.Promote, _) => RecordPromotionFailure(PromotionStep.Failed, hasTimedOut: false) with
             {
                 Server = Server.WithPromotionFailed(),
-                Promotion = Promotion.WithStep(PromotionStep.Failed),
                 Housekeeping = Housekeeping.WithCheckpoint(CheckpointState.NotNeeded),
             },
             _ => this,

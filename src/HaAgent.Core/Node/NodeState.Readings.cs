@@ -37,7 +37,8 @@ public sealed partial record NodeState
             ),
         };
         state = state with { StopPlannedSince = IsStopPlanned(view) ? StopPlannedSince ?? view.At : null };
-        return state.RevokeLostAuthority(view with { State = state });
+        state = state.RevokeLostAuthority(view with { State = state });
+        return state.TrackPromotion(view with { State = state });
     }
 
     private bool IsStopPlanned(NodeView view)

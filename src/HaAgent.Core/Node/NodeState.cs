@@ -26,6 +26,8 @@ public sealed partial record NodeState
     public FailsafeState Failsafe { get; private init; } = new();
     public PromotionState Promotion { get; private init; } = new();
 
+    public PromotionProgress PromotionProgress { get; private init; } = PromotionProgress.None;
+
     /// <summary>
     /// Tracks whether WAL is arriving. Null unless the local server is a replica that has reported its position.
     /// </summary>

@@ -114,7 +114,7 @@ internal static class SyncPolicy
             [.. cluster.Sync.Voters, cluster.Sync.Leader.Value, .. current.Names, .. selected],
             view.Self.Value
         );
-        var settings = view.Settings.Sync;
+        var settings = GetSettings(view);
         var situation = new SyncSituation(
             IsLeaderInSyncKey: cluster.Sync.Leader == view.Self,
             index.ToElectionQuorum(cluster.Sync),
@@ -124,7 +124,10 @@ internal static class SyncPolicy
             settings.NodeCount,
             RequiresAllStandbys: settings.Mode == SyncMode.On,
             settings.IsStrict
-        );
+        )
+        {
+            HasStalePriority = FrozenWalSenders.FindWithStalePriority(view) is not null,
+        };
         if (
             state.NamesWritten != sql.SynchronousStandbyNames
             && SyncPlan.QuorumsOverlap(situation.Election, situation.Commit)
@@ -269,7 +272,26 @@ internal static class SyncPolicy
         var isEligible = member is null ? !view.IsMemberListComplete() : !member.Tags.NoSync;
         var hasStreamedRecently =
             progress.StreamedAt.TryGetValue(name, out var streamedAt) && view.At < streamedAt + view.Settings.LoopWait;
-        return isEligible && hasStreamedRecently && !progress.Distrusted.Names.Contains(name);
+        return isEligible && hasStreamedRecently && !IsExcluded(view, name);
+    }
+
+    private static bool IsExcluded(NodeView view, string name) =>
+        view.State.Replication.Distrusted.Names.Contains(name) || FrozenWalSenders.IsDisconnected(view, name);
+
+    /// <summary>
+    /// Returns the settings to plan with. The number of confirmations does not grow while a WAL sender is frozen,
+    /// because that process may release commits once more with its old number when it resumes.
+    /// </summary>
+    private static SyncSettings GetSettings(NodeView view)
+    {
+        var settings = view.Settings.Sync;
+        var current = Math.Max(1, view.State.Replication.ParsedNames.RequiredCount);
+        return FrozenWalSenders.FindWithStalePriority(view) is null
+            ? settings
+            : settings with
+            {
+                NodeCount = Math.Min(settings.NodeCount, current),
+            };
     }
 
     private static ImmutableArray<string> GetTrustedStandbys(
@@ -279,14 +301,14 @@ internal static class SyncPolicy
     )
     {
         var progress = view.State.Replication;
-        var senders = sql.WalSenders.RemoveAll(sender => progress.Distrusted.Names.Contains(sender.ApplicationName));
+        var senders = sql.WalSenders.RemoveAll(sender => IsExcluded(view, sender.ApplicationName));
         return SyncCandidates.SelectStandbys(
             sql with
             {
                 WalSenders = senders,
             },
             cluster,
-            view.Settings.Sync,
+            GetSettings(view),
             view.Self,
             progress.HasStalled
         );

@@ -184,6 +184,8 @@ public enum ReasonId
     Promoting,
     PromotionInProgress,
     PromotionFailed,
+    PromotionStalled,
+    PromotionKeepsFailing,
     RunningPrePromote,
     PrePromoteFailed,
     PrePromoteCanceled,

@@ -258,6 +258,11 @@ public static class ReasonText
                 $"receiving the remaining WAL from {facts.Node} before the promotion",
             (ReasonId.Promoting, _) => "promoted self to leader by acquiring session lock",
             (ReasonId.PromotionFailed, _) => "released the leader lock because the promotion failed",
+            (ReasonId.PromotionStalled, var facts) => FormattableString.Invariant(
+                $"the promotion has made no progress for {facts.Remaining.TotalSeconds:0} s; {facts.Text}"
+            ),
+            (ReasonId.PromotionKeepsFailing, _) =>
+                "not joining the election for one ttl, because the promotion of this node has failed repeatedly or timed out",
             (ReasonId.RunningPrePromote, _) => "running the pre_promote script before the promotion",
             (ReasonId.PrePromoteFailed, _) => "Promotion cancelled because the pre-promote script failed",
             (ReasonId.PrePromoteCanceled, _) =>

@@ -84,6 +84,8 @@ public sealed record StandbyProgress
 
     public DistrustedStandbys Distrusted { get; private init; } = DistrustedStandbys.None;
 
+    public WalSenderProgress Senders { get; private init; } = WalSenderProgress.None;
+
     /// <summary>
     /// Whether a distrusted connection may have acknowledged commits. <c>/sync</c> must then list no standby until the
     /// standbys have caught up again.
@@ -109,7 +111,7 @@ public sealed record StandbyProgress
     /// A standby that is behind counts as stalled if it confirms no WAL for this long. This is shorter than
     /// <c>wal_sender_timeout</c> (60 s by default), so that commits do not wait until PostgreSQL drops the connection.
     /// </summary>
-    private static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(10);
+    internal static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(10);
 
     private bool WasPrimary { get; init; }
 
@@ -128,6 +130,7 @@ public sealed record StandbyProgress
         {
             ProbedAt = sql.QueriedAt,
             WasPrimary = !sql.InRecovery,
+            Senders = Senders.WithProbe(sql),
             CommitsWaitForStandbys = CommitsWaitForStandbys && sql.SynchronousStandbyNames.Length > 0,
             StreamedAt = StreamedAt.SetItems(
                 GetStreamingNames(confirmed, sql).Select(name => KeyValuePair.Create(name, sql.QueriedAt))

@@ -44,7 +44,14 @@ public readonly record struct SyncSituation(
     int NodeCount,
     bool RequiresAllStandbys,
     bool IsStrict
-);
+)
+{
+    /// <summary>
+    /// Whether a frozen WAL sender keeps the priority that an earlier commit quorum gave it. With <c>FIRST n</c>,
+    /// PostgreSQL would wait for that WAL sender, so <c>ANY n</c> is used even if all listed standbys must confirm.
+    /// </summary>
+    public bool HasStalePriority { get; init; }
+}
 
 /// <summary>
 /// One change to synchronous replication. It must be applied and observed before the next one is planned.
@@ -121,7 +128,8 @@ public static class SyncPlan
         }
 
         var needed = state.RequiresAllStandbys ? state.Selected.Count : Math.Min(state.NodeCount, state.Selected.Count);
-        var commit = new SyncCommitQuorum(state.Selected, needed, IsQuorum: !state.RequiresAllStandbys && needed > 0);
+        var isQuorum = (!state.RequiresAllStandbys || state.HasStalePriority) && needed > 0;
+        var commit = new SyncCommitQuorum(state.Selected, needed, isQuorum);
         var duringReload = GetQuorumDuringReload(state.Commit, commit);
         var election = state.RequiresAllStandbys
             ? PlanElectionForModeOn(state, duringReload)

@@ -102,7 +102,8 @@ internal static class ElectionRules
             return null;
         }
 
-        var hasDeadline = reason.Id is ReasonId.Abstaining or ReasonId.FailsafePromiseActive;
+        var hasDeadline =
+            reason.Id is ReasonId.Abstaining or ReasonId.FailsafePromiseActive or ReasonId.PromotionKeepsFailing;
         return new Wait(reason, hasDeadline ? reason.Facts.Deadline : null);
     }
 

@@ -45,6 +45,11 @@ internal static class FencingRules
             "Fence the primary if the lease guard or a required watchdog is unavailable.",
             FenceIfUnguarded
         ),
+        Rule.Automatic(
+            "F90",
+            "Stop a server whose promotion makes no progress, and keep the lock for one more attempt.",
+            FenceIfPromotionStalled
+        ),
     ];
 
     private static Decision? WaitForFencing(NodeView view) =>
@@ -156,6 +161,24 @@ internal static class FencingRules
 
         // Without a guard, nothing would stop PostgreSQL if the agent froze or died.
         return view.CheckGuard() is { } reason ? new Fence(view.Authority.GuardAt, reason) : null;
+    }
+
+    private static Decision? FenceIfPromotionStalled(NodeView view)
+    {
+        if (!view.HasLease() || !view.IsRunning() || PromotionDeadline.GetExcessiveStall(view) is not { } stall)
+        {
+            return null;
+        }
+
+        // PostgreSQL cannot cancel a promotion, so only the end of its processes ensures that the promotion does not
+        // complete later. The deadline leaves time for an immediate shutdown, which also ends a hung restore_command.
+        var nextStep = view.State.PromotionProgress.HasStalled
+            ? "the leader lock will be released"
+            : "PostgreSQL will be restarted without restore_command and recovery_end_command";
+        return new Fence(
+            view.At + FenceEscalation.MinFastShutdownTime,
+            new Reason(ReasonId.PromotionStalled, new Facts { Remaining = stall, Text = nextStep })
+        );
     }
 
     /// <summary>Returns whether the server might be accepting writes and is not bootstrapping.</summary>

@@ -126,7 +126,7 @@ internal static class PromotionRules
             PromotionStep.Canceled => new ReleaseLock(Lsn.Unknown, loopWait, ReasonId.PrePromoteCanceled),
             PromotionStep.Failed => new ReleaseLock(
                 Lsn.Unknown,
-                view.IsRunning() ? ttl : loopWait,
+                view.IsRunning() || view.State.PromotionProgress.HasFailedRepeatedly ? ttl : loopWait,
                 ReasonId.PromotionFailed
             ),
             _ => null,

@@ -151,7 +151,10 @@ internal static class StoppedServerRules
             view.Settings.PgCtlTimeout,
             JobDecisions.GetStandbyStartLabel(view),
             view.GetExpectedDirectory()
-        );
+        )
+        {
+            SkipsRecoveryCommands = PromotionDeadline.SkipsRecoveryCommands(view),
+        };
         return new StartJob(job, ReasonId.StartAsReadOnly);
     }
 
@@ -203,7 +206,10 @@ internal static class StoppedServerRules
             view.Settings.PgCtlTimeout,
             JobDecisions.GetStandbyStartLabel(view),
             expectedDirectory
-        );
+        )
+        {
+            SkipsRecoveryCommands = PromotionDeadline.SkipsRecoveryCommands(view),
+        };
         return new StartJob(start, view.IsStandbyLeader() ? ReasonId.StartAsStandbyLeader : ReasonId.StartAsReplica);
     }
 

@@ -126,6 +126,15 @@ public interface IPostgresServer : IAsyncDisposable
     /// </param>
     Task<StepResult> PromoteAsync(Timeline next, Instant deadline, CancellationToken cancellationToken);
 
+    /// <summary>
+    /// Returns an opaque value that changes while the startup process works, and stays the same while that process is
+    /// stopped, blocked, or waiting for one command. Reads only <c>/proc</c>.
+    /// </summary>
+    Task<long> SampleRecoveryActivityAsync();
+
+    /// <summary>Sends SIGCONT to a WAL sender if a signal has stopped it. Has no effect on a running process.</summary>
+    Task ResumeWalSenderAsync(int pid);
+
     /// <summary>Runs <c>CHECKPOINT</c>. The step fails if it takes longer than <paramref name="timeout"/>.</summary>
     Task<StepResult> CheckpointAsync(TimeSpan timeout, CancellationToken cancellationToken);
 
@@ -318,7 +327,14 @@ public sealed record StartPlan(
     Upstream? Follow,
     FileIdentity ExpectedDirectory = default,
     string? SyncStandbyNames = null
-);
+)
+{
+    /// <summary>
+    /// Whether the standby starts with an empty <c>restore_command</c> and <c>recovery_end_command</c>. The configured
+    /// commands return when the configuration is next applied.
+    /// </summary>
+    public bool SkipsRecoveryCommands { get; init; }
+}
 
 /// <summary>Describes the configuration to apply.</summary>
 /// <param name="Follow">The server that a standby streams from; null for none. Ignored on a primary.</param>

@@ -112,6 +112,9 @@ public abstract record JobSpec
         FileIdentity Directory = default
     ) : JobSpec
     {
+        /// <inheritdoc cref="StartPlan.SkipsRecoveryCommands"/>
+        public bool SkipsRecoveryCommands { get; init; }
+
         public override string Label => Description;
     }
 

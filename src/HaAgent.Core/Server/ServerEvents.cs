@@ -26,7 +26,7 @@ public sealed record FenceStarted(bool IsStartTimeout, Instant At) : NodeEvent;
 /// <param name="DuringDcsOutage">Whether the DCS was unavailable.</param>
 /// <param name="MayKeepLease">
 /// Whether this node is allowed to keep its lease, provided that the lease has not expired. True only if the server was
-/// fenced because its start timed out or the lease was about to expire.
+/// fenced because its start or its promotion timed out, or the lease was about to expire.
 /// </param>
 public sealed record FenceEnded(bool DuringDcsOutage, bool MayKeepLease, Instant At) : NodeEvent;
 

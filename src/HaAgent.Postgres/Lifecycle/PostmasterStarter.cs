@@ -129,8 +129,16 @@ internal sealed class PostmasterStarter(
 
         return result;
 
-        Task<FilePlan> BuildPlanAsync() =>
-            planner.BuildPlanAsync(binary, catalog, plan.AsPrimary, source, cancellationToken);
+        async Task<FilePlan> BuildPlanAsync()
+        {
+            var files = await planner.BuildPlanAsync(binary, catalog, plan.AsPrimary, source, cancellationToken);
+            return plan.SkipsRecoveryCommands
+                ? files with
+                {
+                    Parameters = files.Parameters.WithoutRecoveryCommands(),
+                }
+                : files;
+        }
     }
 
     /// <summary>

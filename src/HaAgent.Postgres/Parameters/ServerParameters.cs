@@ -37,6 +37,13 @@ internal sealed record ServerParameters(
         "max_wal_senders",
     ];
 
+    /// <summary>Returns a copy in which the commands that the startup process waits for are empty.</summary>
+    public ServerParameters WithoutRecoveryCommands() =>
+        this with
+        {
+            Recovery = Recovery.SetItem("restore_command", "").SetItem("recovery_end_command", ""),
+        };
+
     /// <summary>Combines the configured parameters with the defaults and the primary's limits.</summary>
     /// <param name="configured">
     /// The parameters for the server's role, already checked against the parameter catalog.

@@ -159,6 +159,9 @@ internal static class ProcScan
             && (flags & ForkedWithoutExec) != 0;
     }
 
+    /// <summary>Whether a signal such as SIGSTOP has stopped the process. A stop by a debugger does not count.</summary>
+    public static bool IsStopped(int pid) => ReadStatFields(pid) is ["T", ..];
+
     /// <summary>Returns the number of bytes that the process has read, or 0 if that is unavailable.</summary>
     public static long GetBytesRead(int pid)
     {

@@ -255,4 +255,11 @@ internal static partial class PgLog
             + "reconnect by itself; check its host if it does not"
     )]
     public static partial void HungWalSenderTerminated(ILogger logger, string walSender);
+
+    [LoggerMessage(
+        EventId = 4730,
+        Level = LogLevel.Warning,
+        Message = "Sent SIGCONT to a WAL sender that a signal had stopped, because commits may be waiting for it: {WalSender}"
+    )]
+    public static partial void WalSenderResumed(ILogger logger, string walSender);
 }

@@ -180,6 +180,10 @@ internal sealed class FakeStoppingServer(TimeSpan? shutsDownAfter) : IPostgresSe
 
     public Task<ByteCount?> GetFreeWalSpaceAsync(CancellationToken cancellationToken) => throw Unexpected();
 
+    public Task<long> SampleRecoveryActivityAsync() => throw Unexpected();
+
+    public Task ResumeWalSenderAsync(int pid) => throw Unexpected();
+
     public Task<StepResult> ResumeReplayAsync(CancellationToken cancellationToken) => throw Unexpected();
 
     public Task WakeRecoveryAsync(CancellationToken cancellationToken) => Task.CompletedTask;

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using HaAgent.Testing;
 using HaAgent.Testing.Cluster;
 using HaAgent.Testing.Processes;
@@ -99,6 +100,15 @@ public abstract class ClusterTestBase : IAsyncLifetime
                 .EnsureSuccess()
                 .Out.Contains($" {node.Name}: {problem}", StringComparison.Ordinal)
         );
+
+    /// <summary>Waits until <c>/sync</c> lists the given number of standbys, and returns them.</summary>
+    protected Task<IReadOnlyList<TestNode>> WaitForSyncStandbysAsync(int count) =>
+        Eventually.FindAsync<IReadOnlyList<TestNode>>($"/sync lists {count} standbys", LongTimeout, async () =>
+        {
+            var sync = JsonNode.Parse((await Cluster.ReadDcsKeyAsync("sync"))?.Value ?? "{}");
+            var names = ((string?)sync?["sync_standby"] ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries);
+            return names.Length == count ? [.. names.Select(name => Cluster[name])] : null;
+        });
 
     protected static async Task<string> GetMetricAsync(TestNode node, string name) =>
         (await node.Rest.GetAsync("/metrics"))

@@ -20,6 +20,9 @@ internal sealed class SuspendedProcess : IDisposable
     /// </summary>
     public static SuspendedProcess SuspendCheckpointer(TestNode source) => Suspend(source, "checkpointer");
 
+    /// <summary>Suspends the startup process, which blocks WAL replay and a promotion.</summary>
+    public static SuspendedProcess SuspendStartup(TestNode replica) => Suspend(replica, ": startup");
+
     private static SuspendedProcess Suspend(TestNode node, string title)
     {
         var process = node.GetPostgresProcesses().Single(p => p.Title.Contains(title, StringComparison.Ordinal));

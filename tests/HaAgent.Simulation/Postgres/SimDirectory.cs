@@ -92,6 +92,9 @@ internal sealed class SimDirectory
     /// <summary><c>primary_slot_name</c>, or null.</summary>
     public string? SlotName { get; set; }
 
+    /// <summary>True if <c>restore_command</c> is empty in the configuration files.</summary>
+    public bool SkipsRecoveryCommands { get; set; }
+
     /// <summary><c>synchronous_standby_names</c> in the configuration files.</summary>
     public string SynchronousStandbyNames { get; set; } = "";
 

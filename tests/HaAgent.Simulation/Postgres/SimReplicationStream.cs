@@ -17,8 +17,10 @@ internal sealed class SimReplicationStream
     private readonly SimServerInstance _sender;
     private readonly SimServerInstance _receiver;
     private readonly SimRandom _random;
+    private readonly List<Action> _deferred = [];
     private bool _isSendScheduled;
     private bool _isSendUrgent;
+    private bool _isStoppedBySignal;
     private bool _isSenderOpen = true;
     private bool _isReceiverOpen = true;
     private Lsn _receivedLsn;
@@ -57,8 +59,8 @@ internal sealed class SimReplicationStream
 
     /// <summary>The <c>synchronous_standby_names</c> that this walsender last loaded.</summary>
     /// <remarks>
-    /// If the walsender was frozen when the SIGHUP arrived, it reloads before it processes replies, as
-    /// <c>WalSndLoop</c> does.
+    /// If the whole server was frozen when the SIGHUP arrived, the walsender reloads before it processes replies, as
+    /// <c>WalSndLoop</c> does. A walsender that is frozen alone keeps its old value until it resumes.
     /// </remarks>
     public SimSyncRepConfig SyncConfig => World.Time.Now >= _syncConfig.SignaledAt ? _syncConfig.New : _syncConfig.Old;
 
@@ -66,8 +68,55 @@ internal sealed class SimReplicationStream
     public int Priority => SyncConfig.GetPriority(Name);
 
     /// <summary>Delivers the postmaster's SIGHUP to the walsender after a delay.</summary>
-    public void Reload(SimSyncRepConfig names, TimeSpan delay) =>
-        _syncConfig = (SyncConfig, names, World.Time.Now + delay);
+    public void Reload(SimSyncRepConfig names, TimeSpan delay)
+    {
+        if (!IsSenderFrozen)
+        {
+            _syncConfig = (SyncConfig, names, World.Time.Now + delay);
+        }
+    }
+
+    /// <summary>True while this walsender alone is frozen. Its priority and its LSNs stay in shared memory.</summary>
+    public bool IsSenderFrozen { get; private set; }
+
+    /// <summary>Freezes the walsender, with SIGSTOP or in a way that SIGCONT does not undo.</summary>
+    public void FreezeSender(bool bySignal) => (IsSenderFrozen, _isStoppedBySignal) = (true, bySignal);
+
+    /// <summary>Sends SIGCONT to the walsender.</summary>
+    public void Continue()
+    {
+        if (_isStoppedBySignal)
+        {
+            ThawSender();
+        }
+    }
+
+    public void ThawSender()
+    {
+        if (!IsSenderFrozen)
+        {
+            return;
+        }
+
+        IsSenderFrozen = false;
+        Reload(_sender.SyncRep.Standbys, TimeSpan.Zero);
+        var deferred = _deferred.ToList();
+        _deferred.Clear();
+        deferred.ForEach(RunInSender);
+    }
+
+    private void RunInSender(Action action) =>
+        _sender.Backends.Deliver(() =>
+        {
+            if (IsSenderFrozen)
+            {
+                _deferred.Add(action);
+            }
+            else
+            {
+                action();
+            }
+        });
 
     private SimWorld World => _receiver.Server.World;
 
@@ -90,7 +139,7 @@ internal sealed class SimReplicationStream
         var limit = _sender.SendLimit;
         var branch = _sender.Server.Directory.Branch!;
         var delay = isUrgent ? _random.Milliseconds(0.3, 3) : NextRegularSendDelay();
-        World.Time.After(delay, () => _sender.Backends.Deliver(() => Send(branch, limit)));
+        World.Time.After(delay, () => RunInSender(() => Send(branch, limit)));
     }
 
     private TimeSpan NextRegularSendDelay() => _random.Milliseconds(1, _random.NextBool(0.1) ? 100 : 25);
@@ -126,7 +175,7 @@ internal sealed class SimReplicationStream
             // TCP retransmits until the link recovers or the connection times out.
             _isSendScheduled = true;
             World.Time.After(RetransmitInterval, () =>
-                _sender.Backends.Deliver(() => Send(_sender.Server.Directory.Branch ?? branch, _sender.SendLimit))
+                RunInSender(() => Send(_sender.Server.Directory.Branch ?? branch, _sender.SendLimit))
             );
             return;
         }
@@ -166,7 +215,7 @@ internal sealed class SimReplicationStream
         if (World.Network.CanReach(ReceiverHost, SenderHost))
         {
             var replayed = _receiver.Replayed;
-            _sender.Backends.Deliver(() => OnReply(limit, replayed));
+            RunInSender(() => OnReply(limit, replayed));
         }
         else
         {
@@ -198,7 +247,7 @@ internal sealed class SimReplicationStream
         }
 
         var isConnected = World.Network.AreConnected(ReceiverHost, SenderHost);
-        var areBothRunning = !_sender.Backends.IsFrozen && !_receiver.Backends.IsFrozen;
+        var areBothRunning = !IsSenderFrozen && !_sender.Backends.IsFrozen && !_receiver.Backends.IsFrozen;
         var isOpen = _isSenderOpen && _isReceiverOpen;
         if (isOpen && isConnected && areBothRunning)
         {
@@ -223,7 +272,7 @@ internal sealed class SimReplicationStream
         World.Count("replication timed out");
         if (_isSenderOpen)
         {
-            _sender.Backends.Deliver(CloseSender);
+            RunInSender(CloseSender);
         }
 
         if (_isReceiverOpen)
@@ -245,7 +294,7 @@ internal sealed class SimReplicationStream
     {
         if (!_isReceiverOpen && _isSenderOpen && World.Network.CanReach(ReceiverHost, SenderHost))
         {
-            World.Time.After(_random.Milliseconds(0.2, 2), () => _sender.Backends.Deliver(CloseSender));
+            World.Time.After(_random.Milliseconds(0.2, 2), () => RunInSender(CloseSender));
         }
     }
 

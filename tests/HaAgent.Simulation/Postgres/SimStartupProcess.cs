@@ -9,6 +9,8 @@ internal sealed class SimStartupProcess(SimServerInstance instance)
     /// <summary>The size of an <c>XLOG_END_OF_RECOVERY</c> record in bytes.</summary>
     private const ulong EndOfRecoveryRecordLength = 48;
 
+    private static readonly TimeSpan HangCheckInterval = TimeSpan.FromSeconds(1);
+
     private bool _isPromoting;
 
     private SimPostgresServer Server => instance.Server;
@@ -19,6 +21,12 @@ internal sealed class SimStartupProcess(SimServerInstance instance)
     /// True once all local WAL has been replayed. Further WAL comes from the upstream server or the archive.
     /// </summary>
     public bool HasReplayedLocalWal { get; private set; }
+
+    /// <summary>True while this process replays local WAL or ends recovery, and is not blocked.</summary>
+    public bool IsWorking =>
+        (_isPromoting || (!HasReplayedLocalWal && !WaitsForRestoreCommand)) && !instance.Backends.IsFrozen;
+
+    private bool WaitsForRestoreCommand => Server.Faults.IsRestoreCommandHung && !Directory.SkipsRecoveryCommands;
 
     public void Begin()
     {
@@ -53,6 +61,12 @@ internal sealed class SimStartupProcess(SimServerInstance instance)
         var canPromote = instance.IsInRecovery && HasReplayedLocalWal && !_isPromoting;
         if (!canPromote || !Directory.HasPromoteFile || instance.Shutdown.IsRequested)
         {
+            return;
+        }
+
+        if (WaitsForRestoreCommand || Server.Faults.DoPromotionsHang)
+        {
+            instance.Schedule(HangCheckInterval, Promote);
             return;
         }
 
@@ -96,7 +110,11 @@ internal sealed class SimStartupProcess(SimServerInstance instance)
             return;
         }
 
-        if (Directory.HasStandbySignal)
+        if (Directory.HasStandbySignal && WaitsForRestoreCommand)
+        {
+            instance.Schedule(HangCheckInterval, Recover);
+        }
+        else if (Directory.HasStandbySignal)
         {
             Directory.State = ControlState.InArchiveRecovery;
             if (Directory.MinimumRecoveryEnd is not { } minimum || minimum.At < Directory.Checkpoint!.Redo)

@@ -40,7 +40,10 @@ internal sealed class SimSyncRepState(SimServerInstance instance)
 
         foreach (var stream in instance.Senders.Streams)
         {
-            if (stream.SyncConfig.CountConfirmations(instance.Senders.Streams, stream, lsn) is { } count)
+            if (
+                !stream.IsSenderFrozen
+                && stream.SyncConfig.CountConfirmations(instance.Senders.Streams, stream, lsn) is { } count
+            )
             {
                 return count;
             }

@@ -224,6 +224,18 @@ internal sealed class SimPostgresAdapter : IPostgresServer
         return server.SignalPromotion() ? null : "the server exited";
     }
 
+    public async Task<long> SampleRecoveryActivityAsync()
+    {
+        await _context.SwitchToThreadPoolAsync().ConfigureAwait(false);
+        return _context.MonitoredInstance is { Startup.IsWorking: true } ? _context.Now.Ticks : 0;
+    }
+
+    public async Task ResumeWalSenderAsync(int pid)
+    {
+        await _context.SwitchToThreadPoolAsync().ConfigureAwait(false);
+        _context.MonitoredInstance?.Senders.Streams.FirstOrDefault(stream => stream.Pid == pid)?.Continue();
+    }
+
     public Task<StepResult> CheckpointAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
         RunStepAsync(() =>
             _sql.RunLocalAsync(timeout, (instance, done) => instance.Checkpoint(done), cancellationToken)

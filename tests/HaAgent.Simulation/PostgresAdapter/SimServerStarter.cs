@@ -72,6 +72,7 @@ internal sealed class SimServerStarter(SimAdapterContext context, SimServerMonit
         server.Directory.SynchronousStandbyNames = names;
         server.Directory.UpstreamUrl = url;
         server.Directory.SlotName = slot;
+        server.Directory.SkipsRecoveryCommands = false;
         return changed;
     }
 
@@ -102,6 +103,7 @@ internal sealed class SimServerStarter(SimAdapterContext context, SimServerMonit
             ? plan.SyncStandbyNames ?? server.Directory.SynchronousStandbyNames
             : standbyNames;
         WriteFiles(server, plan.AsPrimary, plan.Follow);
+        server.Directory.SkipsRecoveryCommands = plan.SkipsRecoveryCommands;
         server.Directory.HighestSkippedTimeline = Timeline.Unknown;
         server.Directory.HasStandbySignal = !plan.AsPrimary && server.Directory.Content == DirectoryContent.Initialized;
         cancellationToken.ThrowIfCancellationRequested();

@@ -189,6 +189,8 @@ internal static class DecisionCatalog
         .. Kinds<Decision.Wait>(DataUnverified, NewerHistoryKept, PeerHasMoreWal),
         .. Kinds<Decision.WriteConfig>(ReplacingRolledBackConfig),
         .. Kinds<JobSpec.StartReplica>(WriteGateRequiresPromotion),
+        .. Kinds<Decision.Fence>(PromotionStalled),
+        .. Kinds<Decision.Wait>(PromotionKeepsFailing),
     ];
 
     /// <summary>
@@ -236,6 +238,7 @@ internal static class DecisionCatalog
         ),
         .. Kinds<Decision.Wait>(WriteGatePollingMembers, NewerTimelineKnown, PeerIsPrimary, ReclaimingLock),
         .. Kinds<Decision.CancelJob>(PromotionCheckCancelsJob),
+        .. Kinds<Decision.ReleaseLock>(PromotionKeepsFailing),
     ];
 
     public static readonly ImmutableHashSet<DecisionKind> All = [.. Common, .. ScenarioOnly, .. NotRequired];

@@ -61,6 +61,21 @@ internal sealed partial class ScenarioRunner
         (@"(\w+)'s PostgreSQL is started manually as a standby", (runner, groups) =>
             StartAsStandby(runner.GetNode(groups[1].Value).Server)
         ),
+        (@"(\w+)'s restore_command hangs", (runner, groups) =>
+            runner.GetNode(groups[1].Value).Server.Faults.IsRestoreCommandHung = true
+        ),
+        (@"(\w+)'s promotions hang", (runner, groups) =>
+            runner.GetNode(groups[1].Value).Server.Faults.DoPromotionsHang = true
+        ),
+        (@"the walsender for the synchronous standby is (stopped|frozen)", (runner, groups) =>
+            runner
+                .LeaderStreams.First(stream => stream.Priority > 0)
+                .FreezeSender(bySignal: groups[1].Value == "stopped")
+        ),
+        (@"the walsender for (\w+) is restarted", (runner, groups) =>
+            runner.LeaderStreams.First(stream => stream.Name == runner.GetNode(groups[1].Value).Name).TerminateSender()
+        ),
+        (@"all walsenders resume", (runner, _) => runner.LeaderStreams.ForEach(stream => stream.ThawSender())),
         (@"(\w+)'s next rewind fails", (runner, groups) =>
             runner.GetNode(groups[1].Value).Server.Faults.FailNextRewind = true
         ),
@@ -86,6 +101,8 @@ internal sealed partial class ScenarioRunner
             runner.WriteFailoverKey("", runner.GetNode(groups[1].Value).Name)
         ),
     ];
+
+    private List<SimReplicationStream> LeaderStreams => [.. Leader.Server.Instance?.Senders.Streams ?? []];
 
     private void WaitForBootstrap(string name)
     {

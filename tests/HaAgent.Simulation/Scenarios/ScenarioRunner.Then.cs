@@ -66,6 +66,12 @@ internal sealed partial class ScenarioRunner
                 ? null
                 : $"it does not ({runner.GetNode(groups[1].Value).ServerState})"
         ),
+        (@"(\w+) has acknowledged a write in the last second", (runner, groups) =>
+            runner._lastAck.GetValueOrDefault(runner.GetNode(groups[1].Value).Server)?.At
+            > runner.World.Time.Now - TimeSpan.FromSeconds(1)
+                ? null
+                : "it has not"
+        ),
         (@"(\w+)'s host was reset", (runner, groups) => runner.GetNode(groups[1].Value).WasReset ? null : "it was not"),
         (@"(\w+)'s host was not reset", (runner, groups) => runner.GetNode(groups[1].Value).WasReset ? "it was" : null),
         (@"(\w+) does not accept writes", (runner, groups) =>

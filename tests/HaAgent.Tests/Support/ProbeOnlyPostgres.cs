@@ -148,6 +148,10 @@ internal sealed class ProbeOnlyPostgres(TimeProvider clock) : IPostgresServer
 
     public Task<ByteCount?> GetFreeWalSpaceAsync(CancellationToken cancellationToken) => throw Unexpected();
 
+    public Task<long> SampleRecoveryActivityAsync() => throw Unexpected();
+
+    public Task ResumeWalSenderAsync(int pid) => throw Unexpected();
+
     public Task<StepResult> ResumeReplayAsync(CancellationToken cancellationToken) => throw Unexpected();
 
     public Task WakeRecoveryAsync(CancellationToken cancellationToken) => Task.CompletedTask;

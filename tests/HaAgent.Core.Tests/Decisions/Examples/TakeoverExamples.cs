@@ -1,4 +1,5 @@
 using HaAgent.Core.Decisions;
+using HaAgent.Core.Leadership;
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
 using HaAgent.Core.Reasons;
@@ -69,8 +70,79 @@ internal static class TakeoverExamples
     private static Given CrashedReplica() =>
         Given.Stopped().WithState(s => s.With(new() { Record = new() { Upstream = new(new("a"), "postgres://a") } }));
 
+    /// <summary>Builds a replica whose promotion has made no progress for the given time.</summary>
+    private static Given Promoting(int seconds, PromotionProgress? earlier = null)
+    {
+        var since = Given.Now - TimeSpan.FromSeconds(seconds);
+        var progress = (earlier ?? PromotionProgress.None).WithPendingPromotion(
+            since,
+            waitsForServer: true,
+            Given.DefaultLsn
+        );
+        return Given
+            .Replica()
+            .WithLeader("b")
+            .WithLease(TimeSpan.Zero)
+            .WithJob(new JobSpec.Promote(new(2), Instant.Never))
+            .WithState(s => s.With(new() { PromotionProgress = progress }));
+    }
+
+    private static Given StoppedAfterStalls(int count)
+    {
+        var given = Given.Stopped().WithLeader("b").WithLease(TimeSpan.Zero);
+        for (var i = 0; i < count; i++)
+        {
+            given.WithState(s =>
+                StateAfter.Job(
+                    s.Apply(new PromotionStalled()),
+                    new JobSpec.Promote(new(2), Instant.Never),
+                    new JobResult.Failed("exited")
+                )
+            );
+        }
+
+        return given;
+    }
+
     public static readonly RuleExample[] All =
     [
+        Expect<Decision.Fence>(ReasonId.PromotionStalled, "the promotion has made no progress for ttl", Promoting(30)),
+        Expect<Decision.Wait>(
+            ReasonId.JobRunning,
+            "the promotion has made no progress for less than ttl",
+            Promoting(29)
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.JobRunning,
+            "a long promotion is still replaying WAL",
+            Observed(Promoting(300).Running(inRecovery: true, Given.DefaultLsn.Value + 8))
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.JobRunning,
+            "the third attempt of a promotion gets twice the time",
+            Promoting(59, PromotionProgress.None.WithStall().WithStall())
+        ),
+        Expect<Decision.Wait>(ReasonId.JobRunning, "the promotion has stalled during a pause", Promoting(300).Paused()),
+        Expect<JobSpec.StartReplica>(ReasonId.StartAsReadOnly, "the promotion has stalled once", StoppedAfterStalls(1)),
+        Expect<Decision.ReleaseLock>(
+            ReasonId.PromotionFailed,
+            "the promotion has stalled twice",
+            StoppedAfterStalls(2)
+        ),
+        Expect<Decision.Wait>(
+            ReasonId.PromotionKeepsFailing,
+            "the pre_promote script has timed out",
+            Observed(
+                Election(Abstaining())
+                    .WithState(s =>
+                        StateAfter.Job(
+                            s,
+                            new JobSpec.PrePromote(["ask"], TimeSpan.Zero, default),
+                            new JobResult.Failed("timed out")
+                        )
+                    )
+            )
+        ),
         Expect<Decision.AcquireLock>(
             ReasonId.AcquiringAsBestCandidate,
             "the synchronous standby lacks an uncommitted bulk load",
@@ -125,8 +197,7 @@ internal static class TakeoverExamples
         Expect<JobSpec.StartReplica>(
             ReasonId.WriteGateRequiresPromotion,
             "the leader has published the final LSN of its timeline",
-            WithOptime(CrashedLeader(), Given.DefaultLsn, finalTimeline: 1)
-                .WithLockOrigin(Core.Leadership.LockOrigin.Inherited)
+            WithOptime(CrashedLeader(), Given.DefaultLsn, finalTimeline: 1).WithLockOrigin(LockOrigin.Inherited)
         ),
         Expect<Decision.AcquireLock>(
             ReasonId.AcquiringAsBestCandidate,

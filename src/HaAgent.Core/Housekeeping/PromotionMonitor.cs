@@ -1,0 +1,53 @@
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
+using HaAgent.Core.Node;
+using HaAgent.Core.Policy;
+using HaAgent.Core.Server;
+using Microsoft.Extensions.Logging;
+
+namespace HaAgent.Core.Housekeeping;
+
+/// <summary>Samples the activity of recovery while a promotion is pending, and logs a delayed promotion.</summary>
+internal sealed partial class PromotionMonitor(IPostgresServer postgres, LoopServices loop)
+{
+    private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(1);
+
+    private bool _isSampling;
+    private string? _problem;
+
+    public void Update(NodeView view)
+    {
+        var problem = PromotionDeadline.DescribeProblem(view);
+        if (problem is not null && problem != _problem)
+        {
+            PromotionDelayed(loop.Logger, problem);
+        }
+
+        _problem = problem;
+        if (view.State.PromotionProgress.PendingSince is not null && !_isSampling)
+        {
+            _isSampling = true;
+            loop.Background.RunWithFaultBarrier("the check of the promotion", SampleAsync);
+        }
+    }
+
+    private async Task SampleAsync()
+    {
+        try
+        {
+            await Task.Delay(SampleInterval, loop.Clock);
+            if (loop.Node.State.PromotionProgress.PendingSince is not null)
+            {
+                var activity = await postgres.SampleRecoveryActivityAsync();
+                loop.Node.ApplyAndWake(new RecoveryActivitySampled(activity, Instant.Now(loop.Clock)));
+            }
+        }
+        finally
+        {
+            _isSampling = false;
+        }
+    }
+
+    [LoggerMessage(EventId = 2730, Level = LogLevel.Warning, Message = "This node does not accept writes: {Problem}")]
+    private static partial void PromotionDelayed(ILogger logger, string problem);
+}

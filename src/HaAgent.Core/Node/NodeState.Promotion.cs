@@ -1,0 +1,68 @@
+using HaAgent.Core.Leadership;
+using HaAgent.Core.Model;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Core.Node;
+
+/// <summary>Tracks the progress and the failures of promotions.</summary>
+public sealed partial record NodeState
+{
+    private NodeState TrackPromotion(NodeView view) => this with { PromotionProgress = GetPromotionProgress(view) };
+
+    private PromotionProgress GetPromotionProgress(NodeView view)
+    {
+        if (view.Settings.Standby is not null || view.Sql() is { InRecovery: false } || view.IsLeaderRunningPrimary())
+        {
+            return PromotionProgress.None;
+        }
+
+        var isInRecovery = IsInStandbyRecovery(view);
+        var isRestarting = PromotionProgress.PendingSince is not null && !view.IsRunning();
+        if (!view.HasLease() || !(isInRecovery || isRestarting))
+        {
+            return PromotionProgress.WithoutPendingPromotion(isAbstaining: view.At < Leadership.AbstainUntil);
+        }
+
+        // The other jobs have their own timeouts.
+        var waitsForServer = view.Job is { } job
+            ? job.Spec is JobSpec.Promote or JobSpec.StartReplica
+            : !view.IsDcsUnavailable();
+        return PromotionProgress.WithPendingPromotion(
+            view.At,
+            waitsForServer && isInRecovery && !Server.IsBeingFenced,
+            view.Sql()?.Replayed ?? Lsn.Unknown
+        );
+    }
+
+    /// <summary>Returns whether the server runs as a standby, or is being promoted and has not left recovery.</summary>
+    private bool IsInStandbyRecovery(NodeView view)
+    {
+        if (!view.IsRunning() || view.Directory() is { State: ControlState.InProduction, HasStandbySignal: false })
+        {
+            return false;
+        }
+
+        return Server.IsPromotionIssued
+            || Server.Role == LocalRole.Replica
+            || (Server.Role == LocalRole.Unknown && view.Directory() is { State: ControlState.InArchiveRecovery });
+    }
+
+    /// <summary>After the first stall, the node keeps the lock and restarts its server. Later stalls are failures.</summary>
+    private NodeState ApplyPromotionStall() =>
+        this with
+        {
+            Promotion = PromotionProgress.HasStalled ? Promotion.WithStep(PromotionStep.Failed) : Promotion,
+            PromotionProgress = PromotionProgress.WithStall(),
+        };
+
+    private NodeState RecordPromotionFailure(PromotionStep step, bool hasTimedOut) =>
+        PromotionProgress.IsInterrupted
+            ? this
+            : this with
+            {
+                Promotion = Promotion.WithStep(step),
+                PromotionProgress = PromotionProgress.WithFailure(hasTimedOut),
+            };
+
+    private NodeState EndPromotionInterruption() => this with { PromotionProgress = PromotionProgress.WithJobEnded() };
+}

@@ -1,0 +1,53 @@
+using HaAgent.Core.Node;
+using HaAgent.Core.Server;
+
+namespace HaAgent.Core.Policy;
+
+/// <summary>Decides when a promotion is reported as delayed, and when it is interrupted.</summary>
+/// <remarks>See docs/adr/0041-promotion-deadline-and-frozen-wal-senders.md.</remarks>
+internal static class PromotionDeadline
+{
+    /// <summary>A healthy promotion takes less than this time, unless it has much WAL to replay.</summary>
+    private static readonly TimeSpan ReportDelay = TimeSpan.FromSeconds(3);
+
+    /// <summary>A single <c>fsync</c> or <c>restore_command</c> can take longer than a short <c>ttl</c>.</summary>
+    private static readonly TimeSpan MinTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>Returns how long the promotion has made no progress if that is too long; otherwise null.</summary>
+    /// <remarks>The timeout grows with repeated failures, so that a very slow server is promoted in the end.</remarks>
+    public static TimeSpan? GetExcessiveStall(NodeView view)
+    {
+        var progress = view.State.PromotionProgress;
+        var timeout = view.Settings.Ttl > MinTimeout ? view.Settings.Ttl : MinTimeout;
+        var stall = view.At - progress.ProgressAt;
+        return stall >= timeout * Math.Max(1, progress.FailureCount) ? stall : null;
+    }
+
+    /// <summary>Returns whether the standby must run without <c>restore_command</c> and <c>recovery_end_command</c>.</summary>
+    public static bool SkipsRecoveryCommands(NodeView view) =>
+        view.State.PromotionProgress.HasStalled && !view.HasOtherLeader();
+
+    /// <summary>Describes why the promotion is delayed, without a final period; null if it is not delayed.</summary>
+    public static string? DescribeProblem(NodeView view)
+    {
+        var progress = view.State.PromotionProgress;
+        if (progress.IsYielding)
+        {
+            return "the promotion has failed repeatedly or timed out, so another member may take over; see the member's log";
+        }
+
+        if (progress.PendingSince is not { } since || view.At < since + ReportDelay)
+        {
+            return null;
+        }
+
+        if (view.Job is { Spec: JobSpec.PrePromote })
+        {
+            return "the promotion is waiting for the pre_promote script";
+        }
+
+        return view.At >= progress.ProgressAt + ReportDelay
+            ? "the promotion is making no progress; check restore_command, recovery_end_command and the PostgreSQL log"
+            : "the promotion has not finished yet";
+    }
+}

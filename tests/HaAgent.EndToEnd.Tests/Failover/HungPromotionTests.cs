@@ -1,0 +1,75 @@
+using System.Text.Json.Nodes;
+using HaAgent.EndToEnd.Tests.Support;
+using HaAgent.Testing;
+using HaAgent.Testing.Cluster;
+using HaAgent.Testing.Processes;
+
+namespace HaAgent.EndToEnd.Tests.Failover;
+
+/// <summary>Tests a promotion that makes no progress on the only standby that has every acknowledged commit.</summary>
+public class HungPromotionTests : ClusterTestBase
+{
+    [Theory]
+    [InlineData("restore_command")]
+    [InlineData("recovery_end_command")]
+    public async Task PromotesWithoutCommand_WhenCommandHangs(string parameter)
+    {
+        using var directory = TempDirectory.Create("h");
+        var hangFile = directory.GetFilePath("hang");
+        var command = $"while test -e {ShellText.Quote(hangFile)}; do sleep 0.1; done; false";
+        var oldLeader = await StartAsync(CreateOptions(new() { [parameter] = command }));
+        var standby = (await WaitForSyncStandbysAsync(1))[0];
+        await using var writer = Cluster.StartWriter(WriteInterval);
+        await writer.WaitForCommitAsync(ShortTimeout);
+
+        await File.WriteAllTextAsync(hangFile, "");
+        await Cluster.KillHostAndRevokeLeaseAsync(oldLeader);
+
+        await AssertStallIsResolvedAsync(standby, writer);
+        Assert.DoesNotContain(standby.GetPostgresProcesses(), process =>
+            process.Title.Contains(hangFile, StringComparison.Ordinal)
+        );
+    }
+
+    [Fact]
+    public async Task PromotesAfterRestart_WhenStartupProcessIsStopped()
+    {
+        var oldLeader = await StartAsync(CreateOptions([]));
+        var standby = (await WaitForSyncStandbysAsync(1))[0];
+        await using var writer = Cluster.StartWriter(WriteInterval);
+        using var suspended = SuspendedProcess.SuspendStartup(standby);
+        await writer.WaitForRowsAsync(50, ShortTimeout); // The standby flushes these rows, but does not replay them.
+
+        await Cluster.KillHostAndRevokeLeaseAsync(oldLeader);
+
+        await AssertStallIsResolvedAsync(standby, writer);
+    }
+
+    private static ClusterOptions CreateOptions(JsonObject recoveryConf) =>
+        new()
+        {
+            Nodes = 2,
+            LoopWaitSeconds = 2,
+            RetryTimeoutSeconds = 3,
+            DcsOverrides = new()
+            {
+                ["synchronous_mode"] = true,
+                ["postgresql"] = new JsonObject { ["recovery_conf"] = recoveryConf },
+            },
+        };
+
+    private async Task AssertStallIsResolvedAsync(TestNode standby, WriterClient writer)
+    {
+        await WaitForListedProblemAsync(standby, "the promotion is making no progress");
+        Assert.Equal("1", await GetMetricAsync(standby, "haagent_has_problem"));
+        Assert.Equal(503, await standby.Rest.CheckHealthAsync("/primary"));
+        var leaderKey = await Cluster.ReadLeaderKeyAsync();
+
+        await Cluster.WaitForLeaderAsync(standby, LongTimeout);
+        await writer.WaitForCommitAsync(ShortTimeout);
+        Assert.Equal(leaderKey, await Cluster.ReadLeaderKeyAsync());
+        Assert.Contains("(rule F90)", standby.ReadLogTail(int.MaxValue), StringComparison.Ordinal);
+        await AssertNoRowsLostAsync(writer, standby);
+        await AssertNoSplitBrainAsync();
+    }
+}
