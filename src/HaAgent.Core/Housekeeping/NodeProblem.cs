@@ -72,7 +72,7 @@ internal static class NodeProblem
         if (hasDiverged && !RepairRules.IsRepairAllowed(view) && !view.IsPaused())
         {
             return view.State.Divergence is { State: RewindState.Failed, HasTimelineCollision: false }
-                ? "pg_rewind failed, and the settings do not allow removing the data directory; run haagentctl reinit"
+                ? $"pg_rewind failed; {SeeLog} for the cause. Fix it and restart the agent, or run haagentctl reinit"
                 : "the timeline has diverged from the leader, and automatic repair is disabled; run haagentctl reinit";
         }
 
@@ -102,6 +102,11 @@ internal static class NodeProblem
         if (!view.IsRunning() && view.State.Server.LastStartFailure is not null)
         {
             return $"PostgreSQL does not start; {SeeLog}";
+        }
+
+        if (StalledStartup.Describe(view) is { } stalledStartup)
+        {
+            return stalledStartup;
         }
 
         if (

@@ -34,6 +34,7 @@ internal sealed class Cycle(
     private readonly TimingUpdater _timing = new(dependencies, loop.Node, loop.Logger);
     private readonly UnreadableRecordReporter _unreadable = new(loop.Logger);
     private readonly LeaderChangeReporter _leaderChanges = new(loop.Logger);
+    private readonly StalledStartupReporter _stalledStartup = new(loop.Logger);
     private ConfigDocument? _appliedConfig;
     private (string RuleId, ReasonId Reason) _lastLogged;
     private bool _guardFiringLogged;
@@ -220,6 +221,7 @@ internal sealed class Cycle(
         _guardFiringLogged = view.Guard.HasFired;
         _unreadable.Report(view.Cluster);
         _leaderChanges.Report(view);
+        _stalledStartup.Report(view);
         _patroniLog.Write(view, result.Decision);
         var reason = result.Decision.Reason;
         var text = ReasonText.Render(view.Self, reason, view.At, view.Settings.Pause);

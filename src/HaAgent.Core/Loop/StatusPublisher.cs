@@ -74,6 +74,7 @@ internal sealed class StatusPublisher(
                 IneligibilityReason = DescribeOrNull(() => DescribeIneligibility(view)),
                 Problem = DescribeOrNull(() => NodeProblem.Describe(view)),
                 TimingObstacle = DescribeOrNull(() => TimingStatus.DescribeObstacle(view)),
+                IsStartupStalled = StalledStartup.Describe(view) is not null,
                 RuleId = result.RuleId,
                 ReasonText = DescribeOrNull(() =>
                     ReasonText.Render(view.Self, result.Decision.Reason, view.At, view.Settings.Pause)

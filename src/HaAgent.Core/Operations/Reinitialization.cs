@@ -1,5 +1,6 @@
 using HaAgent.Core.Model;
 using HaAgent.Core.Node;
+using HaAgent.Core.Policy;
 using HaAgent.Core.Requests;
 using HaAgent.Core.Server;
 
@@ -38,12 +39,14 @@ public sealed record Reinitialization(bool FromLeader) : Operation
             return new AdmissionResult.Rejected(RequestOutcome.Unavailable, message);
         }
 
-        if (force && view.Job is { IsCancelRequested: false, Spec.IsCancelable: true })
+        // A job that only waits for a stalled startup is not worth finishing.
+        var mayCancelJob = force || StalledStartup.Describe(view) is not null;
+        if (mayCancelJob && view.Job is { IsCancelRequested: false, Spec.IsCancelable: true })
         {
             return new AdmissionResult.CancelJobFirst();
         }
 
-        return RequestAdmission.CheckBusy(view, force) ?? new AdmissionResult.Admitted();
+        return RequestAdmission.CheckBusy(view, mayCancelJob) ?? new AdmissionResult.Admitted();
     }
 
     internal override Operation? Apply(NodeEvent nodeEvent, NodeState state) =>

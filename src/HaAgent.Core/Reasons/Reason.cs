@@ -177,6 +177,7 @@ public enum ReasonId
     NotStreaming,
     LogicalSlotsMissing,
     DivergedNeedsReinit,
+    RewindFailed,
     ReadyToTakeOver,
     ReservingTimeline,
     ReceivingRemainingWal,

@@ -250,6 +250,8 @@ public static class ReasonText
             (ReasonId.LogicalSlotsMissing, var facts) => $"Copying logical slots [{facts.Text}] from the primary",
             (ReasonId.DivergedNeedsReinit, var facts) =>
                 $"timeline {facts.LocalTimeline} has diverged from the leader {facts.Node}, so this replica neither streams nor serves reads. The settings allow no automatic repair. Run haagentctl reinit",
+            (ReasonId.RewindFailed, var facts) =>
+                $"pg_rewind from {facts.Node} failed, so this replica neither streams nor serves reads. The warning \"rewind failed\" in this log gives the cause. Fix it and restart the agent, or run haagentctl reinit",
             (ReasonId.ReadyToTakeOver, var facts) => $"ready to take over from {facts.Node}",
             (ReasonId.ReservingTimeline, var facts) =>
                 $"reserving timeline {facts.LocalTimeline} in the DCS before the promotion",

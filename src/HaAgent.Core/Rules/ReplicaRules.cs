@@ -75,7 +75,12 @@ internal static class ReplicaRules
             return null;
         }
 
-        var reasonId = RepairRules.IsRepairAllowed(view) ? ReasonId.RewindNeeded : ReasonId.DivergedNeedsReinit;
+        var reasonId = view.State.Divergence switch
+        {
+            _ when RepairRules.IsRepairAllowed(view) => ReasonId.RewindNeeded,
+            { State: RewindState.Failed, HasTimelineCollision: false } => ReasonId.RewindFailed,
+            _ => ReasonId.DivergedNeedsReinit,
+        };
         return new Wait(new Reason(reasonId, new Facts { Node = view.LeaderName(), LocalTimeline = view.Timeline() }));
     }
 

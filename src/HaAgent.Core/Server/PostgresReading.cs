@@ -24,6 +24,11 @@ public sealed record PostgresReading(DataDirectory Directory, ServerProcess Proc
     /// </summary>
     public ByteCount? CopiedBytes { get; init; }
 
+    /// <summary>
+    /// The progress of a server that is starting; null at other times or before the first measurement.
+    /// </summary>
+    public StartupProgress? Startup { get; init; }
+
     public bool IsRunning => Process is ServerProcess.Running;
 
     /// <summary>The result of <c>pg_is_in_recovery()</c>; null if unknown.</summary>

@@ -100,6 +100,9 @@ public sealed record NodeStatus
     /// </summary>
     public string? IneligibilityReason { get; init; }
 
+    /// <summary>Whether PostgreSQL is starting but makes no progress.</summary>
+    public bool IsStartupStalled { get; init; }
+
     /// <summary>A message about a problem that the agent cannot fix or has not fixed yet, or null.</summary>
     public string? Problem { get; init; }
 

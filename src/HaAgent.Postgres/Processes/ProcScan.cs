@@ -159,7 +159,9 @@ internal static class ProcScan
             && (flags & ForkedWithoutExec) != 0;
     }
 
-    /// <summary>Whether a signal such as SIGSTOP has stopped the process. A stop by a debugger does not count.</summary>
+    /// <summary>
+    /// Whether a signal such as SIGSTOP has stopped the process. A stop by a debugger does not count.
+    /// </summary>
     public static bool IsStopped(int pid) => ReadStatFields(pid) is ["T", ..];
 
     /// <summary>Returns the number of bytes that the process has read, or 0 if that is unavailable.</summary>
@@ -177,6 +179,20 @@ internal static class ProcScan
             )
             ? bytes
             : 0;
+    }
+
+    /// <summary>
+    /// Returns whether the process is runnable or waits for the disk, and a number that grows whenever the process
+    /// runs.
+    /// </summary>
+    public static (bool IsBusy, long Counter) GetActivity(int pid)
+    {
+        var contextSwitches = Encoding
+            .ASCII.GetString(ReadProcFile(pid, "status"))
+            .Split('\n')
+            .Where(line => line.Contains("voluntary_ctxt_switches:", StringComparison.Ordinal))
+            .Sum(line => long.Parse(line.Split(':')[^1], CultureInfo.InvariantCulture));
+        return (ReadStatFields(pid) is ["R" or "D", ..], contextSwitches + GetCpuTicks(pid));
     }
 
     public static string GetTitle(int pid) => ParseTitle(ReadProcFile(pid, "cmdline"));

@@ -102,6 +102,11 @@ internal sealed class DivergenceInspector(ServerContext context)
             : new DivergenceFacts { Error = "the local server did not report its WAL position" };
     }
 
+    private bool IsAwaitingConsistency() =>
+        context.Readings.Latest
+            is { Sql: SqlReading.Rejecting }
+                or { Directory: DataDirectory.Initialized { HasBackupLabel: true } };
+
     private async Task<DivergenceFacts> AddLeaderFactsAsync(
         DivergenceFacts local,
         Upstream leader,
@@ -143,6 +148,16 @@ internal sealed class DivergenceInspector(ServerContext context)
         if (timeline.Value <= 1)
         {
             return facts;
+        }
+
+        if (
+            local is { LocalInRecovery: true, Local: var position }
+            && position.Timeline == timeline
+            && IsAwaitingConsistency()
+        )
+        {
+            // The rewind may have been run by the operator, or by an agent that exited right after it.
+            await MinimumRecoveryPoint.MakeReachableAsync(context, session, position.Lsn);
         }
 
         var history = await session.QueryAsync(

@@ -185,6 +185,11 @@ internal sealed class PgRewind(
                 "no rewind required",
                 StringComparison.Ordinal
             );
+            if (!wasUnnecessary)
+            {
+                await MinimumRecoveryPoint.MakeReachableAsync(context, address, cancellationToken);
+            }
+
             return Report(wasUnnecessary ? RewindOutcome.NotNeeded : RewindOutcome.Done, "");
         }
 
@@ -200,7 +205,8 @@ internal sealed class PgRewind(
 
         // If the leader is unreachable or not a primary, that may be the cause of the failure, so let the caller retry.
         // A retry cannot help if the local control file is unreadable.
-        var isLeaderReachablePrimary = await IsReachablePrimaryAsync(address, cancellationToken);
+        var isLeaderReachablePrimary =
+            !HasFailedToConnect(result) && await IsReachablePrimaryAsync(address, cancellationToken);
         var isControlFileReadable = await context.ControlData.ReadFactsAsync(cancellationToken) is not null;
         return Report(
             isLeaderReachablePrimary || !isControlFileReadable ? RewindOutcome.Failed : RewindOutcome.NotStarted,
@@ -249,6 +255,14 @@ internal sealed class PgRewind(
             && ErrorIndicators.Any(indicator => output.Contains(indicator, StringComparison.Ordinal))
             && !output.Contains("need to copy", StringComparison.Ordinal);
     }
+
+    /// <summary>
+    /// Returns whether pg_rewind could not connect, for example because the leader had no free connection at that
+    /// moment. The second text is that of libpq 13.
+    /// </summary>
+    private static bool HasFailedToConnect(ProcessResult result) =>
+        result.Error.Contains("error: connection to server ", StringComparison.Ordinal)
+        || result.Error.Contains("could not connect to server", StringComparison.Ordinal);
 
     /// <summary>Returns whether pg_rewind can read the server's final LSN and timeline from the control file.</summary>
     /// <remarks>

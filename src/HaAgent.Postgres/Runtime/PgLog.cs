@@ -42,6 +42,13 @@ internal static partial class PgLog
     [LoggerMessage(EventId = 4005, Level = LogLevel.Error, Message = "PostgreSQL did not start: {Detail}")]
     public static partial void StartFailed(ILogger logger, string detail);
 
+    [LoggerMessage(
+        EventId = 4760,
+        Level = LogLevel.Information,
+        Message = "Committed an empty transaction on the leader, so that it flushes the WAL up to the minimum recovery point {Lsn}"
+    )]
+    public static partial void LeaderWalFlushed(ILogger logger, Lsn lsn);
+
     // Event id 4006 is retired.
     [LoggerMessage(EventId = 4007, Level = LogLevel.Information, Message = "Reloading the configuration of PostgreSQL")]
     public static partial void Reloading(ILogger logger);

@@ -20,6 +20,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
     private static readonly TimeSpan OnDemandProbeTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ChildCrashPollInterval = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan ChildCrashPollTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan StartupSampleDelay = TimeSpan.FromSeconds(1);
 
     private readonly ServerContext _context;
     private readonly ChildCrashDetector _childCrashes;
@@ -27,6 +28,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
     private readonly PostgresProbe _heartbeatProbe;
     private readonly PostgresProbe _onDemandProbe;
     private readonly ProbeRateLimiter _rateLimiter = new();
+    private readonly StartupProgressTracker _startup = new();
     private readonly Lock _gate = new();
     private volatile PostmasterPidFile? _pidFile;
     private Task _pollTask = Task.CompletedTask;
@@ -165,6 +167,7 @@ internal sealed class ServerMonitor : IAsyncDisposable
                 Process = process,
                 Directory = WithoutWalEnd(before.Directory),
                 Sql = new SqlReading.Unknown(reason),
+                Startup = null,
             };
         });
         if (process is ServerProcess.Running running)
@@ -279,6 +282,62 @@ internal sealed class ServerMonitor : IAsyncDisposable
         }
 
         await diskPoll;
+        await PollStartupAsync();
+    }
+
+    private async Task PollStartupAsync()
+    {
+        // After the crash of a backend, the server recovers without changing the status in the PID file.
+        var reading = _context.Readings.Latest;
+        var isStarting =
+            _pidFile?.Status == PostmasterStatus.Starting
+            || (reading.Sql is SqlReading.Rejecting && _pidFile?.Status != PostmasterStatus.Stopping);
+        StartupProgress? progress = null;
+
+        // Most starts are over in a moment, and must not be delayed by reading the WAL.
+        if (
+            isStarting
+            && reading.Process is ServerProcess.Running(var pid, var since)
+            && _context.Now >= since + StartupSampleDelay
+        )
+        {
+            var walEnd = await ReadWalEndAsync(reading.Directory);
+            var sample = StartupProgressTracker.Sample(
+                pid,
+                _context.Postmaster.GetChildren(),
+                _context.Options.Scope,
+                walEnd
+            );
+            progress = _startup.Update(pid, _context.Now, sample);
+        }
+        else
+        {
+            _startup.Reset();
+        }
+
+        _context.Readings.Update(before =>
+            before.Process == reading.Process ? before with { Startup = progress } : before
+        );
+    }
+
+    private async Task<Lsn> ReadWalEndAsync(DataDirectory directory)
+    {
+        if (directory is not DataDirectory.Initialized { SystemIdentifier: var systemIdentifier })
+        {
+            return Lsn.Unknown;
+        }
+
+        try
+        {
+            return await _context.Disk.RunAsync(
+                () => WalEndReader.Read(_context.DataDirectory, systemIdentifier).Lsn,
+                DiskTimeout
+            );
+        }
+        catch (TimeoutException)
+        {
+            return Lsn.Unknown;
+        }
     }
 
     private async Task PollDiskAsync()

@@ -110,6 +110,17 @@ internal static class PostgresQueries
     /// </summary>
     public const string WriteCommitRecord = "SELECT txid_current()";
 
+    /// <summary>
+    /// Like <see cref="WriteCommitRecord"/>, but only on a primary that has inserted WAL up to LSN $1 without flushing
+    /// it. Otherwise returns no row and writes nothing.
+    /// </summary>
+    public const string WriteCommitRecordIfUnflushed = """
+        SELECT txid_current()
+         WHERE CASE WHEN NOT pg_is_in_recovery()
+                    THEN pg_current_wal_flush_lsn() < ($1::text)::pg_lsn
+                         AND pg_current_wal_insert_lsn() >= ($1::text)::pg_lsn END
+        """;
+
     public const string CurrentSetting = "SELECT current_setting($1::text)";
 
     public const string ResumeReplay = "SELECT pg_wal_replay_resume()";

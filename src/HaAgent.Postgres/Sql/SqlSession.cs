@@ -6,12 +6,12 @@ namespace HaAgent.Postgres.Sql;
 /// <summary>A short-lived connection with one deadline for connecting and for all of its statements.</summary>
 internal sealed class SqlSession : IAsyncDisposable
 {
-    private readonly SessionSource _source;
-    private readonly NpgsqlDataSource _dataSource;
-    private readonly NpgsqlConnection _connection;
     private readonly CancellationTokenSource _deadline;
     private readonly CancellationTokenSource _linked;
     private readonly CancellationToken _callerToken;
+    private SessionSource _source;
+    private NpgsqlDataSource _dataSource;
+    private NpgsqlConnection _connection;
 
     private SqlSession(SessionSource source, TimeProvider clock, TimeSpan timeout, CancellationToken cancellationToken)
     {
@@ -36,27 +36,11 @@ internal sealed class SqlSession : IAsyncDisposable
         CancellationToken cancellationToken
     )
     {
-        var startedAt = clock.GetTimestamp();
         var session = new SqlSession(source, clock, timeout, cancellationToken);
         try
         {
-            await session.RunWithDeadlineAsync(async token =>
-            {
-                await session._connection.OpenAsync(token);
-                return true;
-            });
+            await session.RunWithDeadlineAsync(session.ConnectAsync);
             return session;
-        }
-        catch (PostgresException e) when (source.GetFallback(e) is { } fallback)
-        {
-            await session.DisposeAsync();
-            var remaining = timeout - clock.GetElapsedTime(startedAt);
-            return await OpenAsync(
-                fallback,
-                clock,
-                remaining > TimeSpan.Zero ? remaining : TimeSpan.Zero,
-                cancellationToken
-            );
         }
         catch
         {
@@ -113,6 +97,24 @@ internal sealed class SqlSession : IAsyncDisposable
         await _dataSource.DisposeAsync();
         _linked.Dispose();
         _deadline.Dispose();
+    }
+
+    private async Task<bool> ConnectAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await _connection.OpenAsync(cancellationToken);
+            return true;
+        }
+        catch (PostgresException e) when (_source.GetFallback(e) is { } fallback)
+        {
+            await _connection.DisposeAsync();
+            await _dataSource.DisposeAsync();
+            _source = fallback;
+            _dataSource = fallback.Create();
+            _connection = _dataSource.CreateConnection();
+            return await ConnectAsync(cancellationToken);
+        }
     }
 
     private Task<List<object?[]>> RunStatementAsync(

@@ -31,6 +31,28 @@ public class NodeProblemTests
         Assert.Null(NodeProblem.Describe(Given.EmptyDirectory()));
     }
 
+    [Theory]
+    [InlineData(29, 1, false)]
+    [InlineData(30, 1, true)]
+    [InlineData(59, 20, false)]
+    [InlineData(60, 20, true)]
+    public void ReportsStartupWithoutProgress(int idleSeconds, int loopWaitSeconds, bool isReported)
+    {
+        var progress = new StartupProgress(Given.Now - TimeSpan.FromSeconds(idleSeconds), "000000010000000000000003");
+        var starting = Given
+            .Replica()
+            .StartingUp()
+            .WithSettings(s => s with { LoopWait = TimeSpan.FromSeconds(loopWaitSeconds) })
+            .With(view => view with { Postgres = view.Postgres with { Startup = progress } });
+
+        Assert.Equal(
+            isReported
+                ? "PostgreSQL is starting but makes no progress at the WAL segment 000000010000000000000003; see the PostgreSQL log. If the WAL that it needs was removed, restore that WAL or run haagentctl reinit"
+                : null,
+            NodeProblem.Describe(starting)
+        );
+    }
+
     [Fact]
     public void ReportsRewindThatCannotStart() =>
         Assert.StartsWith(

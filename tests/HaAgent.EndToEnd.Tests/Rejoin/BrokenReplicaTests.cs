@@ -62,4 +62,41 @@ public class BrokenReplicaTests : ClusterTestBase
                 && (await Cluster.Ctl.RunAsync(["list"])).Out.Contains(text, StringComparison.Ordinal)
             );
     }
+
+    [Fact]
+    public async Task ReportsStalledStartup_WhenWalForConsistencyIsGone()
+    {
+        var parameters = new JsonObject { ["wal_keep_size"] = "16MB" };
+        var leader = await StartAsync(
+            new ClusterOptions
+            {
+                Nodes = 2,
+                LoopWaitSeconds = 1,
+                UseWitness = false,
+                DcsOverrides = new()
+                {
+                    ["postgresql"] = new JsonObject { ["use_slots"] = false, ["parameters"] = parameters },
+                },
+            }
+        );
+        var replica = Cluster.Nodes.Single(node => node != leader);
+        await replica.StopAsync(LongTimeout);
+        Array.ForEach(Directory.GetFiles(Path.Combine(replica.DataDirectory, "pg_wal")), File.Delete);
+        for (var segment = 0; segment < 3; segment++)
+        {
+            await WalSegments.SwitchAsync(leader);
+            await leader.QueryAsync("CHECKPOINT");
+        }
+
+        replica.Start();
+        await WaitForListedProblemAsync(replica, "PostgreSQL is starting but makes no progress");
+        Assert.Equal("1", await GetMetricAsync(replica, "haagent_startup_stalled"));
+        Assert.Contains("makes no progress at the WAL segment", replica.ReadLogTail(200), StringComparison.Ordinal);
+
+        Assert.Equal(200, (await replica.Rest.PostAsync("/reinitialize", [])).StatusCode);
+        await Cluster.WaitUntilStreamingAsync(replica, LongTimeout);
+        await Eventually.HoldsAsync("the problem is cleared", ShortTimeout, async () =>
+            await GetMetricAsync(replica, "haagent_has_problem") == "0"
+        );
+    }
 }

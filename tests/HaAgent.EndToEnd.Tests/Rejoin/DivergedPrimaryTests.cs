@@ -42,6 +42,33 @@ public class DivergedPrimaryTests : ClusterTestBase
         await Cluster.WaitUntilStreamingAsync(oldPrimary, LongTimeout);
     }
 
+    [Fact]
+    public async Task RewindsFromIdleLeader_WhenTransactionsAreReadOnlyByDefault()
+    {
+        var oldPrimary = await StartAsync(
+            new ClusterOptions
+            {
+                Nodes = 2,
+                LoopWaitSeconds = 1,
+                UseWitness = false,
+            }
+        );
+        await Cluster.KillHostAndRevokeLeaseAsync(oldPrimary);
+        var successor = await Cluster.WaitForLeaderAsync(LongTimeout, otherThan: oldPrimary);
+        await WriteInSingleUserModeAsync(oldPrimary, "CREATE TABLE lost ()");
+        await successor.QueryAsync("ALTER SYSTEM SET default_transaction_read_only = on");
+        await successor.QueryAsync("SELECT pg_reload_conf()");
+
+        oldPrimary.Start();
+        await Eventually.HoldsAsync("the former primary serves reads", LongTimeout, async () =>
+            await oldPrimary.Rest.CheckHealthAsync("/replica") == 200
+        );
+
+        Assert.Contains("rewind done", oldPrimary.ReadLogTail(500), StringComparison.Ordinal);
+        Assert.Equal("0", await oldPrimary.QueryAsync("SELECT count(*) FROM pg_class WHERE relname = 'lost'"));
+        Assert.Equal("on", await successor.QueryAsync("SHOW default_transaction_read_only"));
+    }
+
     private async Task<TestNode> DivergeAndAssertRewoundAsync(ClusterOptions options)
     {
         var oldPrimary = await StartAsync(options);

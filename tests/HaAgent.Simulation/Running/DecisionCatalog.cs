@@ -216,6 +216,7 @@ internal static class DecisionCatalog
             NotListedInFailsafe,
             WaitingForServerExit,
             DivergedNeedsReinit,
+            RewindFailed,
             PositionUnknown,
             UnsupportedSettings,
             WatchdogUnusable,

@@ -35,7 +35,9 @@ public sealed class ConnectionHog(NpgsqlDataSource source) : IAsyncDisposable
             cancellationToken
         );
 
-    /// <summary>Returns whether the server refuses another connection. If it does not, the connection is kept.</summary>
+    /// <summary>
+    /// Returns whether the server refuses another connection. If it does not, the connection is kept.
+    /// </summary>
     public async Task<bool> IsServerFullAsync(CancellationToken cancellationToken)
     {
         try

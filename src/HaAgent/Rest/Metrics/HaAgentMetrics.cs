@@ -45,6 +45,11 @@ internal static class HaAgentMetrics
             "Values: 0=not active, 1=active, 2=required and not usable"
         );
         metrics.WriteGauge(
+            "haagent_startup_stalled",
+            "Value is 1 while PostgreSQL is starting but makes no progress, for example because WAL is missing.",
+            Format(status?.IsStartupStalled == true ? 1 : 0)
+        );
+        metrics.WriteGauge(
             "haagent_commits_delayed",
             "Value is 1 while commits wait because no synchronous standby is left, and strict mode is on.",
             Format(status?.AreCommitsBlocked == true ? 1 : 0)

@@ -133,6 +133,11 @@ internal static class ReplicaExamples
                 .WithSettings(s => s with { RemoveDataDirectoryOnRewindFailure = true })
         ),
         Expect<Decision.Wait>(
+            ReasonId.RewindFailed,
+            "pg_rewind has failed for a running replica, and its data must be kept",
+            ReplicaWithRewindState(RewindState.Failed)
+        ),
+        Expect<Decision.Wait>(
             ReasonId.DivergedNeedsReinit,
             "A replica has diverged, and the settings allow no repair",
             Given.Replica().WithState(s => s.With(new() { Rewind = RewindState.Failed, HasTimelineCollision = true }))

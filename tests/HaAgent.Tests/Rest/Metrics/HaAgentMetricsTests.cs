@@ -57,6 +57,7 @@ public class HaAgentMetricsTests
                 "haagent_invalid_settings 0",
                 "haagent_unreadable_records 0",
                 "haagent_watchdog_state 0",
+                "haagent_startup_stalled 0",
                 "haagent_commits_delayed 0",
                 "haagent_has_problem 0",
                 "haagent_loop_seconds_sum 0.002",

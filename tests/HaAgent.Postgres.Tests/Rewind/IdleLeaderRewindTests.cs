@@ -1,0 +1,34 @@
+using System.Globalization;
+using HaAgent.Core.Server;
+using HaAgent.Postgres.Tests.Support;
+using HaAgent.Testing.Processes;
+using static HaAgent.Postgres.Tests.Support.DivergenceSetup;
+
+namespace HaAgent.Postgres.Tests.Rewind;
+
+public class IdleLeaderRewindTests
+{
+    [Theory]
+    [InlineData("SELECT pg_switch_wal()")]
+    [InlineData("BEGIN; SELECT pg_logical_emit_message(false, '', ''); ROLLBACK")]
+    public async Task BecomesConsistent_WhenLeaderWritesNothingAfter(string lastStatement)
+    {
+        await using var a = await TestServer.StartPrimaryAsync();
+        await using var b = await a.StartReplicaAsync("b", configuration =>
+            configuration["postgresql"]!["parameters"]!["autovacuum"] = false
+        );
+        await DivergeAsync(a, b);
+        await a.StopAsync();
+
+        // The background writer would log a snapshot of the running transactions within 15 s, and so end the wait.
+        var writer = await b.QueryAsync("SELECT pid FROM pg_stat_activity WHERE backend_type = 'background writer'");
+        LinuxProcesses.Send(int.Parse(writer!, CultureInfo.InvariantCulture), Signal.Stop);
+        await b.QueryAsync(lastStatement);
+        var rewound = await a.Server.RewindAsync(b.Upstream, TestServer.Cancellation);
+
+        Assert.True(rewound.Outcome == RewindOutcome.Done, rewound.Detail);
+        await FollowAsync(a, b);
+        await a.Server.CollectDivergenceFactsAsync(b.Upstream, TestServer.Cancellation);
+        Assert.Single(a.Log.Lines, line => line.Contains("Committed an empty transaction", StringComparison.Ordinal));
+    }
+}
